@@ -15,7 +15,8 @@ const DEFAULT_MAX_IDLE_MS: u32 = 180_000;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct Config<'a> {
-    /// Brokers to ask for the others, such as `a:9092,[::1]:9093`. The default port is 9092.
+    /// The bootstrap servers, from which the client learns the other brokers, such as `a:9092,[::1]:9093`. The default port is
+    /// 9092.
     pub bootstrap: &'a str,
     /// The name in the broker's logs and quotas. Default: `kafka-view`.
     pub client_id: &'a str,
@@ -71,7 +72,8 @@ impl<'a> Config<'a> {
         }
     }
 
-    /// Checks the settings, and that `len` bytes are enough for `sockets`. Returns the length of the bootstrap list.
+    /// Validates the settings, and checks that `len` bytes of memory are enough for this number of sockets. Returns the number
+    /// of bootstrap servers.
     pub(crate) fn check(&self, sockets: usize, len: usize) -> Result<usize, Error> {
         let bootstrap_len = self.bootstrap_len().ok_or(Invalid::Bootstrap)?;
         if self.connect_timeout_ms == 0 || self.request_timeout_ms == 0 || self.max_idle_ms == 0 {
@@ -93,7 +95,7 @@ impl<'a> Config<'a> {
         (count > 0).then_some(count)
     }
 
-    /// How long an unused connection with TCP keepalive stays open at least.
+    /// The minimum time that an unused connection with TCP keepalive stays open. It is 0 if `max_idle_ms` is below its default.
     pub(crate) fn keepalive_idle_ms(&self) -> u32 {
         if self.max_idle_ms < DEFAULT_MAX_IDLE_MS { 0 } else { self.max_idle_with_keepalive_ms }
     }

@@ -1,4 +1,5 @@
-//! Reads the partitions that it is given, and keeps their offsets in a group. It takes no part in rebalancing.
+//! A consumer that reads the partitions that you assign, and can commit their offsets to a group. It takes no part in
+//! rebalancing.
 //!
 //! [`Consumer`] is sans-IO. Most programs use it through [`adapters::Consumer`](crate::adapters::Consumer) or
 //! [`blocking::Consumer`](crate::blocking::Consumer).

@@ -33,9 +33,9 @@ pub enum Error {
     },
     /// A setting or argument is invalid.
     Invalid(Invalid),
-    /// Backpressure: a sans-IO client has to make progress before it accepts this.
+    /// Backpressure: a sans-IO client has no room for the record or request until it has made progress.
     Full,
-    /// The group has taken partitions from a member before their commit, so their records are delivered again.
+    /// The group has taken partitions from a member before it committed their offsets, so their records are delivered again.
     PartitionsLost,
     /// A job has outlasted the group session twice in a row. Its record cannot be committed, and is delivered again.
     JobTooLong,
@@ -44,7 +44,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether the cause may pass by itself, as an outage does and a wrong password does not.
+    /// Whether the cause may go away by itself. For example, an outage may, and a wrong password does not.
     #[must_use]
     pub const fn is_retriable(self) -> bool {
         match self {
@@ -107,8 +107,8 @@ pub enum NetworkError {
     Resolve,
     /// Nothing listens on the port.
     Refused,
-    /// The peer closed or reset the connection. A listener that expects SASL or TLS does so to a client without it: see
-    /// [`LoginFailure`](crate::LoginFailure).
+    /// The peer closed or reset the connection. A listener that expects SASL or TLS does this if the client does not use it.
+    /// See [`LoginFailure`](crate::LoginFailure).
     Closed,
     /// TLS failed, for example because a certificate is not trusted.
     Tls,
@@ -237,7 +237,7 @@ pub enum Invalid {
     TopicName,
     /// A partition index is negative.
     Partition,
-    /// A timestamp is below -1, which means none.
+    /// A timestamp is below -1. The value -1 means that there is no timestamp.
     Timestamp,
     /// A finished batch is damaged, empty, transactional, of an old format, or has gaps in its offsets.
     Batch,
@@ -338,7 +338,7 @@ pub enum Resource {
     Window,
     /// The part of a producer's bytes that holds batches.
     Batches,
-    /// The sockets of the network, which needs as many as the client's `Memory`.
+    /// The sockets of the network. The network needs at least as many as the client's `Memory` has.
     Sockets,
     /// `PARTITIONS` of the `Memory`, which counts those of all topics.
     Partitions,

@@ -25,7 +25,8 @@ pub trait Machine<'m> {
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>>;
 }
 
-/// What a client wants done with a socket. It keeps asking until it gets the answer, or [`Socket::failed`].
+/// What a client wants done with a socket. The client keeps returning the action until the caller reports its result, or calls
+/// [`Socket::failed`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Action<'a> {
@@ -47,7 +48,7 @@ pub struct Socket<'a, 'm> {
 }
 
 impl<'a, 'm> Socket<'a, 'm> {
-    /// `address` is only called while the connection has to be connected.
+    /// Creates the view of a connection. The closure `address` is called only if the connection is in the phase `Connecting`.
     pub(crate) fn new(connection: &'a mut Connection<'m>, address: impl FnOnce() -> Address<'a>) -> Self {
         let address = if connection.phase() == ConnectionPhase::Connecting { address() } else { Address::default() };
         Socket { connection, address, payload: SplicedRecords::default() }
@@ -105,7 +106,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.written(len);
     }
 
-    /// Lets a socket with TCP keepalive stay open for longer after the request that it writes at the uptime `now`.
+    /// Extends the idle time of a socket with TCP keepalive, counted from a write at the uptime `now`.
     pub(crate) fn extend_idle_time(&mut self, now: u64) {
         // A re-authentication does not count as use.
         if self.connection.phase() == ConnectionPhase::Ready {

@@ -8,12 +8,13 @@
 //! }
 //! ```
 //!
-//! Each wraps the client of the same name in [`adapters`](crate::adapters), which documents the methods and their errors. The
-//! network decides the form of the methods: they block on a [`Blocking`](crate::adapters::Blocking) network, and are async
-//! on a `TokioNetwork`, where a call allocates its future. On any network, `with` and `with_ref` lend the wrapped client.
+//! Each client wraps the client of the same name in [`adapters`](crate::adapters), which documents the methods and their errors.
+//! The methods block on a [`Blocking`](crate::adapters::Blocking) network. On a `TokioNetwork` they are async, and each call
+//! allocates its future. On any network, `with` and `with_ref` give access to the wrapped client.
 //!
 //! A client is `Send` if its network and handler are. The constructors copy the configuration, and pass `memory_len` to
-//! `Memory::on_heap`. Wrap your own [`TokenSource`](crate::TokenSource) in an `Arc`.
+//! `Memory::on_heap`. If you implement [`TokenSource`](crate::TokenSource) yourself, wrap it in an `Arc` so that it can be
+//! copied.
 
 #![allow(clippy::missing_errors_doc, reason = "each method links to the one that it wraps")]
 

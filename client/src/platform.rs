@@ -1,7 +1,7 @@
 //! How a host differs from a microcontroller.
 //!
-//! Both run the same algorithms. A host has larger [`SIZES`], and some [`HostOnly`] parts whose code would not pay for its
-//! flash on a microcontroller. None of this depends on the feature `alloc`, which only decides where tables can live.
+//! Both run the same algorithms. A host has larger [`SIZES`], and some [`HostOnly`] parts that are not worth their flash on a
+//! microcontroller. None of this depends on the feature `alloc`, which only decides where tables can live.
 
 use crate::limits;
 
@@ -16,9 +16,9 @@ pub(crate) struct Sizes {
     pub topics_per_request: usize,
     /// The most topics in a subscription, which a heartbeat lists on the stack.
     pub subscribed_topics: usize,
-    /// The ranges of acknowledgements per partition and request. More of them take more requests.
+    /// The most ranges of acknowledgements for one partition in one request. Further ranges go into later requests.
     pub ack_ranges: usize,
-    /// The aborted transactions that a consumer keeps of one partition in one response.
+    /// The most aborted transactions that a consumer keeps for one partition of one response.
     pub aborted_transactions: usize,
     /// The longest host name of a broker.
     pub host_name_len: usize,
@@ -73,7 +73,7 @@ impl<T> HostOnly<T> {
         Self::from_option(|| Some(make()))
     }
 
-    /// Like [`new`](Self::new), for a part that a host may lack too.
+    /// Like [`new`](Self::new), for a value that is optional even on a host.
     pub fn from_option(make: impl FnOnce() -> Option<T>) -> Self {
         let mut new = Self::NONE;
         if let Some(place) = new.0.first_mut() {

@@ -3,8 +3,9 @@
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
 // `state` is the public facade, and `outbox_producer` is the facade for the outbox. The `partitioner` routes a record to a
-// `producer_batch`, which waits in the `accumulator` and goes on through `dispatch`, `response` and `delivery`. The
-// `sequencer` has the rules of idempotence, the `pool` has the memory, and the `window` limits the size of requests.
+// `producer_batch`, which waits in the `accumulator`. `dispatch` sends the batch, `response` reads the broker's answer, and
+// `delivery` hands the outcome to the application. The `sequencer` enforces the rules of idempotence, the `pool` owns the
+// batches' memory, and the `window` limits the size of requests.
 mod accumulator;
 mod arena;
 mod config;

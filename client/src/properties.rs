@@ -1,7 +1,7 @@
-//! Kafka's usual properties, in the spellings of the Java client and librdkafka.
+//! Configures clients from Kafka's usual properties, under the names that the Java client and librdkafka use.
 //!
-//! `file` parses a properties file into `pairs`, and `keys` lists the supported names. `security` derives the servers, TLS and
-//! SASL from the pairs, and `settings` builds networks and configurations.
+//! The module `file` parses a properties file, `pairs` stores the keys and values, and `keys` lists the supported names.
+//! `security` derives the servers, TLS and SASL from the pairs, and `settings` builds networks and configurations.
 
 mod error;
 mod file;

@@ -1,4 +1,4 @@
-//! SASL mechanisms. Each is reached through a function pointer, so a program links only those that it names.
+//! SASL mechanisms. Each is called through a function pointer, so a program links only the mechanisms that it uses.
 
 mod exchange;
 mod oauth;
@@ -26,7 +26,7 @@ pub struct Sasl<'a> {
 }
 
 impl<'a> Sasl<'a> {
-    /// PLAIN (RFC 4616). It sends the password as it is, so use it over TLS.
+    /// PLAIN (RFC 4616). It sends the password in clear text, so use it over TLS.
     #[must_use]
     pub const fn plain(user: &'a str, password: &'a str) -> Self {
         Self::with_password("PLAIN", plain::respond, user, password)
@@ -46,7 +46,7 @@ impl<'a> Sasl<'a> {
         Self::with_password("SCRAM-SHA-512", scram::SHA_512, user, password)
     }
 
-    /// OAUTHBEARER (RFC 7628). It asks `token` at each login and re-authentication. Use it over TLS.
+    /// OAUTHBEARER (RFC 7628). It gets the current token from `token` at each login and re-authentication. Use it over TLS.
     #[must_use]
     pub const fn oauth_bearer(token: &'a dyn TokenSource) -> Self {
         let credentials = SaslCredentials { user: "", password: "", token: Some(token) };
@@ -63,7 +63,8 @@ impl<'a> Sasl<'a> {
         self.mechanism
     }
 
-    /// Writes the answer to the broker's challenge, which is empty for the first message.
+    /// Writes the answer to the broker's challenge, or reports that the login is done. For the first message, `challenge` is
+    /// empty.
     pub(crate) fn respond(
         &self,
         exchange: &mut SaslExchange,
@@ -88,7 +89,7 @@ pub(crate) struct OwnedSasl {
 
 #[cfg(feature = "alloc")]
 impl OwnedSasl {
-    /// Returns `None` if the token source cannot be cloned.
+    /// Copies the credentials. Returns `None` if the token source cannot be cloned.
     pub fn new(sasl: &Sasl<'_>) -> Option<Self> {
         let Sasl { mechanism, respond, credentials } = *sasl;
         let token = match credentials.token {

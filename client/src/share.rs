@@ -3,11 +3,13 @@
 //! [`ShareConsumer`] is sans-IO. Most programs use it through [`adapters::ShareConsumer`](crate::adapters::ShareConsumer) or
 //! [`blocking::ShareConsumer`](crate::blocking::ShareConsumer).
 //!
-//! A response lists the acquired offsets after the records. So the consumer stores the records that fit, and all offsets. It
-//! reads the remaining records with Fetch while it holds their locks, because releasing them would use up a delivery.
+//! A ShareFetch response lists the acquired offsets after the records. The consumer therefore stores the records that fit into
+//! its buffer, and all acquired offsets. It reads the remaining records with Fetch while it holds their locks, because releasing
+//! them would use up one of their delivery attempts.
 
 // `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `collector` and
-// `heartbeat` work. `application` knows what the application waits for, and how long its jobs take.
+// `heartbeat` work. `application` knows what the application waits for, and how long its jobs take. A job is the application's
+// work on one record.
 mod acks;
 mod acquisition;
 mod application;

@@ -15,7 +15,7 @@ pub(crate) use table::{InvalidSlotFlag, Table, TableStorage};
 use core::fmt;
 use core::num::NonZeroUsize;
 
-/// A position in the tables of one kind of thing.
+/// A typed index. All tables about the same kind of thing, such as partitions, are indexed with the same slots.
 pub(crate) trait Slot: Copy + 'static {
     fn at(index: usize) -> Self;
 
@@ -25,7 +25,7 @@ pub(crate) trait Slot: Copy + 'static {
 macro_rules! slots {
     ($($(#[$doc:meta])* $name:ident;)+) => { $(
         $(#[$doc])*
-        // It counts from 1, so that an `Option` of it is one word.
+        // The index is stored plus 1, so that an `Option` of a slot takes one word.
         #[derive(Clone, Copy, PartialEq, Eq, Hash)]
         pub(crate) struct $name(NonZeroUsize);
 

@@ -29,7 +29,8 @@ impl Time {
 /// The deadline of something that is not scheduled.
 pub(crate) const NEVER: u64 = u64::MAX;
 
-/// A call that comes more than this after its deadline shows that the application was away, not that a broker is slow.
+/// If the application calls the client more than this long after a deadline, the delay is attributed to the application rather
+/// than to a slow broker.
 pub(crate) const LATE_CALL_THRESHOLD_MS: u64 = 1000;
 
 /// A duration in milliseconds, rounded up.

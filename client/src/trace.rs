@@ -1,6 +1,7 @@
 //! Log statements for the features `log` and `defmt`. Without them, no argument is evaluated.
 //!
-//! A format string has to suit both: `{}` needs `Display` and `{:?}` needs `Debug`, besides `defmt::Format`.
+//! A format string has to work with both. Each argument needs `defmt::Format`, and also `Display` for `{}` or `Debug` for
+//! `{:?}`.
 //!
 //! | level | for |
 //! |---|---|

@@ -1,7 +1,8 @@
 //! Listeners that store records on disk, and forward them when the cluster is reachable.
 //!
-//! A session of such a listener talks to a `broker` in this process. The broker passes each batch to the `worker` of the batch's
-//! topic, which has a thread and an outbox of its own:
+//! A session of such a listener talks to an in-process broker instead of the cluster. The broker passes each batch to the worker
+//! of the batch's topic. Each worker has its own thread, and its own outbox, which is a log in a file. The outbox forwards its
+//! records in *rounds*: sets of batches that it sends together, and sends again if it is reopened before they are acknowledged.
 //!
 //! | file | job |
 //! |---|---|
@@ -9,7 +10,7 @@
 //! | `broker.rs`, `requests.rs`, `produce.rs` | answer a connection's requests |
 //! | `topic.rs`, `queue.rs`, `refusal.rs` | carry batches to a worker, and its results back |
 //! | `append.rs` | validates a batch, and appends it |
-//! | `notes.rs`, `sequences.rs` | what the outbox's notes store: the topic's settings and codec, and the clients' sequence numbers |
+//! | `notes.rs`, `sequences.rs` | store the topic's settings, its codec and the clients' sequence numbers in the outbox |
 //! | `pending_retries.rs` | keeps batches in order while a refused one is being retried |
 //! | `linger.rs`, `codec.rs` | when records are forwarded, and with which codec |
 //! | `problem.rs`, `report.rs`, `backoff.rs` | why a backlog is stuck, what the operator sees of that, and when to try again |

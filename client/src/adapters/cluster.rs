@@ -9,12 +9,13 @@ use crate::slot::{Slot, SocketSlot};
 use crate::time::NEVER;
 use kafka_view::Request;
 
-/// An async client that sends any request to the broker that it is for.
+/// An async client that routes any request to the right broker.
 #[derive(Debug)]
 pub struct Cluster<'m, N> {
     network: N,
     machine: cluster::Cluster<'m>,
-    /// The previous request, whose response was lent out or never awaited.
+    /// The previous request, which the next call cleans up. Either its response was lent to the application, or its call was
+    /// canceled.
     previous: Option<SentRequest>,
 }
 

@@ -13,7 +13,8 @@ use kafka_view::{ChunkedEvents, Request, Window};
 pub struct Connection<'m, N> {
     network: N,
     machine: connection::Connection<'m>,
-    /// The previous request, whose response was lent out or never awaited.
+    /// The previous request, which the next call cleans up. Either its response was lent to the application, or its call was
+    /// canceled.
     previous: Option<i32>,
 }
 
@@ -108,7 +109,8 @@ impl<'m, N: Network> Connection<'m, N> {
         self.machine.window()
     }
 
-    /// Waits until the window has more of the chunked response, has the whole rest of it, or is full. Canceling it loses nothing.
+    /// Waits until more of the chunked response has arrived in the window. It also returns if the window already contains the
+    /// rest of the response, or is full. Canceling it loses nothing.
     ///
     /// # Errors
     ///

@@ -48,7 +48,7 @@ impl<'m, N: Network> Consumer<'m, N> {
         self.machine.deliver_next()
     }
 
-    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
+    /// Same as [`recv`](Self::recv), but returns `None` after the timeout, even during an outage (see `last_error`).
     ///
     /// # Errors
     ///
@@ -61,7 +61,8 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 
     /// Commits the positions, which are past every record that was returned. After a cancellation or a timeout, the commit
-    /// continues during later calls. Right after assigning, it [commits the starts](consumer::Consumer::commit).
+    /// continues during later calls. Right after partitions are assigned, it [commits their start
+    /// positions](consumer::Consumer::commit).
     ///
     /// # Errors
     ///
@@ -163,12 +164,13 @@ impl<'m, N: Network> Consumer<'m, N> {
         &self.network
     }
 
-    /// Waits until there is something to poll.
+    /// Drives the consumer until a record or an error is ready, or until the timeout.
     pub(crate) fn wait(&mut self, timeout_ms: u64) -> impl Future {
         self.run(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
     }
 
-    /// Drives the consumer until a request has its result. The time limit allows for one lost request.
+    /// Drives the consumer until `condition` returns a request's result. Fails after twice `request_timeout_ms`, which leaves
+    /// time to retry one lost request.
     async fn await_response(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
         self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().last_error_or_timeout()))
@@ -191,7 +193,8 @@ fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Erro
 
 /// Removes the client's error, and returns it if it should end a commit.
 ///
-/// A topic's Metadata error does not end a commit. The next Metadata response raises that error again.
+/// A topic's Metadata error does not end a commit, and is discarded. It is not lost, because the next Metadata response raises it
+/// again.
 pub(super) fn take_commit_error(context: &mut Context<'_>) -> Option<Error> {
     context.take_error().filter(|error| !matches!(error, Error::Broker(ApiKey::METADATA, _)))
 }

@@ -1,7 +1,17 @@
 //! The I/O loop that runs any sans-IO client on any network.
 //!
-//! Each step reads from the sockets, calls the client's `advance`, and then does the writes, closes and connects that the
-//! client asks for. Between two steps, the loop waits for the network or for the client's next timer.
+//! Each step reads from the sockets, calls the client's `advance`, and then does the writes, closes and connects that the client
+//! asks for. Between two steps, the loop waits for the network or for the client's next timer.
+//!
+//! A *call* is one call of a client's method by the application, such as `recv_timeout` or `flush`. Four time limits apply to it.
+//! Each is an uptime in milliseconds:
+//!
+//! - The call's *deadline* (`deadline_ms`) is when the loop stops waiting. The call then returns, and no connection fails.
+//! - The *cutoff* (`IoCutoff`) is when the call stops starting connects, and pauses a write that can be resumed. It equals the
+//!   deadline, except that a call with a very short timeout gets a little longer.
+//! - A socket's own *timeout* (`Socket::deadline_ms`) is when a blocked connect or write fails, and the connection with it.
+//! - The *hard limit* (`hard_limit`) makes a blocked connect or write fail before the socket's timeout. Only the producer's
+//!   `flush` sets one, so that it ends at the delivery timeout.
 
 use super::network::Network;
 use crate::error::NetworkError;
@@ -13,10 +23,13 @@ use core::task::{Context, Poll, Waker};
 
 pub(super) const MAX_WRITE_SLICES: usize = SIZES.write_slices;
 
-/// The most steps after the deadline. They finish work that needs no waiting.
+/// The maximum number of extra steps that a call runs after its deadline, to finish work that needs no waiting.
 const MAX_STEPS_AFTER_DEADLINE: u8 = 16;
 
-/// How long a call may start connects and await writes, even if its deadline is earlier.
+/// The minimum time that a call gets for starting connects and awaiting writes. Without it, an application that polls with a
+/// timeout of 0 would never connect.
+///
+/// It is also the threshold for a slow write: a write that takes at least this long counts as blocked.
 const MIN_CALL_MS: u64 = 10;
 
 /// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline_ms`.
@@ -24,8 +37,11 @@ const MIN_CALL_MS: u64 = 10;
 /// `check` is called after each step of I/O. A deadline of 0 does the work that needs no waiting.
 /// The future is cancel-safe.
 ///
-/// No connect starts after the deadline, but a connect that the network awaits can outlast it. A deadline less than 10 ms away
-/// is the exception, so that polling makes progress: the call may start connects for 10 ms, and its first one at any time.
+/// If the deadline is at least 10 ms away, no connect starts after it. A connect that has started can outlast the deadline, if
+/// the network awaits connects.
+///
+/// A nearer deadline is relaxed, so that polling makes progress: connects may start during the first 10 ms, and the first connect
+/// may start even later.
 pub async fn drive<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
@@ -35,28 +51,31 @@ pub async fn drive<'m, M: Machine<'m>, T>(
     drive_within(network, machine, deadline_ms, CallPhase::First, |_| NEVER, check).await
 }
 
-/// Whether the application's current call has already driven the client.
+/// Whether the application's current call has already run the I/O loop. Some calls run the loop several times.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum CallPhase {
-    /// The call drives the client for the first time, and may connect even if its deadline has passed.
+    /// The call runs the loop for the first time, and may connect even if its deadline has passed.
     First,
     /// The call has had its chance to connect, so the deadline applies strictly.
     Later,
 }
 
-/// Like [`drive`], but a connect or write that the network awaits fails at the uptime that `io_deadline` returns, at the latest.
+/// Like [`drive`], with two more parameters.
+///
+/// `phase` says whether a near deadline is relaxed. `hard_limit` returns the uptime at which a blocked connect or write fails at
+/// the latest, or `NEVER` to leave that to the socket's timeout.
 pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
     phase: CallPhase,
-    io_deadline: impl Fn(&M) -> u64 + Copy,
+    hard_limit: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
     let mut cutoff = IoCutoff::new(network.now().uptime_ms, deadline_ms, phase);
     let mut steps_after_deadline = 0;
     loop {
-        let step = run_step(network, machine, &mut cutoff, io_deadline).await;
+        let step = run_step(network, machine, &mut cutoff, hard_limit).await;
         if let Some(value) = check(machine) {
             return Some(value);
         }
@@ -88,7 +107,8 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 /// The time at which a call stops starting connects and awaiting writes.
 struct IoCutoff {
     at: u64,
-    /// Whether the next connect may start after the cutoff. A slow device may use up a brief call before it reaches the connect.
+    /// Whether the next connect may start after the cutoff. This is set for a call with a very short timeout, because on a slow
+    /// device, reading and `advance` alone can last until the cutoff.
     allows_late_connect: bool,
 }
 
@@ -99,7 +119,7 @@ impl IoCutoff {
         IoCutoff { at: if is_brief { earliest } else { deadline_ms }, allows_late_connect: is_brief }
     }
 
-    /// Returns whether a connect may start. Only the first one can be late.
+    /// Returns whether a connect may start now. Only the first connect can be allowed to start after the cutoff.
     fn admit_connect(&mut self, now: u64) -> bool {
         let is_admitted = self.allows_late_connect || now < self.at;
         self.allows_late_connect = false;
@@ -115,7 +135,8 @@ struct StepReport {
     next_step_at: u64,
     /// The number of reads and writes that were tried.
     attempts: usize,
-    /// Whether a write has waited past the cutoff. Further writes would wait too, so the call ends.
+    /// Whether a write blocked for at least `MIN_CALL_MS`, and returned at or after the cutoff. Further writes would probably
+    /// block too, so the call ends without any extra steps.
     has_overrun: bool,
 }
 
@@ -124,7 +145,7 @@ async fn run_step<'m, M: Machine<'m>>(
     network: &mut impl Network,
     machine: &mut M,
     cutoff: &mut IoCutoff,
-    io_deadline: impl Fn(&M) -> u64,
+    hard_limit: impl Fn(&M) -> u64,
 ) -> StepReport {
     let mut attempts = 0;
     let mut has_progressed = false;
@@ -141,7 +162,7 @@ async fn run_step<'m, M: Machine<'m>>(
 
     let now = network.now();
     let next_timer_at = machine.advance(now);
-    let io_deadline_ms = io_deadline(machine);
+    let hard_limit_ms = hard_limit(machine);
 
     let mut has_overrun = false;
     let mut has_queued_connects = false;
@@ -155,12 +176,12 @@ async fn run_step<'m, M: Machine<'m>>(
             Some(Action::Write) => {
                 attempts += 1;
                 let started_at = network.now().uptime_ms;
-                let fails_at = socket.deadline_ms().min(io_deadline_ms);
-                // A write that can be resumed waits only until the cutoff. The next call continues it.
+                let fails_at = socket.deadline_ms().min(hard_limit_ms);
+                // If the network can resume a write, the write is paused at the cutoff, and the next call continues it.
                 let pauses_at_cutoff = network.can_resume_writes() && cutoff.at < fails_at;
-                let deadline_ms = if pauses_at_cutoff { cutoff.at } else { fails_at };
+                let write_until = if pauses_at_cutoff { cutoff.at } else { fails_at };
                 let mut slices = [&[][..]; MAX_WRITE_SLICES];
-                let result = network.write(index, collect_slices(socket.output(), &mut slices), deadline_ms).await;
+                let result = network.write(index, collect_slices(socket.output(), &mut slices), write_until).await;
 
                 let ended_at = network.now().uptime_ms;
                 if network.has_keepalive() {
@@ -183,7 +204,7 @@ async fn run_step<'m, M: Machine<'m>>(
         index += 1;
     }
     if has_queued_connects {
-        has_progressed |= connect_queued(network, machine, cutoff, io_deadline_ms).await;
+        has_progressed |= connect_queued(network, machine, cutoff, hard_limit_ms).await;
     }
 
     let next_step_at = if has_progressed { 0 } else { next_timer_at };
@@ -208,7 +229,7 @@ async fn connect_queued<'m>(
     network: &mut impl Network,
     machine: &mut impl Machine<'m>,
     cutoff: &mut IoCutoff,
-    io_deadline_ms: u64,
+    hard_limit_ms: u64,
 ) -> bool {
     let mut has_tried = false;
     while let Some(index) = next_to_connect(machine) {
@@ -219,7 +240,7 @@ async fn connect_queued<'m>(
         let Some(mut socket) = machine.socket(index) else { break };
         let Some(Action::Connect(address)) = socket.action() else { break };
         socket.start_connect(now);
-        match network.connect(index, address, socket.deadline_ms().min(io_deadline_ms)).await {
+        match network.connect(index, address, socket.deadline_ms().min(hard_limit_ms)).await {
             Ok(()) => socket.connected(),
             Err(error) => socket.failed(error),
         }
@@ -228,7 +249,10 @@ async fn connect_queued<'m>(
     has_tried
 }
 
-/// The socket that has waited longest for its connect. In a fixed order, a silent broker could use up every call.
+/// Returns the socket that has waited longest for its connect, which is the one with the earliest timeout.
+///
+/// Going by socket number could starve the later sockets: a connect to a broker that never answers can last until the cutoff, and
+/// that broker would come first in every call.
 fn next_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
     let mut next = None;
     let mut earliest = NEVER;
@@ -256,7 +280,9 @@ fn report_transfer<'a, 'm>(
     result != Ok(0)
 }
 
-/// Whether the client wants I/O that the step has not tried. The network's `wait` would not end for such I/O.
+/// Whether the client wants I/O that the step has not tried, such as a write that the `check` callback has just queued.
+///
+/// The loop must not wait in that case, because the network's `wait` only watches the reads and writes that were tried.
 fn has_untried_io<'m>(machine: &mut impl Machine<'m>, step: &StepReport) -> bool {
     let mut wanted = 0;
     let mut index = 0;
@@ -269,5 +295,7 @@ fn has_untried_io<'m>(machine: &mut impl Machine<'m>, step: &StepReport) -> bool
         wanted += usize::from(!socket.input().is_empty());
         index += 1;
     }
+    // The step made no progress, so the reads and writes that it tried are still pending. If the client now wants a different
+    // number of them, it has changed what it wants, and needs another step.
     wanted != step.attempts
 }

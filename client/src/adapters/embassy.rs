@@ -12,7 +12,8 @@ use embassy_net::{IpAddress, Stack};
 use embassy_time::{Duration, with_timeout};
 use embedded_io_async::{ErrorType, Read, Write};
 
-/// How long a reset may take to leave. It never does while the link is down, or the peer does not answer ARP.
+/// How long to wait until a TCP RST has been sent. The stack cannot send it while the link is down, or while the peer does not
+/// answer ARP.
 const RESET_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
@@ -30,17 +31,17 @@ pub struct EmbassyConnector<'d, const SOCKETS: usize = 1> {
 }
 
 impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
-    /// A connector for one client, with an unconnected socket for each of the client's.
+    /// A connector for one client. Pass one unconnected `TcpSocket` for each socket that the client uses.
     #[must_use]
     pub fn new(stack: Stack<'d>, mut sockets: [TcpSocket<'d>; SOCKETS]) -> Self {
-        // A request is written in several pieces.
+        // A request is written in several pieces, and Nagle's algorithm would delay the later ones.
         for socket in &mut sockets {
             socket.set_nagle_enabled(false);
         }
         EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(AddressChoice::FIRST) }
     }
 
-    /// Waits until the last resets have left, for at most a second per socket. Drop the client first.
+    /// Waits until the pending TCP resets have been sent, for at most a second per socket. Drop the client first.
     pub async fn close(self) {
         for socket in self.sockets {
             reset(&mut socket.into_inner()).await;
@@ -48,7 +49,7 @@ impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
     }
 
     async fn resolve(&self, host: &str, choice: AddressChoice) -> Option<IpAddress> {
-        // The features of another crate are not visible to `cfg`.
+        // `cfg` cannot see embassy-net's features, so parsing an IPv6 address reveals whether `proto-ipv6` is on.
         let has_ipv6 = "::1".parse::<IpAddress>().is_ok();
         let kinds: &[_] = match (host.parse(), has_ipv6) {
             (Ok(IpAddr::V6(_)), false) => &[],
@@ -73,10 +74,10 @@ impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKET
 
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
         let socket = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok());
-        // The stream exists from the start, so that a canceled attempt is reset too.
+        // The stream is created before the connect, so that its `Drop` also resets a canceled attempt.
         let mut stream = EmbassyStream { socket: socket.ok_or(NetworkError::Other)?, unconfirmed_choice: None };
-        reset(&mut stream.socket).await; // connecting would discard a reset that has not left
-        // The next attempt selects another address, unless this peer answers.
+        reset(&mut stream.socket).await; // connecting would discard an RST that has not been sent yet
+        // Assume that this attempt fails, and move on to the next choice. The stream undoes this when the peer sends data.
         let choice = self.choice.get();
         self.choice.set(choice.next());
         let ip = self.resolve(address.host, choice).await.ok_or(NetworkError::Resolve)?;
@@ -101,7 +102,8 @@ impl<const SOCKETS: usize> fmt::Debug for EmbassyConnector<'_, SOCKETS> {
 /// It suits an [`unbuffered`](super::EmbeddedNetwork::unbuffered) network.
 pub struct EmbassyStream<'a, 'd> {
     socket: RefMut<'a, TcpSocket<'d>>,
-    /// The connector's current choice, and the choice that led to this peer. The peer's first bytes restore the latter.
+    /// The connector's `choice` cell, and the choice that selected this peer's address. When the peer's first bytes arrive, the
+    /// stream writes that choice back into the cell, so that the connector keeps an address that works.
     unconfirmed_choice: Option<(&'a Cell<AddressChoice>, AddressChoice)>,
 }
 
@@ -133,7 +135,8 @@ impl Write for EmbassyStream<'_, '_> {
 
 impl Drop for EmbassyStream<'_, '_> {
     fn drop(&mut self) {
-        // After a FIN, the socket would be busy until the peer has closed too, which a dead one never does.
+        // Send an RST rather than a FIN. After a FIN, the socket would stay busy until the peer closes too, which a dead peer
+        // never does.
         self.socket.abort();
     }
 }

@@ -82,7 +82,7 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
 
     async fn connect(&mut self, _socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
         let choice = self.choice;
-        // The choice changes first and is restored on success, because a timeout drops this future.
+        // Move on to the next choice now, and undo that on success. A timeout drops this future, so no code would run after it.
         self.choice = choice.next();
         let ip = self.resolve(address.host, choice).await;
         let ip = ip.filter(|ip| self.has_ipv6 || ip.is_ipv4()).ok_or(NetworkError::Resolve)?;
@@ -94,8 +94,8 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
 
 /// Selects one of a host's IP addresses. A connector keeps its choice for as long as connecting succeeds.
 ///
-/// The sequence of choices is pseudorandom. All hosts share the sequence, so with a counter, each host could get the same
-/// address at every attempt.
+/// After a failure, the next choice is pseudorandom. A counter would not do: all hosts share one sequence, so when the client
+/// tries its hosts in turn, each host could get the same address at every attempt.
 #[derive(Clone, Copy)]
 pub(super) struct AddressChoice(u32);
 
@@ -129,8 +129,8 @@ const MAX_SLEEP_MS: u64 = 3_600_000;
 
 /// The network of the async clients on a device.
 ///
-/// It reads from all sockets at once, but connects and writes to one at a time. Dropping a client's future during a
-/// connect restarts the attempt. During a write it closes the connection, unless the network is
+/// It reads from all sockets at once, but connects and writes to one at a time. Dropping a client's future during a connect
+/// restarts the attempt. Dropping it during a write closes the connection, unless the network is
 /// [`unbuffered`](Self::unbuffered). The client recovers as from any other broken connection.
 pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
     sockets: [Option<EmbeddedSocket<C::Stream>>; SOCKETS],
@@ -143,7 +143,8 @@ pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
 /// A connected socket.
 struct EmbeddedSocket<S> {
     stream: S,
-    /// `embedded-io-async` cannot wait without reading, so `wait` reads one byte ahead.
+    /// The byte or error that `wait` has read ahead, which the next read returns. `embedded-io-async` cannot wait for data
+    /// without reading it.
     peeked: Option<Result<u8, NetworkError>>,
     /// Whether a write has started and not succeeded. The stream is then in an unknown state, and cannot be used again.
     has_unfinished_write: bool,
@@ -155,8 +156,8 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS
         EmbeddedNetwork { sockets: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered: false }
     }
 
-    /// Promises that `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
-    /// Cancellation then keeps the connection, and a call's time limit also ends its wait for a write.
+    /// Promises that the stream's `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
+    /// Canceling a call then keeps the connection open, and a call's timeout also applies while a write is blocked.
     #[must_use]
     pub const fn unbuffered(mut self) -> Self {
         self.is_unbuffered = true;
@@ -241,7 +242,7 @@ impl<S: Write> EmbeddedSocket<S> {
         for piece in pieces {
             let len = transferred_len(self.stream.write(piece).await)?;
             if is_unbuffered {
-                return Ok(len); // canceling a second write would lose this count
+                return Ok(len); // if a second write were canceled, the caller would never learn of these bytes
             }
             total += len;
             if len < piece.len() {
@@ -254,7 +255,8 @@ impl<S: Write> EmbeddedSocket<S> {
     }
 }
 
-/// Waits for one byte or an error, and keeps it for the next read. Never ends if the socket is closed or already has one.
+/// Waits for one byte or an error, and stores it in `peeked` for the next read. Stays pending forever if the socket is closed, or
+/// if `peeked` is already set.
 async fn peek_byte<S: Read>(entry: &mut Option<EmbeddedSocket<S>>) {
     let Some(entry @ EmbeddedSocket { peeked: None, .. }) = entry else { return pending().await };
     let mut byte = 0;
@@ -273,7 +275,7 @@ fn usable_socket<S>(
         .ok_or(NetworkError::Other)
 }
 
-/// The result of a `select` between an operation and its timer.
+/// Converts the result of a `select` between an operation and its timer. If the timer came first, the result is `TimedOut`.
 fn or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
     match raced {
         Either::First(result) => result,

@@ -11,10 +11,10 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::{format, vec};
 
-/// A sector holds the largest record that a broker accepts by default.
+/// A sector is large enough for the largest record that a broker accepts by default.
 const SECTOR_LEN: u32 = 2 << 20;
 
-/// The bytes of each write that fills a new file.
+/// The size of the chunks in which a new file is filled with zeros, and in which an unfinished file is checked.
 const FILL_LEN: usize = 64 << 10;
 
 /// A locked file of fixed size, as the storage of an outbox. Its calls block, also in an async outbox.
@@ -25,7 +25,8 @@ const FILL_LEN: usize = 64 << 10;
 pub struct FileStorage {
     file: File,
     sectors: u32,
-    /// Whether the kernel's cache may have bytes that the disk lacks.
+    /// Whether the page cache may contain bytes that are not on the disk. This is possible after opening the file, and after a
+    /// failed write or sync. On Linux and Android, the next successful sync drops the file's cached pages.
     has_doubtful_cache: bool,
     /// Whether the kernel may read ahead.
     #[cfg_attr(
@@ -42,8 +43,8 @@ impl FileStorage {
     /// The smallest size: four sectors, of which two hold records.
     pub const MIN_LEN: u64 = 4 * Self::SECTOR_LEN;
 
-    /// Opens and locks a file. If it is missing or empty, this creates it with `len` bytes, rounded down to whole sectors.
-    /// An existing one keeps its size. An empty one is filled in place, so it keeps its owner, mode and links.
+    /// Opens and locks a file. If the file is missing or empty, this creates it with `len` bytes, rounded down to whole sectors.
+    /// An existing outbox keeps its size. An empty file is filled in place, so it keeps its owner, mode and links.
     ///
     /// Creating writes all bytes once. On a file system that overwrites in place, such as ext4, the outbox then needs no
     /// more space, and a sync writes no metadata. On a copy-on-write one, such as btrfs or ZFS, any write can still fail
@@ -91,7 +92,7 @@ impl FileStorage {
         position(self.sectors, 0)
     }
 
-    /// Passes on the result of a write or sync. After a failure, the kernel's cache may differ from the disk.
+    /// Returns the result of a write or sync unchanged. After a failure, it notes that the page cache may differ from the disk.
     fn track_failure(&mut self, result: io::Result<()>) -> io::Result<()> {
         self.has_doubtful_cache |= result.is_err();
         result
@@ -104,7 +105,8 @@ fn position(sector: u32, offset: u32) -> u64 {
 }
 
 fn is_deleted(file: &File) -> io::Result<bool> {
-    // Once a file's timestamps have been read, Linux updates the inode at the next write, which slows a small sync by a third.
+    // `statx` can ask for the link count alone, whereas `metadata` also reads the timestamps. Once they have been read, Linux
+    // updates the inode at the next write, which slows a small sync by a third.
     #[cfg(target_os = "linux")]
     if let Ok(found) = rustix::fs::statx(file, "", rustix::fs::AtFlags::EMPTY_PATH, rustix::fs::StatxFlags::NLINK) {
         return Ok(found.stx_nlink == 0);
@@ -126,7 +128,7 @@ fn open_locked(path: &Path) -> io::Result<File> {
         if !locked.is_file() {
             return Err(io::Error::new(ErrorKind::InvalidInput, "it is not a regular file"));
         }
-        // The last owner of the lock may have replaced the file.
+        // The lock's previous holder may have deleted or replaced the file since it was opened here. In that case, try again.
         if fs::metadata(path).is_ok_and(|current| (current.dev(), current.ino()) == (locked.dev(), locked.ino())) {
             return Ok(file);
         }
@@ -158,8 +160,8 @@ fn is_unfinished(file: &File) -> io::Result<bool> {
     }
 }
 
-/// Creates the file's contents. The file is one byte too long until the zeros are durable, so a
-/// crash cannot leave an outbox with holes.
+/// Fills a new file with zeros, and syncs the file and its directory. Until the zeros are durable, the file is one byte too long,
+/// which marks it as unfinished. So a crash cannot leave a sparse file that passes for an outbox.
 fn fill_with_zeros(file: &File, path: &Path, len: u64) -> io::Result<()> {
     if len < FileStorage::MIN_LEN {
         let message = format!("an outbox needs at least {} bytes, not {len}", FileStorage::MIN_LEN);
@@ -186,7 +188,8 @@ impl Storage for FileStorage {
     }
 
     async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> io::Result<()> {
-        // A sector's last header and the next one's first are neighbors, which the kernel would mistake for sequential reading.
+        // Turn read-ahead off for small reads. One sector's last header is adjacent to the next sector's first header, so the
+        // kernel would mistake reading the headers for a sequential scan.
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if self.reads_ahead != (bytes.len() > 4096) {
             self.reads_ahead = !self.reads_ahead;
@@ -197,7 +200,7 @@ impl Storage for FileStorage {
     }
 
     async fn write(&mut self, sector: u32, offset: u32, bytes: &[u8]) -> io::Result<()> {
-        // A write into a page that is not cached would have to wait for a read.
+        // Prefetch the sector at its first write, because a partial write to an uncached page has to wait until the page is read.
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if offset == 0 {
             let len = core::num::NonZeroU64::new(Self::SECTOR_LEN);
@@ -216,6 +219,7 @@ impl Storage for FileStorage {
             return Err(io::Error::new(ErrorKind::NotFound, "the outbox's file has been deleted"));
         }
         // Linux marks the pages of a failed sync as clean and keeps them, so the next sync succeeds without writing them.
+        // Dropping the cached pages makes later reads return what is really on the disk.
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if self.has_doubtful_cache {
             rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed)?;

@@ -13,7 +13,7 @@ use embedded_storage_async::nor_flash as asynchronous;
 /// Smaller pages are grouped into sectors of at least this length.
 const MIN_SECTOR_LEN: u32 = 1024;
 
-/// Each write is read back in pieces of this length. Unaligned reads also use them.
+/// The size of the stack buffer through which a write is read back for verification, and through which unaligned reads go.
 const PIECE_LEN: usize = 32;
 
 /// Why an operation on flash failed. `E` is the driver's error.
@@ -38,7 +38,7 @@ impl<E: fmt::Debug> fmt::Display for FlashError<E> {
 
 impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
 
-/// The sectors of an outbox within a flash.
+/// The range of flash addresses that an outbox uses, divided into sectors.
 #[derive(Clone, Copy, Debug)]
 struct Region {
     start: u32,
@@ -83,7 +83,7 @@ impl Region {
     }
 }
 
-/// Converts a driver's smallest write, which is the outbox's unit. An absurd length becomes 0, which the outbox refuses.
+/// Converts a driver's write or read size to `u32`. A size that does not fit becomes 0, which the outbox refuses as a write unit.
 #[allow(clippy::cast_possible_truncation, reason = "it is checked")]
 const fn unit_len(write_len: usize) -> u32 {
     if write_len as u64 > u32::MAX as u64 { 0 } else { write_len as u32 }
@@ -97,8 +97,9 @@ macro_rules! flash {
     ($(#[$doc:meta])* $name:ident, $traits:ident $(, $await:ident)?) => {
         $(#[$doc])*
         ///
-        /// It writes each word once between two erases, which suits flash with ECC, and reads each write back. A word that a
-        /// power cut has torn has to read as some bytes: the driver must not turn an ECC fault into an error or a reset.
+        /// It writes each word only once between two erases, which suits flash with ECC, and it reads each write back. If a power
+        /// cut has torn a word, reading that word must still succeed, with any contents: the driver must not turn an ECC fault
+        /// into an error or a reset.
         #[derive(Debug)]
         pub struct $name<F> {
             flash: F,
@@ -106,13 +107,14 @@ macro_rules! flash {
         }
 
         impl<F: $traits::NorFlash> $name<F> {
-            /// Uses a range of addresses, which starts at a page and has at least four whole sectors. A sector is a page, or
-            /// as many as make 1 KiB.
+            /// Uses a range of addresses, which must start at a page boundary and consist of at least four whole sectors. A
+            /// sector is one page, or as many pages as it takes to reach 1 KiB.
             pub fn new(flash: F, range: Range<u32>) -> Self {
                 Self::with_sector_len(flash, range, MIN_SECTOR_LEN)
             }
 
-            /// Like [`new`](Self::new), with sectors of at least `min_len` bytes for larger records. It cannot change later.
+            /// Like [`new`](Self::new), with sectors of at least `min_len` bytes for larger records. The sector length cannot
+            /// change later.
             pub fn with_sector_len(flash: F, range: Range<u32>, min_len: u32) -> Self {
                 let sizes =
                     FlashDriverSizes { read_len: F::READ_SIZE, write_len: F::WRITE_SIZE, page_len: F::ERASE_SIZE };
@@ -120,7 +122,7 @@ macro_rules! flash {
                 $name { flash, region }
             }
 
-            /// Checks the range. Without this, the outbox refuses any mistake in it as [`Invalid::Geometry`].
+            /// Checks the range. Without this check, the outbox reports every mistake in the range as [`Invalid::Geometry`].
             ///
             /// # Errors
             ///
@@ -153,7 +155,7 @@ macro_rules! flash {
             type Error = FlashError<F::Error>;
 
             fn geometry(&self) -> Geometry {
-                // What is constant here costs no code in the outbox.
+                // A constant unit length lets the compiler remove the outbox's code for other lengths.
                 let unit_len = const { unit_len(F::WRITE_SIZE) };
                 Geometry::new(Medium::Flash, self.region.sectors.unwrap_or(0), self.region.sector_len, unit_len)
             }

@@ -10,11 +10,13 @@ use core::task::Poll;
 use core::time::Duration;
 use kafka_view::compression::Decompressor;
 
-/// While the application receives buffered records, the consumer runs a step this often, for its heartbeats and commits.
+/// While the application receives buffered records, which needs no I/O, the consumer still runs a step this often, so that
+/// heartbeats and commits are sent.
 const MAX_STEP_INTERVAL_MS: u64 = 10;
 
-/// A call waits for this many times `request_timeout_ms`. The longer limit allows for one lost request.
+/// The timeout for joining the group, as a multiple of `request_timeout_ms`.
 const JOIN_TIMEOUT_FACTOR: u64 = 1;
+/// The timeout for committing and closing, as a multiple of `request_timeout_ms`. It leaves time to retry one lost request.
 const COMMIT_TIMEOUT_FACTOR: u64 = 2;
 
 /// An async member of a consumer group.
@@ -91,7 +93,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         self.machine.take_record()
     }
 
-    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
+    /// Same as [`recv`](Self::recv), but returns `None` after the timeout, even during an outage (see `last_error`).
     ///
     /// # Errors
     ///
@@ -115,7 +117,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         self.machine.take_event()
     }
 
-    /// Same as [`recv_event`](Self::recv_event), but returns `None` after a time.
+    /// Same as [`recv_event`](Self::recv_event), but returns `None` after the timeout.
     ///
     /// # Errors
     ///
@@ -240,7 +242,8 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         self.machine.poll_ready().is_ready() && self.has_stepped_recently()
     }
 
-    /// This reads the clock for every record, because the application may have spent a long time on the previous one.
+    /// Whether the latest step was less than `MAX_STEP_INTERVAL_MS` ago. The clock is read for every record, because the
+    /// application may have spent a long time on the previous record.
     fn has_stepped_recently(&mut self) -> bool {
         self.network.now().uptime() < self.machine.context().now() + MAX_STEP_INTERVAL_MS
     }

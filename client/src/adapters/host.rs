@@ -15,10 +15,11 @@ use std::vec::Vec;
 /// The longest single wait. It keeps distant deadlines within the range of timers.
 const MAX_WAIT_MS: u64 = 3_600_000;
 
-/// A connection that ends sooner may have led to a broken or a wrong broker.
+/// A connection must last this long to count as healthy. If it ends sooner, its IP address may belong to a broken or a wrong
+/// broker, and becomes a suspect.
 const MIN_HEALTHY_CONNECTION_MS: u64 = 60_000;
 
-/// The networks of hosts have as many sockets as any client uses.
+/// The number of sockets that a host's network offers. It is more than any client uses.
 pub(super) const SOCKETS: usize = u16::MAX as usize;
 
 const MAX_SUSPECTS: usize = 64;
@@ -36,12 +37,12 @@ pub(super) struct HostServices {
     warnings: Vec<(String, u64)>,
 }
 
-/// The clocks of a network. A clone has the same uptime.
+/// The wall clock and the uptime of a network. A clone counts its uptime from the same start.
 #[derive(Clone)]
 pub(crate) struct HostClock {
     start: Instant,
     latest: Time,
-    /// The millisecond of the wall clock in which `latest` was read.
+    /// The wall-clock times during which `latest` is reused: from its reading until the end of that millisecond.
     valid_during: core::ops::Range<SystemTime>,
 }
 
@@ -60,13 +61,15 @@ impl TlsSession {
     }
 }
 
-/// The IP addresses whose connections failed early, oldest first.
+/// The IP addresses to try last, because their latest connection ended early or never received anything. The oldest entry is
+/// first.
 ///
-/// An address can accept connections and still be useless, so trying the others only after a refusal is not enough.
+/// An address can accept connections and still be useless. So it is not enough to move on to a host's next address when a connect
+/// is refused.
 #[derive(Clone, Default)]
 pub(super) struct SuspectAddresses(Vec<SocketAddr>);
 
-/// What decides whether a connection's IP address becomes a suspect when the connection ends.
+/// The facts about a connection that decide, when it ends, whether its IP address becomes a suspect.
 #[derive(Default)]
 pub(super) struct ConnectionHistory {
     /// The peer's IP address, once the socket is connected.
@@ -76,7 +79,7 @@ pub(super) struct ConnectionHistory {
 }
 
 impl SuspectAddresses {
-    /// The order in which to try a host's addresses: the resolver's, but with the suspects last.
+    /// Returns a host's addresses in the order in which to try them: the resolver's order, but with the suspects last.
     pub fn sort(&self, addresses: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
         let mut addresses = Vec::from_iter(addresses);
         addresses.sort_by_key(|address| self.0.iter().position(|suspect| suspect == address));
@@ -97,7 +100,7 @@ impl SuspectAddresses {
 }
 
 impl HostClock {
-    /// Reads the wall clock, and the monotonic one only once per millisecond.
+    /// Returns the current time. Each call reads the wall clock, but the monotonic clock is read only once per millisecond.
     #[inline]
     pub fn now(&mut self) -> Time {
         let wall = SystemTime::now();
@@ -115,7 +118,7 @@ impl HostClock {
         self.latest = Time::new(uptime_ms, unix.and_then(|unix| unix.as_millis().try_into().ok()));
     }
 
-    /// How long to wait for a deadline.
+    /// Returns how long to wait for a deadline, at most `MAX_WAIT_MS`. It also makes the next `now` read both clocks.
     pub fn time_until(&mut self, deadline_ms: u64) -> Duration {
         self.read_clocks(SystemTime::now());
         // The next `now` must see the time that the wait took, even if the wall clock is stopped.
@@ -153,14 +156,16 @@ impl HostServices {
 
     pub fn entropy(&mut self) -> [u8; 32] {
         let entropy = self.entropy;
-        // The source worked in `new`. Should it fail later, the next client still gets other secret bytes.
+        // Prepare the bytes for the next client. `getrandom` worked in `new`. If it fails now, derive them from the current
+        // bytes, so that they are still secret and different.
         if getrandom::getrandom(&mut self.entropy).is_err() {
             self.entropy = entropy.map(|byte| byte.wrapping_add(1));
         }
         entropy
     }
 
-    /// Updates the suspects after a connection has ended.
+    /// Judges a connection that has ended. Its IP address is cleared if the connection was healthy, and otherwise becomes a
+    /// suspect.
     pub fn on_closed(&mut self, history: &ConnectionHistory) {
         let Some(address) = history.address else { return };
         let was_healthy =
@@ -172,11 +177,12 @@ impl HostServices {
         }
     }
 
-    /// Keeps an error with the peer's address for `last_error`, and returns its class.
+    /// Stores an error in `last_error`, together with the peer's address, and converts it to a `NetworkError`. It also logs the
+    /// details of errors that the `NetworkError` does not explain.
     pub fn record_error(&mut self, peer: &str, error: io::Error) -> NetworkError {
         let kind = error.kind();
         let error = PeerError { peer: peer.into(), source: error };
-        // The client's own warning names only the class, which says little for these three.
+        // The client's own warning names only the `NetworkError`, which says little for these three variants.
         #[cfg(feature = "log")]
         if matches!(classify(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
             let text = std::format!("{error}");
@@ -187,7 +193,7 @@ impl HostServices {
         classify(kind)
     }
 
-    /// Returns whether to log this text as a warning. The same text is then refused for a while.
+    /// Returns whether to log this text as a warning, which is allowed once per `WARNING_INTERVAL_MS` for each text.
     #[cfg(feature = "log")]
     fn admit_warning(&mut self, text: &str) -> bool {
         let now = self.clock.now().uptime_ms;

@@ -18,8 +18,10 @@ use tokio::task::{Id, JoinSet};
 /// Kafka's default lock duration. It applies until a broker has reported the actual one.
 const DEFAULT_LOCK_MS: u32 = 30_000;
 
-/// A job's first renewal comes after this fraction of a lock, because a prefetched record may have only a sixteenth left.
+/// A job's lock is first renewed after the lock duration divided by this number. The renewal comes so early because a prefetched
+/// record may have only a sixteenth of its lock duration left when its job starts.
 const FIRST_RENEWAL_DIVISOR: u32 = 32;
+/// After its first renewal, a lock is renewed this many times per lock duration.
 const RENEWALS_PER_LOCK: u32 = 3;
 
 /// The jobs that have been spawned, and whose records are not acknowledged yet.
@@ -37,7 +39,7 @@ struct RunningJob {
     renew_at: Option<Instant>,
 }
 
-/// What has ended one wait of [`ShareConsumer::serve`].
+/// The event that wakes the loop of [`ShareConsumer::serve`].
 enum ServeEvent {
     JobFinished(Receipt, AcknowledgeType),
     /// The application has asked to stop, or the consumer has failed.
@@ -49,9 +51,9 @@ enum ServeEvent {
 impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// Runs up to `limit` jobs at a time, each in a tokio task, and renews their locks for as long as they take.
     ///
-    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record; one
-    /// that panics releases it. Once `stop` is ready, the running jobs finish and this returns. Then
-    /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this aborts the jobs.
+    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. If a job
+    /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Then
+    /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this method aborts the jobs.
     ///
     /// For long jobs, set [`max_records`](crate::share::ShareConfig::max_records) to 1, so that no records wait here while
     /// other members are idle.
@@ -74,7 +76,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         }
         let mut stop = pin!(stop);
         let mut jobs = RunningJobs::default();
-        // Once this is set, no job starts, and the call returns it when the last job has finished.
+        // Once this result is set, no new job starts. It is returned when the last running job has finished.
         let mut final_result = None;
         loop {
             if let Some(result) = final_result {
@@ -87,6 +89,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
             let timeout = jobs.time_until_renewal();
             let is_stopping = final_result.is_some();
             let can_start_job = !is_stopping && jobs.running.len() < limit;
+            // Receives a record and creates its job. If no job may start, this only keeps the consumer running.
             let next_job = async {
                 if !can_start_job {
                     self.run_for(timeout).await?;
@@ -95,11 +98,11 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 let record = self.recv_timeout(timeout).await?;
                 Ok(record.map(|record| (record.receipt, start(record))))
             };
-            let interruption = |context: &mut Context<'_>| match jobs.poll_finished(context) {
+            let poll_job_end_or_stop = |context: &mut Context<'_>| match jobs.poll_finished(context) {
                 Poll::Pending if !is_stopping => stop.as_mut().poll(context).map(|_| ServeEvent::Stop(Ok(()))),
                 finished => finished,
             };
-            let event = match run_unless_interrupted(interruption, next_job).await {
+            let event = match run_unless_interrupted(poll_job_end_or_stop, next_job).await {
                 Ok(Ok(Some((receipt, job)))) => {
                     let renew_at = Some(Instant::now() + self.lock_duration() / FIRST_RENEWAL_DIVISOR);
                     let task = jobs.tasks.spawn(job).id();
@@ -136,7 +139,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         let receipts = Vec::from_iter(due.iter().map(|job| job.receipt));
         let are_all_renewed = self.renew_all(receipts).await.is_ok();
         for job in due {
-            // One lost lock fails the renewals of its whole partition, so each is then repeated alone.
+            // One lost lock fails all renewals of its partition. So after a failure, each lock is renewed separately.
             let result = if are_all_renewed { Ok(()) } else { self.renew(job.receipt).await };
             job.renew_at = result.ok().map(|()| now + self.lock_duration() / RENEWALS_PER_LOCK);
             match result {
@@ -160,7 +163,7 @@ impl RunningJobs {
         }
     }
 
-    /// Removes a job that has finished. If the job has panicked, its record is to be released.
+    /// Removes one finished job, and returns how to acknowledge its record. The record of a job that panicked is to be released.
     fn poll_finished(&mut self, context: &mut Context<'_>) -> Poll<ServeEvent> {
         let Poll::Ready(Some(result)) = self.tasks.poll_join_next_with_id(context) else { return Poll::Pending };
         let (task, kind) = result.unwrap_or_else(|error| (error.id(), AcknowledgeType::RELEASE));
@@ -172,13 +175,16 @@ impl RunningJobs {
     }
 }
 
-/// Runs `future`. If `interruption` is ready first, this drops the future, and returns the interruption's value as `Err`.
+/// Races `future` against an interruption, like a biased `select!` with two branches.
+///
+/// On each wake-up, `poll_interruption` is polled first. If it is ready, `future` is dropped, and the interruption's value is
+/// returned as `Err`, which does not mean a failure. If `future` finishes first, its output is returned as `Ok`.
 async fn run_unless_interrupted<T, E>(
-    mut interruption: impl FnMut(&mut Context<'_>) -> Poll<E>,
+    mut poll_interruption: impl FnMut(&mut Context<'_>) -> Poll<E>,
     future: impl Future<Output = T>,
 ) -> Result<T, E> {
     let mut future = pin!(future);
-    poll_fn(|context| match interruption(context) {
+    poll_fn(|context| match poll_interruption(context) {
         Poll::Ready(event) => Poll::Ready(Err(event)),
         Poll::Pending => future.as_mut().poll(context).map(Ok),
     })

@@ -11,7 +11,7 @@ pub(super) const IS_SUPPORTED: bool =
 /// Turns on TCP keepalive as the built-in networks do, for a [connector](super::TokioNetwork::with_connector) of your own.
 /// You can then raise [`max_idle_ms`](crate::Config::max_idle_ms).
 ///
-/// The first probe leaves after 160 s of silence, and a dead connection fails 20 s later. This does nothing on systems other
+/// The first probe is sent after 160 s of silence, and a dead connection fails 20 s later. This does nothing on systems other
 /// than Linux, Android, FreeBSD, macOS and Windows.
 ///
 /// # Errors
@@ -22,7 +22,8 @@ pub fn enable_keepalive(stream: &tokio::net::TcpStream) -> io::Result<()> {
     enable(&stream.into())
 }
 
-/// Turns on keepalive. Its times add up to the default `max_idle_ms`, so a dead connection lasts no longer than without it.
+/// Turns on keepalive. The idle time and the probes add up to the default `max_idle_ms`, so a dead connection is detected by the
+/// time that the client would have closed it as idle without keepalive.
 #[cfg(any(target_os = "android", target_os = "freebsd", target_os = "linux", target_os = "macos", windows))]
 pub(super) fn enable(socket: &SockRef<'_>) -> io::Result<()> {
     use core::time::Duration;

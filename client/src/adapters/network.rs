@@ -12,7 +12,7 @@ use crate::time::Time;
 pub trait Network {
     /// The number of sockets. A client with `Memory::on_heap` uses up to 128 of them, if it needs that many brokers.
     ///
-    /// The default stands for an unknown number. A client then uses at most the `SOCKETS` in the type of its `Memory`.
+    /// The default means that the number is unknown. A client then uses at most the `SOCKETS` in the type of its `Memory`.
     const SOCKETS: usize = usize::MAX;
 
     /// Reads the clocks.
@@ -38,8 +38,8 @@ pub trait Network {
 
     /// Whether a [`write`](Self::write) that fails with [`NetworkError::TimedOut`] has written nothing, and can be repeated.
     ///
-    /// A call with a time limit then passes its own deadline to `write`, and leaves the rest to the next call. This
-    /// matters only for a network whose `write` waits.
+    /// If so, a client's method with a timeout passes its own deadline to `write`, and the application's next call writes the
+    /// remaining bytes. This matters only for a network whose `write` waits.
     fn can_resume_writes(&self) -> bool {
         false
     }
@@ -80,7 +80,8 @@ pub trait Blocking {}
 
 impl<N: Blocking> Blocking for &mut N {}
 
-/// Lends a network to a client, so that the network outlives a failed `connect`. The sockets stay open when the client is dropped.
+/// Lets a client borrow a network, so that you still have the network if the client's `connect` fails. The sockets stay open when
+/// the client is dropped.
 impl<N: Network> Network for &mut N {
     const SOCKETS: usize = N::SOCKETS;
 

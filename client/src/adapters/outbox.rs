@@ -11,11 +11,11 @@ use core::time::Duration;
 
 /// An async outbox: a producer whose queue is on flash or disk, and survives power cuts.
 ///
-/// [`send`](Self::send) and [`sync`](Self::sync) use only the storage, unless that is full. Records are forwarded during
+/// [`send`](Self::send) and [`sync`](Self::sync) use only the storage, unless the storage is full. Records are forwarded during
 /// [`run_for`](Self::run_for) and [`flush`](Self::flush). Dropping it loses no confirmed record.
 ///
-/// Any call can be canceled. If it was waiting for the storage, the next one reads that again, and the next `sync` reports
-/// the records that were not confirmed.
+/// Any call can be canceled. If the call was waiting for the storage, the next call reads the storage again, and the next `sync`
+/// reports the records that were not confirmed.
 pub struct Outbox<'m, S: Storage, N, H = ()> {
     machine: outbox::Outbox<'m, S, H>,
     network: N,
@@ -24,7 +24,7 @@ pub struct Outbox<'m, S: Storage, N, H = ()> {
 /// What a call waits for.
 #[derive(Clone, Copy, PartialEq)]
 enum OutboxWaitCondition {
-    /// The outbox has done any work on the storage, which may have made room for a record.
+    /// The outbox has done some work on the storage, which may have made room for a record.
     StorageWork,
     /// All records are forwarded.
     Empty,
@@ -97,7 +97,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The record is invalid or can never fit, or the storage has failed. Or it is full, and its records are
+    /// The record is invalid or can never fit, the storage has failed, or the storage is full and its records are
     /// [held](OutboxError::Held). The outbox stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), OutboxError<S::Error>> {
         let mut held_since = NEVER;
@@ -126,15 +126,16 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The storage has failed or is no outbox. After a failure with records that were not synced, one call also fails with
-    /// [`OutboxError::Unconfirmed`].
+    /// The storage has failed or does not contain an outbox. If a failure has hit records that were not synced, one call also
+    /// fails with [`OutboxError::Unconfirmed`].
     pub fn sync(&mut self) -> impl Future<Output = Result<(), OutboxError<S::Error>>> {
         self.machine.sync()
     }
 
     /// Forwards for a time, whenever the cluster is reachable. `run_for(Duration::MAX)` can wait in a `select!`.
     ///
-    /// With a storage that is really async, prefer short calls: canceling one during its I/O costs as much as a start.
+    /// If the storage is really async, prefer short calls. Canceling a call during storage I/O makes the outbox read the storage
+    /// again, which costs as much as opening it.
     ///
     /// # Errors
     ///
@@ -146,7 +147,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.run(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
     }
 
-    /// Confirms the accepted records, and forwards until none waits. It waits through any outage.
+    /// Confirms the accepted records, and forwards until no record is left. It waits through any outage.
     ///
     /// # Errors
     ///
@@ -162,8 +163,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 
     /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether the round has ended.
     ///
-    /// Call it before a planned shutdown. The next start then has nothing to send again, and so no possible duplicates.
-    /// A paused outbox returns at once.
+    /// Call it before a planned shutdown. The next start then has nothing to send again, so it cannot cause duplicates. A paused
+    /// outbox returns at once.
     ///
     /// # Errors
     ///
@@ -180,16 +181,16 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.machine.status(self.network.now())
     }
 
-    /// Forwards only to this cluster from now on, or to the next that answers. See [`outbox::Outbox::bind`].
+    /// Forwards only to this cluster from now on. `None` selects the next cluster that answers. See [`outbox::Outbox::bind`].
     ///
     /// # Errors
     ///
-    /// The storage has failed or is no outbox.
+    /// The storage has failed or does not contain an outbox.
     pub async fn bind(&mut self, cluster_id: Option<&str>) -> Result<(), OutboxError<S::Error>> {
         self.machine.bind(cluster_id).await
     }
 
-    /// Gives up the record that holds the queue. See [`outbox::Outbox::refuse_next`].
+    /// Gives up the record that blocks the queue. See [`outbox::Outbox::refuse_next`].
     pub fn refuse_next(&mut self) -> bool {
         self.machine.refuse_next()
     }
@@ -220,7 +221,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 
     /// Forwards records until the condition holds, or until the deadline.
     ///
-    /// `held_since` is the uptime since which the application's call has seen an obstacle that needs an operator, or `NEVER`.
+    /// `held_since` is the uptime at which the application's call first saw an obstacle that needs an operator, or `NEVER`. The
+    /// caller owns it, because `send_record` calls this function repeatedly, and the grace period must not restart each time.
     async fn run(
         &mut self,
         condition: OutboxWaitCondition,
@@ -228,7 +230,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         held_since: &mut u64,
     ) -> Result<(), OutboxError<S::Error>> {
         self.machine.set_settling(condition == OutboxWaitCondition::Settled);
-        // These calls have no deadline, so they would otherwise wait for the operator forever.
+        // `send_record` and `flush` have no deadline. They fail if the records are held, or they could wait for an operator
+        // forever.
         let fails_when_held = matches!(condition, OutboxWaitCondition::StorageWork | OutboxWaitCondition::Empty);
         let mut phase = CallPhase::First;
         loop {
@@ -267,14 +270,18 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     }
 }
 
-/// Fails if an obstacle that needs an operator has outlasted its grace period. Otherwise returns when it will have, or `NEVER`.
+/// Tracks in `held_since` how long the outbox has had an obstacle that needs an operator, and fails once the grace period is
+/// over.
+///
+/// Otherwise returns the uptime at which the grace period ends, or `NEVER` if there is no such obstacle.
 fn check_obstacle<S: Storage>(
     outbox: &outbox::Outbox<'_, S, impl Handler>,
     held_since: &mut u64,
     now: Time,
 ) -> Result<u64, OutboxError<S::Error>> {
     let Some(OperatorObstacle { obstacle, grace_period_ms }) = operator_obstacle(outbox) else {
-        // An outage does not restart the timer, because a wrong password can alternate with a dead bootstrap address.
+        // Only the absence of any obstacle restarts the grace period. An outage does not, because attempts can alternate between
+        // a broker that refuses the password and a bootstrap address that is down.
         if outbox.obstacle().is_none() {
             *held_since = NEVER;
         }
@@ -292,7 +299,7 @@ struct OperatorObstacle {
     grace_period_ms: u32,
 }
 
-/// Returns the outbox's obstacle, unless that is only an outage.
+/// Returns the outbox's obstacle with its grace period. Returns `None` if there is no obstacle, or only an outage.
 fn operator_obstacle(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) -> Option<OperatorObstacle> {
     let config = outbox.config();
     let obstacle = outbox.obstacle()?;
@@ -302,7 +309,7 @@ fn operator_obstacle(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) ->
         Obstacle::Paused => 0,
         // A missing topic may be about to be created.
         Obstacle::Fault(error) if error.is_retriable() => config.request_timeout_ms,
-        // The cause may have been repaired since the last attempt.
+        // The cause may have been repaired since the last attempt, so leave time for a retry.
         _ => config.max_backoff_ms.saturating_mul(2),
     };
     Some(OperatorObstacle { obstacle, grace_period_ms })

@@ -9,8 +9,8 @@ use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
-/// How often a record that waits for memory is offered again, even if no batch has left. The record may also get memory
-/// because its leader has become reachable.
+/// How often a `send` that waits for memory tries again, even if no batch has left its queue. The retry is needed because a
+/// record may also get memory once its leader has become reachable.
 pub(crate) const SEND_RETRY_MS: u64 = 1000;
 
 /// An async producer.
@@ -126,9 +126,10 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.send_when_possible(|machine, now| machine.send(record, now)).await
     }
 
-    /// Queues records that are at hand, and reads the clock once per batch instead of once per record.
+    /// Queues records that are already available, and reads the clock once per batch instead of once per record.
     ///
-    /// After an error or a cancellation, all records taken from the iterator are accepted, except the last.
+    /// After an error or a cancellation, every record that was taken from the iterator has been accepted, except the last one
+    /// taken.
     ///
     /// # Errors
     ///
@@ -145,7 +146,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         Ok(())
     }
 
-    /// Queues a [finished batch](producer::Producer::send_batch), as [`send_record`](Self::send_record) does a record.
+    /// Like [`send_record`](Self::send_record), but queues a [finished batch](producer::Producer::send_batch).
     ///
     /// # Errors
     ///
@@ -200,7 +201,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    /// Does the I/O that is due, and calls `send` until the memory has room.
+    /// Does the I/O that is due, and calls `send`. While `send` fails with `Error::Full`, this waits for memory and calls it
+    /// again.
     ///
     /// All waiting comes before the record is accepted, so a canceled call has never queued its record.
     async fn send_when_possible(
@@ -251,15 +253,17 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
             }
             is_reached.then_some(Ok(()))
         };
-        // A flush ends at the delivery timeout. Other calls let a slow connect finish, because later records need it.
-        let io_deadline =
+        // A flush must end at the delivery timeout, so a blocked connect or write fails then. Other calls let a slow connect
+        // finish, because later records need the connection.
+        let hard_limit =
             move |machine: &producer::Producer<'m>| if is_flush { machine.last_delivery_deadline() } else { NEVER };
-        drive_within(network, machine, deadline, CallPhase::First, io_deadline, check).await.unwrap_or(Ok(()))
+        drive_within(network, machine, deadline, CallPhase::First, hard_limit, check).await.unwrap_or(Ok(()))
     }
 }
 
 impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
-    /// Passes each finished batch to the handler, and counts its records if they are neither stored nor sent again.
+    /// Passes each finished batch to the handler. Adds its records to `undelivered` if they were not stored and will not be sent
+    /// again.
     fn drain_deliveries(&mut self, machine: &mut producer::Producer<'_>) {
         while let Some(mut delivery) = machine.delivery() {
             if let Some(handler) = &mut self.handler {

@@ -24,16 +24,16 @@ pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
     failures: AcknowledgeFailures,
 }
 
-/// The first errors of acknowledgements since the last flush.
+/// The first error of a renewal, and the first error of any other acknowledgement, since the last flush.
 #[derive(Default)]
 struct AcknowledgeFailures {
-    /// The error of a renewal is kept apart, because `renew` returns its own result.
+    /// The error of a renewal is kept separately, because `renew` returns it instead of leaving it to `flush`.
     renewal: Option<Error>,
     other: Option<Error>,
 }
 
 impl AcknowledgeFailures {
-    /// Clears both errors, and returns one of them.
+    /// Clears both errors. Returns `other` if it was set, and otherwise `renewal`.
     fn take(&mut self) -> Option<Error> {
         self.other.take().or(self.renewal.take())
     }
@@ -78,7 +78,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         }
     }
 
-    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
+    /// Same as [`recv`](Self::recv), but returns `None` after the timeout, even during an outage (see `last_error`).
     ///
     /// # Errors
     ///
@@ -121,7 +121,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.acknowledge(receipt, AcknowledgeType::REJECT)
     }
 
-    /// Starts the lock of a record again (KIP-1222), after sending the queued acknowledgements.
+    /// Restarts a record's acquisition lock (KIP-1222), after sending the queued acknowledgements.
     ///
     /// # Errors
     ///
@@ -133,9 +133,11 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Renews several locks together. Fails if any of them is not renewed.
     pub(super) async fn renew_all(&mut self, receipts: impl IntoIterator<Item = Receipt>) -> Result<(), Error> {
-        // A broker fails all acknowledgements of a partition together, so renewals travel alone.
+        // A broker fails all acknowledgements of a partition together. So the queued ones are sent first, separately from the
+        // renewals.
         self.await_acknowledge_results().await;
-        // The error of an earlier renewal is kept for `flush`, so that it cannot be mistaken for the result of this one.
+        // Move an earlier renewal's error to `other`, where `flush` reports it, so that it is not mistaken for this renewal's
+        // result.
         self.failures.other = self.failures.take();
         for receipt in receipts {
             self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
@@ -144,8 +146,9 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.failures.renewal.take().map_or(Ok(()), Err)
     }
 
-    /// Queues an acknowledgement, and waits only while the queue is full. The next `recv` sends it before it returns a record,
-    /// unless recent jobs took under a millisecond. So [`flush`](Self::flush) before a job that may be much slower.
+    /// Queues an acknowledgement, and waits only while the queue is full. The next `recv` sends the acknowledgement before it
+    /// returns a record, unless recent jobs took under a millisecond. So if the next job may be much slower than that, call
+    /// [`flush`](Self::flush) first.
     ///
     /// It is queued if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
@@ -221,12 +224,14 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         !self.is_step_due() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
     }
 
-    /// The consumer measures the time of jobs in its steps, so a step is due whenever the clock has moved.
+    /// Whether the clock has moved since the latest step. A step is then due, because the consumer measures the duration of the
+    /// application's jobs in its steps.
     fn is_step_due(&mut self) -> bool {
         self.network.now().uptime() > self.machine.context().now()
     }
 
-    /// Returns whether a record or an error is ready.
+    /// Drives the consumer until a record or an error is ready. Returns `false` after the timeout, or at once if the consumer is
+    /// closing.
     async fn wait_for_record(&mut self, timeout_ms: u64) -> bool {
         if self.machine.is_closing() {
             return false;
@@ -248,6 +253,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.run(NEVER, |machine| machine.is_flushed())
     }
 
+    /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
     fn run(&mut self, timeout_ms: u64, condition: ShareWaitCondition<'m>) -> impl Future<Output = Option<()>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
         self.run_until(deadline, CallPhase::First, condition)

@@ -1,7 +1,7 @@
 //! A [`Network`] of non-blocking sockets, which the calling thread polls with mio.
 //!
-//! A connect is only started. Later reads and writes complete it, or move on to the host's next IP address. Only `wait` blocks,
-//! apart from DNS lookups.
+//! `connect` only starts an attempt. Later reads and writes complete the attempt, or move on to the host's next IP address. Only
+//! `wait` and DNS lookups block.
 
 use super::host::{
     ConnectionHistory, HostServices, TlsSession, fail_if_zero, insert_socket, io_slices, resolver_error,
@@ -34,20 +34,23 @@ pub struct StdNetwork<S = StdStream> {
     poll: Poll,
     events: Events,
     wrap: StreamWrapper<S>,
-    /// Whether a drained stream has nothing to read until its socket has an event. A wrapped stream may buffer bytes.
+    /// Whether reads from a drained socket can be skipped until mio reports an event for it. This is false for the application's
+    /// own streams, which may buffer bytes that mio does not know about.
     trusts_events: bool,
-    /// The number of times that events were collected.
+    /// The number of times that mio has been polled for events.
     polls: u64,
-    /// Whether a read has collected events that `wait` would otherwise miss.
+    /// Whether a read has collected events from mio since the last `wait`. mio reports an event only once, so the next `wait`
+    /// must not block.
     has_events: bool,
     sockets: Vec<Option<StdSocket<S>>>,
 }
 
-/// Whether a socket may have something to read. A step reads from every socket, and most have nothing.
+/// Whether a socket may have something to read. Each step reads from every socket and most have nothing, so tracking this saves
+/// system calls.
 #[derive(Clone, Copy, PartialEq)]
 enum ReadReadiness {
     MaybeReadable,
-    /// The socket had nothing at its latest read, when the network's `polls` had this value.
+    /// The socket's latest read found nothing. The number is the value of `StdNetwork::polls` at that read.
     Drained(u64),
 }
 
@@ -56,7 +59,7 @@ struct StdSocket<S> {
     host_name: String,
     /// The broker's host and port, for error messages.
     peer: String,
-    /// The socket, until it is connected and becomes the stream.
+    /// The TCP socket while it is connecting. Once it is connected, it is wrapped and moves to `stream`.
     attempt: Option<TcpStream>,
     stream: Option<S>,
     other_addresses: IntoIter<SocketAddr>,
@@ -122,7 +125,8 @@ impl<S: Read + Write> StdNetwork<S> {
         self.sockets.get_mut(socket)?.take_if(|entry| entry.session.is_none())?.stream
     }
 
-    /// Starts to connect to one of the IP addresses that `address` has `resolved` to.
+    /// Starts to connect to one of the broker's IP addresses, which are in `resolved`. Each of them gets an equal share of the
+    /// time until the deadline.
     fn start_connect(
         &mut self,
         socket: usize,
@@ -148,9 +152,10 @@ impl<S: Read + Write> StdNetwork<S> {
         })
     }
 
-    /// Collects the events of all sockets. Returns whether there were any.
+    /// Polls mio for at most `timeout`, and marks each socket with an event as possibly readable. Returns whether there were
+    /// events.
     fn collect_events(&mut self, timeout: Duration) -> bool {
-        // After an interruption, the events come with the next poll.
+        // An error can be ignored: if a signal interrupts this poll, the next poll returns the events.
         let _ = self.poll.poll(&mut self.events, Some(timeout));
         self.polls += 1;
         for event in &self.events {
@@ -161,21 +166,21 @@ impl<S: Read + Write> StdNetwork<S> {
         !self.events.is_empty()
     }
 
-    /// The state of a connected socket.
+    /// The read readiness of a socket, or `None` if the socket is not connected.
     fn readiness(&mut self, socket: usize) -> Option<&mut ReadReadiness> {
         self.sockets.get_mut(socket)?.as_mut().filter(|entry| entry.stream.is_some()).map(|entry| &mut entry.readiness)
     }
 
-    /// Whether a read would find nothing. One poll answers that for all sockets of a step.
+    /// Whether a read would find nothing, and can be skipped. This may poll mio, but one poll serves all sockets of a step.
     fn is_drained(&mut self, socket: usize) -> bool {
-        // If there was no poll since the socket was drained, its state is out of date.
+        // If mio has not been polled since the socket was drained, bytes may have arrived unnoticed.
         if self.readiness(socket).copied() == Some(ReadReadiness::Drained(self.polls)) {
             self.has_events |= self.collect_events(Duration::ZERO);
         }
         self.readiness(socket).is_some_and(|readiness| *readiness != ReadReadiness::MaybeReadable)
     }
 
-    /// Reads or writes, if the socket is connected and ready.
+    /// Runs the read or write in `transfer`, after completing the connect if necessary. Returns 0 if the socket is not ready.
     fn transfer(
         &mut self,
         socket: usize,
@@ -203,7 +208,8 @@ impl<S: Read + Write> StdNetwork<S> {
 }
 
 impl<S> StdSocket<S> {
-    /// Creates the stream, moves on to the next address, or fails with `WouldBlock`.
+    /// Checks a pending connect. If it has succeeded, this creates the stream. If it has failed or timed out, this starts to
+    /// connect to the next IP address, or fails if none is left. If it is still in progress, this returns `WouldBlock`.
     fn advance_connect(&mut self, poll: &Poll, socket: usize, wrap: &mut StreamWrapper<S>, now: u64) -> io::Result<()> {
         let tcp = self.attempt.take().ok_or(ErrorKind::NotConnected)?;
         let error = match tcp.take_error()? {
@@ -258,7 +264,7 @@ impl<S: Read + Write> Network for StdNetwork<S> {
                 Some(session) => session.write(stream, &io_slices(pieces))?,
                 None => stream.write_vectored(&io_slices(pieces))?,
             })?;
-            *needs_flush = stream.flush().is_err(); // the next call repeats it, and reports the error
+            *needs_flush = stream.flush().is_err(); // the next read or write flushes again, and reports the error
             Ok(len)
         })
     }
@@ -345,7 +351,8 @@ impl From<StdStream> for std::net::TcpStream {
     }
 }
 
-/// Starts to connect to the next address. Returns the latest error if none is left.
+/// Starts to connect to the next IP address, and registers the socket with mio. If no address is left, this returns the error of
+/// the latest attempt. `error` is the error of the attempt before this call.
 fn connect_next(
     poll: &Poll,
     socket: usize,

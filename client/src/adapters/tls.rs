@@ -149,13 +149,14 @@ fn parse_private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
     if text.contains("BEGIN ENCRYPTED") || text.contains("4,ENCRYPTED") {
         return Err(tls_error("the key is encrypted; decrypt it with `openssl pkey`"));
     }
-    // The reader's error may quote the key.
+    // The PEM parser's error is discarded, because it may quote the key.
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| tls_error("no complete private key in PEM format"))
 }
 
 /// Puts each `BEGIN` and `END` boundary on a line of its own, and removes other whitespace.
 ///
-/// Editors add byte order marks, YAML indents, and a properties file joins lines.
+/// This repairs common damage to PEM text: a byte order mark from an editor, indentation from YAML, and lines that a properties
+/// file has joined.
 fn normalize_pem(pem: &[u8]) -> String {
     let text = String::from_utf8_lossy(pem);
     let mut normalized = String::new();
@@ -174,7 +175,7 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     fs::read(path).map_err(|error| with_path(path, &error))
 }
 
-/// Adds the path to an error's message, unless the path is really PEM text, which may contain a key.
+/// Adds the path to an error's message. If PEM text was passed in place of a path, it is left out, because it may contain a key.
 fn with_path(path: &Path, error: &io::Error) -> io::Error {
     let name = path.to_string_lossy();
     let name = if name.contains("-----BEGIN") { "PEM text in place of a path" } else { &name };

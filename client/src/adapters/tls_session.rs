@@ -15,20 +15,22 @@ impl TlsSession {
         TlsSession(connection.into())
     }
 
-    /// Reads as many TLS records as have arrived and fit, and continues an unfinished write.
+    /// Fills `buffer` with as much decrypted data as has arrived. It also sends any TLS records that an earlier write left
+    /// queued.
     pub fn read(&mut self, stream: &mut (impl Read + Write), buffer: &mut [u8]) -> io::Result<usize> {
         let mut len = 0;
         while let Some(room @ [_, ..]) = buffer.get_mut(len..) {
             match self.read_plaintext(stream, room) {
                 Ok(count @ 1..) => len += count,
                 end if len == 0 => return end,
-                _ => break, // the next read finds the end or the error again
+                _ => break, // the next read reports the end of the stream or the error
             }
         }
         Ok(len)
     }
 
-    /// Accepts plaintext once the handshake is complete, and everything earlier has been written.
+    /// Encrypts and sends a prefix of `pieces`, and returns its length. Fails with `WouldBlock` until the handshake is complete
+    /// and all earlier TLS records have been sent.
     pub fn write(&mut self, stream: &mut (impl Read + Write), pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         self.send_records(stream)?;
         while self.0.is_handshaking() {
@@ -43,7 +45,8 @@ impl TlsSession {
     /// Returns decrypted bytes, and reads from the stream until there are some.
     fn read_plaintext(&mut self, stream: &mut (impl Read + Write), buffer: &mut [u8]) -> io::Result<usize> {
         loop {
-            // If the broker has hung up, its alert says more than the failed write.
+            // A write error is reported only if there is nothing to read. If the broker has closed the connection, its TLS alert
+            // explains more than the write error does.
             let sent = self.send_without_blocking(stream);
             match self.0.reader().read(buffer) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
@@ -60,7 +63,7 @@ impl TlsSession {
     fn receive_records(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let len = self.0.read_tls(stream);
         if let Err(error) = self.0.process_new_packets() {
-            let _ = self.send_records(stream); // the alert, for the broker's log
+            let _ = self.send_records(stream); // sends the TLS alert, so that the broker can log the cause
             return Err(tls_error(error));
         }
         if len? == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }

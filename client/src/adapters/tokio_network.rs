@@ -1,7 +1,7 @@
 //! A [`Network`] of tokio streams, which the calling task polls itself.
 //!
-//! A read or write polls its stream once, and returns 0 if the stream is not ready. The stream then wakes the task when it is,
-//! and any wake-up ends `wait`. A connect is only started; later reads and writes poll it.
+//! A read or write polls its stream once, and returns 0 if the stream is not ready. The stream wakes the task once it becomes
+//! ready, and any wake-up ends `wait`. `connect` only starts an attempt, which later reads and writes poll to completion.
 
 use super::host::{
     ConnectionHistory, HostClock, HostServices, SuspectAddresses, TlsSession, fail_if_zero, insert_socket, io_slices,
@@ -43,9 +43,11 @@ pub struct TokioNetwork<S = TcpStream> {
     host: HostServices,
     connect: BoxedConnector<S>,
     sockets: Vec<Option<TokioSocket<S>>>,
-    /// The uptime at which a task that has not waited yields. It is `None` from the start of a yield until work resumes.
+    /// The uptime at which the task yields to the runtime, unless it calls `wait` before then. It is `None` during a yield, and
+    /// stays `None` if the call is dropped there.
     yield_at: Option<u64>,
-    /// Whether a yield may have used up the wake-up that `wait` needs.
+    /// Whether the task has yielded since the last `wait`. A stream's wake-up may have been consumed by that yield, so the next
+    /// `wait` returns at once.
     has_yielded: bool,
     has_keepalive: bool,
 }
@@ -157,8 +159,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 
     /// Lets other tasks and branches run, if the client has not waited for a while.
     ///
-    /// A `select!` drops the call here if another branch is ready. The next call then does its I/O without yielding first,
-    /// however late it comes.
+    /// If another branch of a `select!` is ready, the client's future is dropped during this yield. The next call then skips its
+    /// yield, however late it comes, so that it gets to do its I/O.
     async fn yield_if_due(&mut self) {
         let now = self.now().uptime_ms;
         if self.yield_at.is_some_and(|yield_at| now >= yield_at) {
@@ -171,7 +173,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         }
     }
 
-    /// Polls a read or write once. If it is pending, the stream wakes the task, which ends `wait`.
+    /// Polls a read or write once, after completing the connect if necessary. A failure closes the socket.
+    ///
+    /// Returns 0 if the stream is not ready. The stream later wakes the task, which ends `wait`.
     async fn transfer(
         &mut self,
         socket: usize,

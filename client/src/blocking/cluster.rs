@@ -6,7 +6,7 @@ use crate::config::Config;
 use crate::error::Error;
 use kafka_view::Request;
 
-/// A blocking client that sends any request to the broker that it is for.
+/// A blocking client that routes any request to the right broker.
 #[derive(Debug)]
 pub struct Cluster<'m, N>(adapters::Cluster<'m, N>);
 

@@ -30,7 +30,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
         self.0.machine.deliver_next()
     }
 
-    /// Waits for the next record for a time. See [`adapters::Consumer::recv_timeout`].
+    /// Waits for the next record, with a timeout. See [`adapters::Consumer::recv_timeout`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.0.machine.poll_ready().is_pending() {

@@ -44,7 +44,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
         self.0.machine.take_record()
     }
 
-    /// Waits for the next record for a time. See [`adapters::GroupConsumer::recv_timeout`].
+    /// Waits for the next record, with a timeout. See [`adapters::GroupConsumer::recv_timeout`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.0.has_record() || block_on(self.0.wait_for_record(millis(timeout))).is_some() {
@@ -61,7 +61,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
         self.0.machine.take_event()
     }
 
-    /// Waits for the next event for a time. See [`adapters::GroupConsumer::recv_event_timeout`].
+    /// Waits for the next event, with a timeout. See [`adapters::GroupConsumer::recv_event_timeout`].
     pub fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.0.has_event() || block_on(self.0.wait_for_event(millis(timeout))).is_some() {
             return self.0.machine.take_event().map(Some);

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 /// A blocking outbox: a producer whose queue is on flash or disk, and survives power cuts.
 ///
-/// [`send`](Self::send) and [`sync`](Self::sync) use only the storage, unless that is full. Records are forwarded during
+/// [`send`](Self::send) and [`sync`](Self::sync) use only the storage, unless the storage is full. Records are forwarded during
 /// [`run_for`](Self::run_for) and [`flush`](Self::flush). Dropping it loses no confirmed record.
 pub struct Outbox<'m, S: Storage, N, H = ()>(adapters::Outbox<'m, S, N, H>);
 
@@ -71,7 +71,7 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         block_on(self.0.run_for(duration))
     }
 
-    /// Confirms the accepted records, and forwards until none waits. See [`adapters::Outbox::flush`].
+    /// Confirms the accepted records, and forwards until no record is left. See [`adapters::Outbox::flush`].
     pub fn flush(&mut self) -> Result<(), OutboxError<S::Error>> {
         block_on(self.0.flush())
     }
@@ -86,12 +86,12 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         self.0.status()
     }
 
-    /// Forwards only to this cluster from now on, or to the next that answers. See [`outbox::Outbox::bind`].
+    /// Forwards only to this cluster from now on. `None` selects the next cluster that answers. See [`outbox::Outbox::bind`].
     pub fn bind(&mut self, cluster_id: Option<&str>) -> Result<(), OutboxError<S::Error>> {
         block_on(self.0.bind(cluster_id))
     }
 
-    /// Gives up the record that holds the queue. See [`outbox::Outbox::refuse_next`].
+    /// Gives up the record that blocks the queue. See [`outbox::Outbox::refuse_next`].
     pub fn refuse_next(&mut self) -> bool {
         self.0.refuse_next()
     }
@@ -106,7 +106,7 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         self.0.machine()
     }
 
-    /// The outbox without its network, for the rarer calls that change it. [`block_on`] runs the async ones.
+    /// The outbox without its network, for the rarer calls that change it. [`block_on`] runs its async methods.
     pub fn machine_mut(&mut self) -> &mut outbox::Outbox<'m, S, H> {
         self.0.machine_mut()
     }

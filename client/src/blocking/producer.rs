@@ -54,7 +54,7 @@ impl<'m, N: Network + Blocking, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N,
         block_on(self.0.send_record(record))
     }
 
-    /// Queues records that are at hand. See [`adapters::Producer::send_all`].
+    /// Queues records that are already available. See [`adapters::Producer::send_all`].
     pub fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         block_on(self.0.send_all(records))
     }

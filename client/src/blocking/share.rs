@@ -36,7 +36,7 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
         if self.0.is_ready() { self.0.machine.take_record() } else { block_on(self.0.recv()) }
     }
 
-    /// Waits for the next record for a time. See [`adapters::ShareConsumer::recv_timeout`].
+    /// Waits for the next record, with a timeout. See [`adapters::ShareConsumer::recv_timeout`].
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
         if self.0.is_ready() { self.0.machine.take_record().map(Some) } else { block_on(self.0.recv_timeout(timeout)) }
     }
@@ -61,7 +61,7 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
         self.acknowledge(receipt, AcknowledgeType::REJECT)
     }
 
-    /// Starts the lock of a record again. See [`adapters::ShareConsumer::renew`].
+    /// Restarts a record's acquisition lock. See [`adapters::ShareConsumer::renew`].
     pub fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
         block_on(self.0.renew(receipt))
     }

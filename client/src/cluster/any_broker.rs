@@ -18,7 +18,8 @@ const MAX_CONSIDERED_ADDRESSES: usize = 4;
 
 /// Selects a socket for a request that any broker can answer, and the address for a new any-broker connection.
 pub(super) struct AnyBrokerSelector {
-    /// Whether only a new any-broker connection may get the next request, because the last used peer does not help.
+    /// Whether the client is switching away from the last used peer, because asking that peer again does not help. Meanwhile,
+    /// only a newly chosen any-broker connection gets the next request, unless connecting takes too long.
     is_changing_broker: bool,
     /// The peer that got the latest request.
     last_used_peer: SocketPeer,
@@ -26,11 +27,11 @@ pub(super) struct AnyBrokerSelector {
     /// brokers and even positions are bootstrap servers.
     rotation: usize,
     bootstrap_len: usize,
-    /// When the latest connection attempt has been silent for so long that other addresses are tried too.
+    /// When to try another address in parallel, if the latest connection attempt has not completed by then.
     attempt_overdue_at: u64,
     connect_state: ConnectState,
-    /// Whether the known brokers are in the rotation. Without a cluster ID, nothing would show that a broker's address has
-    /// passed to another cluster.
+    /// Whether the known brokers are in the rotation. They join once the cluster ID is known, because only that ID can reveal
+    /// that another cluster has taken over a broker's address.
     uses_known_brokers: bool,
 }
 
@@ -47,7 +48,7 @@ impl AnyBrokerSelector {
         }
     }
 
-    /// The place of the next any-broker connection in the queue for sockets.
+    /// The reconnect backoff of the any-broker connections, and their place in the queue for sockets.
     pub fn connect_state(&mut self) -> &mut ConnectState {
         &mut self.connect_state
     }
@@ -68,7 +69,8 @@ impl AnyBrokerSelector {
         self.uses_known_brokers = false;
     }
 
-    /// The least loaded socket that accepts a request. Ask in every step until there is one.
+    /// Returns the least loaded socket that accepts a request, and asks for a new connection if no suitable one is established.
+    /// Call this in every step until it returns a socket.
     pub fn least_loaded_socket(
         &mut self,
         sockets: &mut SocketPool<'_>,
@@ -107,7 +109,8 @@ impl AnyBrokerSelector {
         least_loaded
     }
 
-    /// Queues for a socket to the next peer, unless that peer is already connected or there is no other peer.
+    /// Joins the connect queue for a connection to the next peer in the rotation. If that peer is already connected, its socket
+    /// is used instead. If there is no suitable peer, the change of broker is given up.
     fn request_connection(&mut self, sockets: &mut SocketPool<'_>, nodes: &Nodes<'_>, context: &mut Context<'_>) {
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, context.config());
         let open_socket = peer.and_then(|peer| open_socket_to_broker(sockets, peer));
@@ -120,7 +123,7 @@ impl AnyBrokerSelector {
                 sockets[socket].use_for_any_broker();
                 self.rotation = rotation;
             }
-            // There is no other broker, or the other broker is silent, so the last used broker has to do.
+            // There is no other broker, or the other broker does not answer, so the client keeps using the last used broker.
             _ => self.is_changing_broker = false,
         }
         context.wake_now();
@@ -139,13 +142,14 @@ impl AnyBrokerSelector {
         self.attempt_overdue_at = context.time_after_ms(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
         let peer = peer?;
         context.wake_now();
-        // A broker that has got a socket in this step does not need a second one.
+        // A broker that was given a socket earlier in this step does not need a second one.
         open_socket_to_broker(sockets, peer).is_none().then_some(peer)
     }
 
     /// The next suitable peer, and the position of the rotation after the search.
     ///
-    /// The rotation alternates between known brokers and the bootstrap list, so that either can be out of date.
+    /// The rotation alternates between known brokers and the bootstrap list, so the client finds a broker even if one of the
+    /// two lists is out of date.
     fn peek_next_peer(
         &self,
         sockets: &SocketPool<'_>,
@@ -183,7 +187,7 @@ impl AnyBrokerSelector {
         self.is_changing_broker = false;
     }
 
-    /// Sends the next request to another broker than the last used one.
+    /// Makes the next request go to a different broker than the last used one.
     pub fn change_broker(&mut self, sockets: &mut SocketPool<'_>, queue: &ConnectQueue) {
         if !self.is_changing_broker {
             debug!("asking another broker");

@@ -11,7 +11,8 @@ pub(crate) struct Backoff {
     until: u64,
     /// The number of failures since the last reset. Each one doubles the next pause.
     failures: u32,
-    /// Like `failures`, but it keeps counting when the pauses start over, so that a slow loop is noticed too. It wraps.
+    /// Like `failures`, but `reset_failures` does not clear it, so that a retry loop with long gaps is also noticed as stuck.
+    /// It wraps.
     total_failures: u8,
 }
 
@@ -27,7 +28,8 @@ impl Backoff {
         self.failures
     }
 
-    /// Whether one more failure shows that repeating the same thing does not help.
+    /// Whether the retry loop should change its connection or its broker, because the failure that is about to be counted
+    /// completes another run of `FAILURES_UNTIL_STUCK`.
     pub fn is_stuck(&self) -> bool {
         self.total_failures % FAILURES_UNTIL_STUCK == FAILURES_UNTIL_STUCK - 1
     }

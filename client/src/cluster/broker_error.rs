@@ -19,7 +19,7 @@ impl BrokerError {
     pub fn new(api: ApiKey, code: ErrorCode) -> Self {
         debug_assert!(!code.is_ok());
         let action = match (api, code) {
-            // A worker must not stop for a fault of its coordinator.
+            // A group member must not stop because of an internal error of its coordinator.
             (ApiKey::SHARE_GROUP_HEARTBEAT | ApiKey::CONSUMER_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => {
                 ErrorAction::Retry
             }
@@ -57,8 +57,8 @@ impl BrokerError {
         );
     }
 
-    /// Logs the error of a whole response, and makes it the last error. The application gets the error if retrying
-    /// is unlikely to help.
+    /// Logs the error of a whole response, and stores it as the last error. If retrying is unlikely to help, the error is also
+    /// kept for the application to take.
     pub fn report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         self.log(brokers, socket);
         if self.is_transient() {

@@ -19,7 +19,13 @@ use crate::machine::Socket;
 use crate::slot::SocketSlot;
 use crate::trace::IS_TRACING;
 
-/// A client's sockets and metadata, which all of its parts share. It corresponds to Java's `NetworkClient` and `Metadata`.
+/// Everything that the parts of a client share for talking to the cluster. It corresponds to Java's `NetworkClient` and
+/// `Metadata` together, and holds:
+///
+/// - the `Context`: the settings, the clock, wake-ups, random numbers and the latest errors
+/// - the socket pool, the queue of brokers that wait for a socket, and the choice of a broker for requests that any can answer
+/// - the metadata: the cluster ID, the known brokers, the cached topics and partitions, and the schedule for refreshing them
+/// - the limiter for repeated warnings
 pub(crate) struct Brokers<'m> {
     pub context: Context<'m>,
     pub sockets: SocketPool<'m>,
@@ -31,7 +37,8 @@ pub(crate) struct Brokers<'m> {
     has_cluster_changed: bool,
     /// Whether part of a refresh has arrived in this step.
     has_new_metadata: bool,
-    /// Whether a known broker has joined the connect queue in this step. Only then are the brokers visited at its end.
+    /// Whether a known broker has joined the connect queue in this step. If no connection was asked for, the end of the step
+    /// skips its scans of the brokers.
     has_waiting_node: bool,
     /// The broker that the application's latest [`Route`](super::Route) led to.
     last_routed_node: Option<i32>,
@@ -78,14 +85,15 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    // Sockets. A part has to ask in every step until it gets one.
+    // Sockets. A part of the client has to ask again in every step until it gets a socket.
 
-    /// The least loaded socket that accepts a request which any broker can answer.
+    /// Returns the least loaded socket, for a request that any broker can answer. Asks for a connection if there is none.
     pub fn least_loaded_socket(&mut self) -> Option<SocketSlot> {
         self.any_broker.least_loaded_socket(&mut self.sockets, &self.nodes, &mut self.context)
     }
 
-    /// A socket that accepts a request for a broker. Asking for a socket interrupts its idle poll.
+    /// Returns the socket to a broker if it accepts a request, and asks for a connection if there is none. This also interrupts
+    /// the socket's idle poll, and starts a metadata refresh if one is due.
     pub fn socket_to(&mut self, node: i32, kind: ConnectionKind) -> Option<SocketSlot> {
         if self.refresh_schedule.is_due(self.context.now()) {
             self.start_refresh();
@@ -116,8 +124,8 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, the coordinator gets a connection of its
-    /// own, without long polls.
+    /// Like `socket_to`, for a coordinator. If there are more sockets than leaders, the coordinator gets a connection of its
+    /// own, so that its requests do not wait for long polls.
     pub fn socket_to_coordinator(&mut self, node: i32) -> Option<SocketSlot> {
         let kind = if self.has_spare_socket() { ConnectionKind::Control } else { ConnectionKind::Data };
         self.socket_to(node, kind)
@@ -126,7 +134,7 @@ impl<'m> Brokers<'m> {
     /// Whether there are more sockets than leaders.
     pub(super) fn has_spare_socket(&self) -> bool {
         let max_sockets = self.sockets.max_sockets();
-        // This saves counting the leaders.
+        // There cannot be more leaders than known brokers, so the leaders need not be counted.
         if self.nodes.len().max(1) < max_sockets {
             return true;
         }
@@ -166,7 +174,8 @@ impl<'m> Brokers<'m> {
 
     // Metadata
 
-    /// Asks for new metadata, because the cached metadata lacks something. Many such refreshes lead to another broker.
+    /// Asks for new metadata, because the cached metadata lacks something. If this keeps happening, the client asks another
+    /// broker.
     pub fn request_metadata_refresh(&mut self) {
         if !self.is_refreshing_metadata() {
             self.refresh_schedule.on_incomplete_metadata();
@@ -174,7 +183,7 @@ impl<'m> Brokers<'m> {
         self.start_refresh();
     }
 
-    /// Asks for new metadata, without counting the refresh against the broker that supplied the old metadata.
+    /// Asks for new metadata. Unlike `request_metadata_refresh`, this does not count toward a change of broker.
     #[inline(never)]
     pub(super) fn start_refresh(&mut self) {
         if !self.is_refreshing_metadata() {
@@ -225,8 +234,10 @@ impl<'m> Brokers<'m> {
         self.has_new_metadata = true;
     }
 
-    /// Stores the cluster ID of a refresh. The ID follows the list of brokers in the response, so this also drops the brokers
-    /// that were not listed. If the cluster has changed, it clears the leaders.
+    /// Stores the cluster ID from a refresh's response, and clears the leaders if the cluster has changed.
+    ///
+    /// The ID comes after the list of brokers in the response, so that list is complete by now. This therefore also removes the
+    /// brokers that were not listed, and retires their sockets.
     pub(super) fn on_cluster_id(&mut self, id: u32) {
         debug_assert!(self.cluster_id().is_none_or(|known| known == id), "another cluster needs a new bootstrap");
         self.any_broker.on_cluster_id_known();
@@ -245,9 +256,10 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Brings the sockets in line with the result of [`Nodes::store`].
+    /// Updates the sockets after [`Nodes::store`] has returned `result` for a broker, or reports the error.
     ///
-    /// It retires the connections to a broker's old address, and identifies a bootstrap connection to the broker's address.
+    /// If the broker has moved, the connections to its old address are retired. If the broker has no connection, and a
+    /// bootstrap connection leads to the same address, that connection becomes the broker's.
     pub(super) fn on_node_stored(&mut self, id: i32, result: Result<NodeUpdate, Error>) {
         let has_moved = match result {
             Ok(NodeUpdate::Skipped) => return,
@@ -305,7 +317,8 @@ impl<'m> Brokers<'m> {
         self.sockets[socket].establish(self.context.now());
     }
 
-    /// Extends the reconnect backoff if a socket has failed, and resets it if the socket has answered a request.
+    /// Extends the reconnect backoff if a socket has failed, and resets it if the socket has answered a request. A failure is
+    /// also logged and reported, and makes a metadata refresh due.
     pub(super) fn process_connection_outcome(&mut self, socket: SocketSlot) {
         let pooled = &mut self.sockets[socket];
         let Some(outcome) = pooled.connection.take_outcome() else { return };
@@ -326,7 +339,8 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Opens the connections that were asked for, and returns when to start the next step.
+    /// Opens the connections that were asked for, and frees a socket if a broker is left waiting. Returns the uptime at which
+    /// the next step is due.
     pub(super) fn end_step(&mut self) -> u64 {
         let mut is_broker_waiting = self.has_waiting_node || self.any_broker.connect_state().is_waiting();
         if is_broker_waiting {

@@ -18,13 +18,13 @@ pub(crate) enum ConnectionKind {
     Control,
 }
 
-/// The reconnect backoff and the place in the queue of one broker, or of the any-broker connections together.
+/// A broker's reconnect backoff, and its place in the queue for sockets. All any-broker connections share one such state.
 #[derive(Clone, Copy)]
 pub(super) struct ConnectState {
     backoff: Backoff,
     /// The value of [`ConnectQueue::attempts`] after the broker's latest connection attempt.
     last_attempt: u32,
-    /// The connection that the broker lacks in this step.
+    /// The kind of connection that was asked for in this step, if the broker is waiting for a socket.
     waiting_for: Option<ConnectionKind>,
 }
 
@@ -49,7 +49,8 @@ impl ConnectState {
         self.waiting_for = None;
     }
 
-    /// Extends the backoff if the connection has failed, and resets it if the connection has answered a request.
+    /// Extends the backoff if the connection has failed. The first answer after a failure resets the backoff, and clears the
+    /// client's last error.
     pub fn on_connection_outcome(&mut self, outcome: &Result<(), Error>, context: &mut Context<'_>) {
         if outcome.is_err() {
             context.extend_backoff(&mut self.backoff);
@@ -91,7 +92,7 @@ impl ConnectQueue {
         chosen
     }
 
-    /// Moves a broker that has got a socket to the back of the queue.
+    /// Moves a broker that has been given a socket to the back of the queue.
     pub fn on_socket_granted(&mut self, state: &mut ConnectState) {
         self.attempts = self.attempts.wrapping_add(1);
         state.last_attempt = self.attempts;
@@ -99,7 +100,7 @@ impl ConnectQueue {
     }
 
     pub fn move_to_front(&self, state: &mut ConnectState) {
-        // The broker's wait wraps around to the longest possible one.
+        // The wait is `attempts - last_attempt`, which now wraps around to the largest possible value.
         state.last_attempt = self.attempts.wrapping_add(1);
     }
 }

@@ -8,7 +8,7 @@ use crate::time::NEVER;
 use core::task::Poll;
 use oorandom::Rand32;
 
-/// The time and the wake-ups of the current step, and the errors so far.
+/// The settings, the current step's time and wake-ups, a random number generator, and the latest errors.
 ///
 /// Each part asks again in every step for the wake-ups that it needs, so there are no timers to cancel.
 pub(crate) struct Context<'m> {
@@ -20,7 +20,7 @@ pub(crate) struct Context<'m> {
     /// For jitter and IDs, not for secrets.
     random: Rand32,
     last_error: Option<Error>,
-    /// An error that retrying is unlikely to fix, until the application takes it.
+    /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot: &'m InvalidSlotFlag,
 }

@@ -14,15 +14,15 @@ use kafka_view::{ApiKey, ErrorCode};
 
 const API: ApiKey = ApiKey::FIND_COORDINATOR;
 
-/// The coordinator of one group, or the search for it.
+/// Finds and remembers the coordinator of one group.
 #[derive(Debug)]
 pub(crate) struct CoordinatorFinder {
     find_node: Option<i32>,
     /// The number of `NOT_COORDINATOR` errors. It wraps.
     not_coordinator_errors: u8,
     request: RetryingRequest,
-    /// When the coordinator's reconnect backoff ended, at the time that the coordinator was found. A later end means that
-    /// a connection has failed since.
+    /// The end of the coordinator's reconnect backoff, as read when the coordinator was found. If the backoff now ends later, a
+    /// connection to the coordinator has failed in the meantime.
     node_backoff_until: u64,
 }
 
@@ -34,7 +34,8 @@ impl CoordinatorFinder {
         node_backoff_until: 0,
     };
 
-    /// The coordinator's node ID. Call this in every step until the ID is known.
+    /// Returns the coordinator's node ID, and sends FindCoordinator while the ID is unknown. Call this in every step until the
+    /// ID is known.
     pub fn find_node(&mut self, brokers: &mut Brokers<'_>, group: &str) -> Option<i32> {
         self.receive(brokers);
         if self.find_node.is_some_and(|id| self.has_failed_or_left(brokers, id)) {
@@ -61,8 +62,8 @@ impl CoordinatorFinder {
         self.request.abandon(&mut brokers.sockets);
     }
 
-    /// Forgets the coordinator, because it has answered with `code`. Repeated `NOT_COORDINATOR` errors also replace the
-    /// connection, which may lead to another broker.
+    /// Forgets the coordinator, which has answered with the error `code`. Repeated `NOT_COORDINATOR` errors also replace the
+    /// connection, because the old connection may lead to the wrong broker.
     pub fn mark_unknown(&mut self, brokers: &mut Brokers<'_>, code: ErrorCode) {
         let Some(node) = self.find_node.take() else { return };
         brokers.context.wake_at(self.request.backoff().until());
@@ -103,7 +104,7 @@ impl CoordinatorFinder {
             // The failed connection reports its own error.
             Err(_) => {}
         }
-        // Even a success backs off, because the broker that it names may deny being the coordinator.
+        // The backoff also follows a success, because the broker that the response names may deny being the coordinator.
         let context = &brokers.context;
         self.request.backoff().reset_failures_after(context.config().request_timeout_ms.into(), context.now());
         self.request.back_off_or_change_broker(brokers);

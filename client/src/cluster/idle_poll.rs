@@ -15,17 +15,18 @@ pub(crate) const DEFAULT_IDLE_WAIT_MS: u32 = 20_000;
 
 /// How long a connection has to be quiet before its first idle poll.
 const QUIET_PERIOD_MS: u64 = 5000;
-/// The quiet period once any idle poll has been interrupted, so that regular requests do not cost a login each.
+/// The longer quiet period that applies once any idle poll has been interrupted. Otherwise, an application that sends a request
+/// every few seconds would pay for a new login each time.
 const QUIET_PERIOD_AFTER_INTERRUPT_MS: u64 = 60_000;
 
 impl Brokers<'_> {
-    /// Caps `idle_wait_ms`. An idle poll has the timeout of a normal poll, so its response has to arrive well before
-    /// that timeout.
+    /// Caps `idle_wait_ms` at two thirds of the request timeout. An idle poll gets no longer timeout than a normal poll, so its
+    /// response has to arrive well before that timeout.
     pub fn capped_idle_wait_ms(&self, idle_wait_ms: u32) -> u32 {
         idle_wait_ms.min(self.context.config().request_timeout_ms / 3 * 2)
     }
 
-    /// The wait of an idle poll, if the socket is ready for one.
+    /// How long the broker may hold an idle poll on this socket, or `None` if the next poll should be a normal one.
     ///
     /// A client with a `group` also needs a spare socket, because requests to the coordinator would interrupt the poll.
     pub fn idle_poll_wait_ms(&self, socket: SocketSlot, idle_wait_ms: u32, group: Option<&str>) -> Option<u32> {

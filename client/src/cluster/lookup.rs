@@ -11,10 +11,10 @@ use core::hash::Hash;
 use core::marker::PhantomData;
 use hash_index::HashIndex;
 
-/// Checking this many rows costs less than hashing a key.
+/// A table with at most this many rows is scanned, because that costs less than hashing the key.
 const MAX_SCANNED_ROWS: usize = 4;
 
-/// The room of a [`Lookup`]: none, or a hash index after [`reserve`](Self::reserve).
+/// The storage for a [`Lookup`]. It is empty until [`reserve`](Self::reserve) allocates a hash index.
 pub(super) struct LookupStorage {
     index: HostOnly<HashIndex>,
 }

@@ -1,7 +1,7 @@
 //! The memory of a cluster, which every client's memory contains.
 //!
-//! Only the memory and its storage types are generic over sizes. The cluster borrows tables from them that are not, so
-//! the client's code is compiled once.
+//! Only the memory and its storage types are generic over sizes. The tables that the cluster borrows from them are not generic,
+//! so the client's code is compiled only once.
 
 use super::brokers::Brokers;
 use super::context::Context;
@@ -18,9 +18,8 @@ use oorandom::Rand32;
 
 /// The memory of one [`Cluster`](super::Cluster): bytes for its sockets, and its tables.
 ///
-/// The sockets share the bytes evenly. Each uses [`Config::request_buffer_len`] for requests, and the rest of its share
-/// for responses.
-/// The tables count only what is used as a [`Target`](super::Target), whatever the size of the cluster.
+/// The sockets share the bytes evenly. Each uses [`Config::request_buffer_len`] for requests, and the rest of its share for
+/// responses. The tables need room only for what is used as a [`Target`](super::Target), however large the cluster is.
 pub struct Memory<
     'm,
     B,
@@ -65,12 +64,12 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     }
 }
 
-/// A cluster's [`Memory`], which is the core of every client's, borrowed for the client's lifetime.
+/// The fields of a cluster's [`Memory`], borrowed for the client's lifetime. Every client is built from these.
 pub(crate) struct MemoryParts<'m, const S: usize, const P: usize, const T: usize, const N: usize> {
     tables: &'m mut ClusterStorage<'m, S, P, T, N>,
     /// All tables of the client share this flag.
     pub invalid_slot: &'m InvalidSlotFlag,
-    /// The client cuts off the bytes that it needs, and leaves the rest to the sockets.
+    /// The bytes of the memory. A client splits off what it needs for itself, and the sockets get the rest.
     pub bytes: &'m mut [u8],
 }
 
@@ -127,12 +126,12 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
     }
 }
 
-/// The room of a cluster's tables.
+/// The storage for a cluster's tables.
 struct ClusterStorage<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
     sockets: SocketPoolStorage<'m, SOCKETS>,
     topics: TopicCacheStorage<TOPICS, PARTITIONS>,
     nodes: NodesStorage<BROKERS>,
-    /// How far the socket pool may grow. By default it keeps to `SOCKETS`, because the caller may have no more sockets.
+    /// The number of sockets that the pool may grow to. `None` means `SOCKETS`, because the caller may not have more.
     max_sockets: Option<usize>,
 }
 
@@ -154,7 +153,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Cluster
         self.nodes.reserve(limits::BROKERS);
     }
 
-    /// Lets the client use the sockets of its network, as far as the application allows.
+    /// Lets the pool grow to the number of sockets that the network has, but not beyond the application's limit.
     ///
     /// # Errors
     ///
@@ -167,7 +166,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Cluster
         Resource::Sockets.check(sockets, S)
     }
 
-    /// Checks the settings, and divides `bytes` among the sockets.
+    /// Checks the settings, divides `bytes` among the sockets, and builds the `Brokers` on these tables.
     fn brokers(
         &'m mut self,
         config: &'m Config<'m>,
@@ -176,8 +175,8 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Cluster
         entropy: [u8; 32],
     ) -> Result<Brokers<'m>, Error> {
         let bootstrap_len = config.check(S, bytes.len())?;
-        // Member IDs reveal the generator's seed. The seed depends on all of the entropy, and says nothing
-        // about the secret half.
+        // Member IDs come from the random number generator, so they reveal its seed. The seed is the sum of both halves of the
+        // entropy, so it says nothing about the half that is kept secret for SCRAM nonces.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
         let settings = SocketSettings { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };

@@ -24,8 +24,8 @@ const REQUEST_OVERHEAD: usize = 24;
 /// An upper bound for the bytes of a topic without its name.
 const TOPIC_OVERHEAD: usize = 20;
 
-/// After this many refreshes in a row with an older leader epoch, the client accepts the epoch: the cluster has gone back,
-/// as after a restore.
+/// After this many consecutive refreshes have reported an older leader epoch than the cached one, the client accepts the older
+/// epoch. It assumes that the cluster's state was rolled back, for example by a restore.
 const MAX_STALE_REFRESHES: u8 = 16;
 
 /// Keeps the metadata up to date, like the Java class of the same name.
@@ -42,7 +42,7 @@ struct MetadataReader {
     current_topic: Option<TopicSlot>,
     /// Whether a leader has been ignored in this refresh, because its epoch was older than the cached one.
     has_stale_epoch: bool,
-    /// The number of consecutive earlier refreshes in which that happened.
+    /// The number of consecutive earlier refreshes in which a leader was ignored for its older epoch.
     stale_refreshes: u8,
 }
 
@@ -99,8 +99,8 @@ impl MetadataUpdater {
         self.request.start_attempt(sent_request);
     }
 
-    /// Asks a new connection for its cluster ID, because its address may have passed to another cluster since the client
-    /// learned the address. Ready once the ID has matched.
+    /// Requests the cluster ID on a new connection, because another cluster may have taken over the address since the client
+    /// learned it. Ready once the ID has matched. A different ID fails the connection.
     pub fn poll_cluster_id_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
         let sent_request = match SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
             Some((sent_request, _)) => Some(sent_request),
@@ -147,7 +147,8 @@ fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut 
 }
 
 impl MetadataReader {
-    /// Reads what has arrived. The result is whether the response was complete, and came from the client's cluster.
+    /// Reads the part of the response that has arrived. Ready when the request has ended, with `true` if the response was
+    /// complete and came from the client's cluster.
     fn poll(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest, purpose: MetadataPurpose) -> Poll<bool> {
         let socket = sent_request.socket();
         let result = ready!(sent_request.poll_response(brokers, |brokers, response| {
@@ -243,9 +244,9 @@ impl MetadataReader {
 
     /// Stores the leader of a partition of the current topic.
     ///
-    /// An older epoch comes from a broker that lags (KIP-320), and its leader would find a valid position out of range. So it
-    /// is accepted only after [`MAX_STALE_REFRESHES`]. A refresh does not count toward that limit while the newer leader is
-    /// merely unreachable.
+    /// An epoch older than the cached one usually comes from a broker with outdated metadata (KIP-320). The former leader that
+    /// it names could reject a consumer's valid position as out of range. So an older epoch is accepted only after
+    /// [`MAX_STALE_REFRESHES`] refreshes. Refreshes do not count toward that limit while the cached leader is unreachable.
     fn on_partition(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
         let Some(topic) = self.current_topic else { return };
         let Some(slot) = brokers.topics.find_partition(topic, index) else { return };
@@ -292,8 +293,9 @@ impl MetadataReader {
 
 /// Starts again from the bootstrap list if the error of a Metadata response calls for it.
 ///
-/// The client follows only the bootstrap list to another cluster, and only if no broker of its own cluster is connected.
-/// After a refresh it has no choice, because the other cluster's brokers are already stored.
+/// If a new connection reports another cluster ID, the client starts again only if that connection leads to a bootstrap server,
+/// and no broker of its own cluster is connected. If a refresh reports another ID, the client always starts again, because the
+/// response has already put the other cluster's brokers into the table.
 fn rebootstrap_if_needed(brokers: &mut Brokers<'_>, socket: SocketSlot, purpose: MetadataPurpose, error: Error) {
     let is_needed = match error {
         Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED) => true,

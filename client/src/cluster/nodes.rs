@@ -1,7 +1,7 @@
 //! The brokers that a client knows, with their addresses and reconnect backoffs.
 //!
-//! The table may be smaller than the cluster. Then the brokers that the client needs, which are its leaders and its latest
-//! coordinator or explicit target, replace the others.
+//! The table may be smaller than the cluster. When it is full, a broker that the client needs replaces one that it does not
+//! need. The client needs the leaders of its partitions, and the latest coordinator or `Target::Node`.
 
 use super::connect_queue::{ConnectState, ConnectionKind};
 use super::lookup::{Lookup, LookupStorage};
@@ -20,7 +20,8 @@ const MAX_HOST_LEN: usize = SIZES.host_name_len;
 /// The table of known brokers.
 pub(crate) struct Nodes<'m> {
     nodes: List<'m, KnownNode>,
-    /// The node ID of the latest coordinator or explicit target, or -1. Like a leader, this broker keeps its entry.
+    /// The node ID of the latest coordinator or `Target::Node`, or -1. Like a leader, this broker is never replaced to make
+    /// room.
     needed_non_leader: i32,
     by_id: Lookup<'m, i32>,
 }
@@ -68,7 +69,7 @@ pub(super) enum NodeUpdate {
     AddressChanged,
 }
 
-/// The room of [`Nodes`]: for `N` brokers, or for more after [`reserve`](Self::reserve).
+/// The storage for [`Nodes`]. It holds `N` brokers, or more after [`reserve`](Self::reserve).
 pub(super) struct NodesStorage<const N: usize> {
     nodes: ListStorage<KnownNode, N>,
     by_id: LookupStorage,
@@ -148,14 +149,16 @@ impl Nodes<'_> {
         PeerName { peer, address: self.address(peer, config) }
     }
 
-    /// Gives a broker the same right to an entry as a leader has. The broker of the previous call loses that right.
+    /// Marks a broker as needed although it may lead no partition, so that a full table makes room for it and does not replace
+    /// it. Only the broker of the latest call is marked.
     pub(super) fn mark_needed(&mut self, id: i32) {
         self.needed_non_leader = id;
     }
 
     /// Stores a broker if there is room, or if the broker is needed and can replace one that is not.
     ///
-    /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
+    /// A Metadata response lists the brokers before it names the leaders. So if the table is full, a new leader is not yet
+    /// known to be needed when its address arrives, and only the next refresh stores it.
     pub(super) fn store(
         &mut self,
         advertised: &AdvertisedNode<'_>,

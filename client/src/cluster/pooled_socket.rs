@@ -1,4 +1,4 @@
-//! One socket of a cluster: its connection, the broker that it leads to, and whether another broker may have it.
+//! One socket of a cluster: its connection, the broker that it leads to, and when it may be given to another broker.
 
 use super::nodes::SocketPeer;
 use crate::connection::{Connection, ConnectionPhase, Status, response_events};
@@ -6,7 +6,8 @@ use crate::time::NEVER;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::{ChunkedEvents, Window};
 
-/// How long after its login a connection accepts requests while another broker waits for its socket.
+/// The length of a socket's *turn*: how long a newly established connection keeps its socket while another broker waits for
+/// one.
 const TURN_MS: u64 = 200;
 
 type MetadataDecoder = ChunkedEvents<MetadataResponseView<'static>>;
@@ -25,7 +26,8 @@ pub(crate) struct PooledSocket<'m> {
     has_listed_brokers: bool,
     /// When the socket may be given to another broker.
     turn_ends_at: u64,
-    /// When the connection was established, or last had work that an idle poll would have held up.
+    /// When the connection was established, or last had work that an idle poll would have delayed. The quiet period before an
+    /// idle poll starts then.
     quiet_since: u64,
     /// The correlation ID of the latest idle poll.
     idle_poll_id: Option<i32>,
@@ -103,7 +105,8 @@ impl<'m> PooledSocket<'m> {
         self.is_for_any_broker = true;
     }
 
-    /// The socket stays open only if it leads to a known broker.
+    /// Stops treating the socket as an any-broker connection. A connection to an unidentified bootstrap server has no other
+    /// use, so it is retired.
     pub(super) fn stop_using_for_any_broker(&mut self) {
         self.is_for_any_broker = false;
         if let SocketPeer::Bootstrap(_) = self.peer {
@@ -121,11 +124,13 @@ impl<'m> PooledSocket<'m> {
         self.stage = SocketStage::Established;
         self.extend_turn(now);
         self.postpone_idle_poll(now);
-        // The check of the cluster ID does not show that the broker serves other requests.
+        // An answer to the cluster ID check does not prove that the broker serves other requests, so it must not reset the
+        // reconnect backoff.
         self.connection.clear_answered();
     }
 
-    /// Restarts the socket's turn, because the next request needs the same connection.
+    /// Restarts the socket's turn, during which no other broker gets the socket. Call this when the next request has to use the
+    /// same connection.
     pub fn extend_turn(&mut self, now: u64) {
         self.turn_ends_at = now + TURN_MS;
     }
@@ -180,7 +185,8 @@ impl<'m> PooledSocket<'m> {
 
     /// Ends a step, and closes a retired socket that has finished its work.
     ///
-    /// Returns when the socket may be given to another broker, which may be [`NEVER`].
+    /// Returns the uptime from which the socket may be given to another broker: 0 if the socket is unused, and [`NEVER`] if it
+    /// is pinned or not established.
     pub(super) fn end_step(&mut self) -> u64 {
         let is_unused = !self.is_wanted && self.connection.is_idle();
         self.is_wanted = false;
@@ -207,7 +213,7 @@ impl<'m> PooledSocket<'m> {
         }
     }
 
-    /// Starts to decode a Metadata response, unless that is under way.
+    /// Creates the decoder for an arriving Metadata response, unless the socket already has one.
     pub(super) fn begin_metadata_response(&mut self, version: i16, len: usize) {
         if self.metadata_decoder.is_none() {
             self.metadata_decoder = response_events(len, version);

@@ -1,11 +1,13 @@
 //! Decides when to refresh the metadata, and notices when refreshing has stopped helping.
 //!
-//! A refresh asks for all topics in the order of their slots, with several requests if there are many. It counts the
-//! topics that are up to date, so a topic that is added later is requested without a new refresh.
+//! A refresh asks for all topics in the order of their slots, with several requests if there are many. The schedule counts the
+//! topics that are up to date. A topic that is added in a new slot lies beyond that count, so it is requested without a new
+//! refresh.
 
 use crate::time::NEVER;
 
-/// After this many refreshes for one cause, the broker that answers them may be cut off from its cluster.
+/// After this many refreshes for the same cause, the client asks another broker, because the current one may be cut off from
+/// its cluster.
 const REFRESHES_PER_BROKER: u8 = 8;
 
 /// The progress of the current refresh, and the time of the next.
@@ -19,13 +21,13 @@ pub(super) struct RefreshSchedule {
     other_refreshes: u8,
     /// The number of topics that are up to date.
     refreshed_topics: usize,
-    /// When a client in use starts the next refresh.
+    /// When the next refresh is due. It starts only once the client asks for a socket to a specific broker.
     due_at: u64,
     /// When the partition counts reach their maximum age.
     counts_expire_at: u64,
 }
 
-/// The strongest reason for a refresh, in ascending order.
+/// The reason for a refresh. If several apply, the one that is listed last counts.
 #[derive(Clone, Copy, PartialEq)]
 enum RefreshCause {
     MaxAge,
@@ -35,7 +37,7 @@ enum RefreshCause {
     Failure,
 }
 
-/// What the client does after a refresh.
+/// How the client escalates after an attempt to refresh, from not at all to replacing connections.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum RefreshFollowUp {
     /// The refresh was routine, so the backoff does not grow.
@@ -43,7 +45,7 @@ pub(super) enum RefreshFollowUp {
     /// The same broker gets the next refresh, after a longer backoff.
     IncreaseBackoff,
     ChangeBroker,
-    /// The connection for the application's own requests is replaced too.
+    /// Changes the broker, and also replaces the connection for the application's own requests.
     ChangeBrokerAndReconnect,
 }
 
@@ -102,7 +104,8 @@ impl RefreshSchedule {
         self.cause = RefreshCause::Failure;
     }
 
-    /// Records a response after which `refreshed_topics` are up to date. Returns whether it is the first of its refresh.
+    /// Records a successful response, which has brought the first `refreshed_topics` topics up to date. Returns whether it is
+    /// the first response of its refresh.
     pub fn on_response(&mut self, refreshed_topics: usize, now: u64, max_age_ms: u32) -> bool {
         let is_first = self.refreshed_topics == 0;
         self.is_starting = false;
@@ -124,7 +127,8 @@ impl RefreshSchedule {
         self.counts_expire_at = NEVER;
     }
 
-    /// Counts an attempt to refresh under its cause, and decides what follows.
+    /// Counts an attempt to refresh, with a separate count for missing topics, and returns how to escalate. Resets the cause
+    /// for the next refresh.
     pub fn count_attempt(&mut self, has_missing_topic: bool) -> RefreshFollowUp {
         if !has_missing_topic {
             self.missing_topic_refreshes = 0;
@@ -133,7 +137,8 @@ impl RefreshSchedule {
         self.cause = RefreshCause::MaxAge;
         match cause {
             RefreshCause::MaxAge => RefreshFollowUp::KeepBackoff,
-            // A missing topic is mostly a typo. So a second broker is asked soon, but a third only when the count has wrapped.
+            // A missing topic is usually a misspelled name, which no broker knows. So the client changes the broker once, and
+            // then not again until the counter has wrapped around.
             RefreshCause::IncompleteMetadata if has_missing_topic => {
                 self.missing_topic_refreshes = self.missing_topic_refreshes.wrapping_add(1);
                 match self.missing_topic_refreshes {

@@ -99,7 +99,8 @@ pub(crate) struct ArrivingResponse {
     pub len: usize,
 }
 
-/// The tables that the reader of a whole response can use, while the response borrows its socket.
+/// The topic and broker tables, for the callback that reads a whole response. The callback cannot get all of `Brokers`, because
+/// the response borrows one of its sockets.
 pub(crate) struct MetadataTables<'a, 'm> {
     pub topics: &'a mut TopicCache<'m>,
     pub nodes: &'a mut Nodes<'m>,
@@ -175,8 +176,8 @@ impl SentRequest {
     ///
     /// # Errors
     ///
-    /// The request is lost, or `read` cannot read the response, which fails the connection. An error code in the
-    /// response belongs in `T`.
+    /// The request is lost, or `read` has returned an error, which also fails the connection. So `read` should return a
+    /// broker's error code as part of `T`, not as an error.
     pub fn poll_response<'m, T>(
         self,
         brokers: &mut Brokers<'m>,
@@ -209,7 +210,7 @@ impl SentRequest {
 
     /// Finishes the request, or fails its connection with `error`.
     fn end(self, sockets: &mut SocketPool<'_>, error: Option<&Error>) {
-        // The connection of a lost request may be in use again.
+        // If the request is lost, its socket may already carry a new connection, which must not be affected.
         if !self.has_ended(sockets) {
             let connection = &mut sockets[self.socket].connection;
             match error {
@@ -222,7 +223,8 @@ impl SentRequest {
     /// Holds back the socket's next requests for the `throttle_time_ms` of the response (KIP-219).
     pub fn apply_throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
         if throttle_time_ms > 0 {
-            // The throttling of all APIs shares one warning.
+            // This error is only the warning limiter's key. It names a fixed API, so that throttling of any API counts as the
+            // same warning.
             let key = Error::Broker(ApiKey::API_VERSIONS, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
             warn_if!(
                 brokers.admit_broker_warning(self.socket, key),

@@ -32,7 +32,8 @@ pub struct Route<'a, 'm> {
     cluster: &'a mut Cluster<'m>,
     target: Target<'a>,
     coordinator: CoordinatorFinder,
-    /// Whether this search has seen a refresh. Before that, a partition may be missing only because the metadata is old.
+    /// Whether a metadata refresh has run during this search. Until then, a missing partition is not an error, because the
+    /// cached metadata may be out of date.
     has_refreshed: bool,
     result: Option<Result<SocketSlot, Error>>,
 }
@@ -90,7 +91,8 @@ impl<'a, 'm> Route<'a, 'm> {
         let topics = &brokers.topics;
         let error = match (topics.error(topic), topics.find_partition(topic, index)) {
             (None, Some(slot)) => return Ok(Some(topics[slot].leader)),
-            // The topic has reused the slot of a retired topic too late for the latest refresh.
+            // The topic has no metadata yet, because it took over a retired topic's slot after the latest refresh had requested
+            // that slot.
             (None, None) if topics.partition_count(topic) == 0 => {
                 brokers.request_metadata_refresh();
                 return Ok(None);

@@ -20,14 +20,14 @@ pub(crate) struct SocketPool<'m> {
     table: Table<'m, SocketSlot, PooledSocket<'m>>,
     /// Finds a socket by the peer that it was last connected to.
     by_peer: Lookup<'m, SocketPeer>,
-    /// One buffer for each socket that can still be added. Each is empty until then, because together they would take much
-    /// address space.
+    /// One buffer for each socket that can still be added. A buffer is allocated only when its socket is added, because all of
+    /// them together would take up a lot of address space.
     spare_buffers: &'m mut [Reserved<u8>],
     settings: SocketSettings<'m>,
     has_interrupted_idle_poll: bool,
 }
 
-/// What each socket of a pool is initialized with.
+/// Initializes each socket of a pool with the settings, a buffer, and a seed for SCRAM nonces.
 #[derive(Clone, Copy)]
 pub(super) struct SocketSettings<'m> {
     pub config: &'m Config<'m>,
@@ -44,7 +44,7 @@ impl<'m> SocketSettings<'m> {
     }
 }
 
-/// The room of [`SocketPool`]: for `N` sockets, or for more after [`reserve`](Self::reserve).
+/// The storage for a [`SocketPool`]. It holds `N` sockets, or more after [`reserve`](Self::reserve).
 pub(super) struct SocketPoolStorage<'m, const N: usize> {
     table: TableStorage<PooledSocket<'m>, N>,
     by_peer: LookupStorage,
@@ -131,12 +131,14 @@ impl SocketPool<'_> {
         Some(socket)
     }
 
-    /// Lets [`find_open_to_node`](Self::find_open_to_node) find the sockets whose peers have changed.
+    /// Updates the index that [`find_open_to_node`](Self::find_open_to_node) uses. Call this after a socket has been given a
+    /// new peer.
     pub(super) fn reindex_peers(&mut self) {
         self.by_peer.set_all(self.table.iter().map(PooledSocket::peer));
     }
 
-    /// Replaces a connection that may lead to the wrong broker, unless closing it would release acquired records.
+    /// Retires a connection that may lead to the wrong broker, so that the next request opens a new one. A pinned socket is
+    /// kept, because closing it would release a share consumer's acquired records.
     pub fn reconnect(&mut self, socket: Option<SocketSlot>) {
         let Some(socket) = socket else { return };
         if !self[socket].is_pinned() {
@@ -171,10 +173,10 @@ impl SocketPool<'_> {
         }
     }
 
-    /// Ends a step. If a broker is waiting and no socket is closing, drains an unused socket, or else the socket whose turn
-    /// ends first.
+    /// Ends the step for each socket. If a broker is waiting and all sockets are open, this starts to free one of them: an
+    /// unused socket at once, or else the socket whose turn ends first, once that turn is over.
     ///
-    /// Returns whether a broker is waiting in vain, because all sockets are pinned.
+    /// Returns whether a waiting broker cannot get a socket, because all sockets are pinned.
     pub(super) fn end_step(&mut self, is_broker_waiting: bool, context: &mut Context<'_>) -> bool {
         let mut first_available = None;
         let mut first_available_at = NEVER;

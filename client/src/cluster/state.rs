@@ -16,7 +16,7 @@ use core::fmt;
 /// Sans-IO connections to the brokers of a cluster. Drive it as a [`Machine`], and get a connection with a
 /// [`Route`](super::Route).
 pub struct Cluster<'m> {
-    /// What the parts of a client work with during a step.
+    /// The clock, sockets and metadata that all parts of a client share.
     pub(crate) brokers: Brokers<'m>,
     metadata: MetadataUpdater,
 }
@@ -45,8 +45,8 @@ impl<'m> Cluster<'m> {
         Some(&mut self.brokers.sockets[socket].connection)
     }
 
-    /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off, and after
-    /// a few they go to another broker and replace the connection of the latest [`Route`](super::Route).
+    /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off. After a few of them, the
+    /// client asks another broker, and replaces the connection of the latest [`Route`](super::Route).
     pub fn refresh(&mut self) {
         self.brokers.request_metadata_refresh();
     }
@@ -62,7 +62,8 @@ impl<'m> Cluster<'m> {
         self.brokers.context.last_error()
     }
 
-    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    /// The details of a failed login: the broker's reason, the SASL mechanisms that it offers, or a hint that it expects TLS or
+    /// SASL.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.brokers.login_failure()
@@ -86,7 +87,7 @@ impl<'m> Cluster<'m> {
         self.metadata.advance(brokers);
     }
 
-    /// Ends a step: opens the connections that were asked for. Returns when to start the next step.
+    /// Ends a step: opens the connections that were asked for. Returns the uptime at which the next step is due.
     pub(crate) fn end_step(&mut self) -> u64 {
         self.brokers.end_step()
     }

@@ -35,7 +35,8 @@ pub(crate) struct TopicCache<'m> {
     partitions: List<'m, Option<PartitionInfo>>,
     /// The number of partition slots that are not vacant.
     occupied_partition_slots: usize,
-    /// Whether a topic whose partitions do not all fit gets their slots on demand, instead of an error.
+    /// Whether a topic may have more partitions than fit. Its partitions then get slots only when they are used. Otherwise,
+    /// such a topic gets an error.
     allows_partial_topics: bool,
     /// The earliest uptime at which an idle topic can expire.
     next_expiry_at: u64,
@@ -57,10 +58,10 @@ struct CachedTopic {
     id: Uuid,
     /// Zero while unknown.
     partition_count: usize,
-    /// The topic's error in the latest metadata, or the lack of room for its partitions.
+    /// The topic's error in the latest metadata, or `TooSmall` if its partitions did not fit into the cache.
     error: Option<Error>,
-    /// Whether the client has stopped using the topic. Metadata requests leave it out, since they could create it, and
-    /// another topic may reuse its slot.
+    /// Whether the client has stopped using the topic. Metadata requests leave out a retired topic, because asking for it could
+    /// create it automatically. Another topic may reuse its slot.
     is_retired: bool,
     /// The uptime of the topic's latest use, in the clients that forget idle topics.
     used_at: u64,
@@ -90,7 +91,8 @@ pub(crate) struct PartitionInfo {
     pub leader_epoch: i32,
 }
 
-/// The room of [`TopicCache`]: for `TOPICS` and `PARTITIONS`, or for more after [`reserve`](Self::reserve).
+/// The storage for a [`TopicCache`]. It holds `TOPICS` topics and `PARTITIONS` partitions, or more after
+/// [`reserve`](Self::reserve).
 pub(super) struct TopicCacheStorage<const TOPICS: usize, const PARTITIONS: usize> {
     topics: ListStorage<CachedTopic, TOPICS>,
     partitions: ListStorage<Option<PartitionInfo>, PARTITIONS>,
@@ -146,10 +148,11 @@ impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PAR
 }
 
 impl TopicCache<'_> {
-    /// Lets a topic whose partitions do not all fit get their slots on demand, instead of an error.
+    /// Allows a topic to have more partitions than fit. Instead of an error, its partitions then get slots only when they are
+    /// used.
     ///
-    /// This is for a device, which sends to few partitions. On the heap it has no effect, because it would only hide that a
-    /// limit is reached.
+    /// This is for a device, which sends to few partitions. It has no effect if the cache is on the heap, where it would only
+    /// hide that a limit has been reached.
     pub fn allow_partial_topics(&mut self) {
         self.allows_partial_topics = !self.partitions.is_on_heap();
     }
@@ -174,7 +177,7 @@ impl TopicCache<'_> {
         slots(self.len())
     }
 
-    /// Checks a slot that has passed through the application.
+    /// Whether this cache has the slot. Use it to validate a slot from the application, which may belong to another client.
     pub fn contains(&self, slot: TopicSlot) -> bool {
         slot.index() < self.len()
     }
@@ -198,7 +201,8 @@ impl TopicCache<'_> {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }
 
-    /// The name in a slot that has passed through the application. The name is empty if this client has no such slot.
+    /// Like `name`, for a slot from the application, which may belong to another client. The name is empty if this client has
+    /// no such slot.
     pub fn checked_name(&self, slot: TopicSlot) -> &str {
         if self.contains(slot) { self.name(slot) } else { "" }
     }
@@ -214,7 +218,7 @@ impl TopicCache<'_> {
         self.topic(slot).map_or(0, |topic| topic.partition_count)
     }
 
-    /// The topic's error in the latest metadata, or the lack of room for its partitions.
+    /// The topic's error in the latest metadata, or `TooSmall` if its partitions did not fit into the cache.
     pub fn error(&self, slot: TopicSlot) -> Option<Error> {
         self.topic(slot)?.error
     }
@@ -250,7 +254,8 @@ impl TopicCache<'_> {
         self.find_by_name(name.as_bytes()).or_else(|| self.find_by_id(id))
     }
 
-    /// Finds or adds a topic. The cluster asks for a new topic's metadata, unless the topic reuses a retired topic's slot.
+    /// Finds or adds a topic. The metadata for a topic in a new slot is requested automatically. If the topic reuses a retired
+    /// topic's slot, the caller has to ask for a refresh.
     pub fn add(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
         match self.topics.get(self.last_found.index()) {
             Some(topic) if topic.name.as_str() == name && !topic.is_retired => Ok(self.last_found),
@@ -304,7 +309,8 @@ impl TopicCache<'_> {
         Ok(Slot::at(row))
     }
 
-    /// Retires a topic if it has never had partitions. Nothing may be waiting for the topic.
+    /// Retires a topic whose partition count is unknown, and none of whose partitions has a slot. The client must have no
+    /// pending work for the topic.
     pub fn retire_if_unknown(&mut self, slot: TopicSlot) {
         if self.partition_count(slot) > 0 {
             return;
@@ -315,7 +321,8 @@ impl TopicCache<'_> {
         }
     }
 
-    /// Retires a topic if the client wants only selected partitions and has none left. Otherwise, puts it back into use.
+    /// Retires a topic if `wanted` is `Selected` and none of its partitions has a slot. Otherwise, puts the topic back into
+    /// use. `Selected` also becomes the topic's scope, and a retired topic loses its ID and partition count.
     pub fn retire_if_unused(&mut self, slot: TopicSlot, wanted: PartitionScope) {
         let is_unused = wanted == PartitionScope::Selected && !self.has_partitions(slot);
         let Some(topic) = self.edit_topic(slot) else { return };

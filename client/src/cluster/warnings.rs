@@ -1,6 +1,6 @@
 //! Keeps a retry loop from repeating its warning in every step.
 //!
-//! The limiter remembers the latest warnings. The same error of the same broker or topic is not warned of again for
+//! The limiter remembers the latest warnings. It suppresses a warning about the same error and the same broker or topic for
 //! [`WARNING_INTERVAL_MS`].
 
 use super::connect_queue::ConnectionKind;
@@ -34,7 +34,8 @@ struct RecentWarning {
     subject: WarningSubject,
     error: Error,
     logged_at: u64,
-    /// Whether the peer has answered since. The warning stays, because a peer may answer between any two failures.
+    /// Whether the peer has answered since the warning. The entry is kept, because a peer that alternates between answers and
+    /// failures would otherwise cause a warning for each failure.
     has_recovered: bool,
 }
 
@@ -45,7 +46,8 @@ impl WarningLimiter {
     pub fn admit(&mut self, subject: WarningSubject, error: Error, now: u64) -> bool {
         let subject = subject.per_broker();
         let active = || self.recent.iter().flatten().filter(|old| now < old.logged_at + WARNING_INTERVAL_MS);
-        // A full limiter suppresses an error for all subjects, which would otherwise displace each other in every step.
+        // When all entries are in use, a remembered error is suppressed for every subject. Otherwise, many subjects with the
+        // same error would keep replacing each other's entries, and warn in every step.
         let is_full = active().count() == CAPACITY;
         if active().any(|old| old.error == error && (old.subject == subject || is_full)) {
             return false;
@@ -56,12 +58,12 @@ impl WarningLimiter {
         true
     }
 
-    /// Records that a peer has answered. Returns whether that ends an outage that was warned of.
+    /// Records that a peer has answered. Returns whether this ends an outage for which a warning was logged.
     pub fn end_outage(&mut self, peer: SocketPeer) -> bool {
         let subject = WarningSubject::Peer(peer).per_broker();
         let mut was_in_outage = false;
         for old in self.recent.iter_mut().flatten() {
-            // An error code is an answer, so it is no outage.
+            // A broker that returns an error code is reachable, so that is not an outage.
             let is_outage = !matches!(old.error, Error::Broker(..));
             if old.subject == subject && is_outage && !old.has_recovered {
                 old.has_recovered = true;
@@ -73,7 +75,7 @@ impl WarningLimiter {
 }
 
 impl WarningSubject {
-    /// Both connections to a broker have the same name in the log.
+    /// Makes both connections to a broker the same subject, because the log does not tell them apart.
     fn per_broker(self) -> Self {
         match self {
             WarningSubject::Peer(SocketPeer::Node(id, _)) => {

@@ -12,7 +12,8 @@ const RING_LEN: usize = MAX_IN_FLIGHT.next_power_of_two();
 /// The queue of one connection's requests in flight.
 pub(super) struct InFlightRequests {
     len: u8,
-    /// Correlation IDs continue across reconnections, so that a lost request stays lost.
+    /// The correlation ID of the oldest request. IDs continue across reconnections, so that a lost request is not mistaken for
+    /// a new one.
     oldest_id: i32,
     /// Indexed by correlation ID.
     ring: [InFlightEntry; RING_LEN],

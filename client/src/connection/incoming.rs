@@ -6,8 +6,8 @@ use crate::bytes::take;
 use crate::error::{Error, ProtocolError, Resource};
 use kafka_view::{ApiKey, Window, frame};
 
-/// How far to read ahead of the reader. The bytes that the reader leaves in the window are moved to the front before
-/// the next read.
+/// The most bytes to receive in one read. The limit keeps copying cheap, because the bytes that the response's reader leaves in
+/// the window are moved to the front before the next read.
 const READ_AHEAD_LEN: usize = 256 << 10;
 
 /// A connection's receive window, and the position of the current response in it.
@@ -69,7 +69,7 @@ impl<'m> IncomingResponses<'m> {
         self.response_end.wrapping_sub(self.total_received).wrapping_add(self.buffered_len())
     }
 
-    /// Whether the response waits for its reader rather than for the broker.
+    /// Whether the response is held up by its reader rather than by the broker: all of it has arrived, or the window is full.
     pub fn is_waiting_for_reader(&self) -> bool {
         self.body_len.is_some() && self.buffered_len() >= self.remaining_len().min(self.window.capacity())
     }

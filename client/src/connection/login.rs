@@ -16,7 +16,7 @@ use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ApiKey, ErrorCode, frame};
 
-/// From this version, SASL messages travel in Kafka requests.
+/// The version of SaslHandshake from which SASL messages are wrapped in SaslAuthenticate requests.
 const HANDSHAKE_VERSION: i16 = 1;
 
 /// In these versions, the SASL message is the request's last field, with a length of four bytes.

@@ -11,8 +11,8 @@ const MAX_DISPLAYED_MECHANISMS: usize = 16;
 
 /// The details of a failed login, or the likely cause of a connection that closed before its first request was answered.
 ///
-/// It borrows the broker's response, which stays until the client connects that socket again. So ask for it right after
-/// the call that returned the error.
+/// This value borrows the broker's response, which is kept only until the client connects that socket again. So ask for the
+/// details right after the call that returned the error.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]

@@ -11,7 +11,7 @@ use kafka_view::{ApiKey, EncodeError};
 pub(crate) struct Splice {
     /// The number of encoded bytes between the previous splice and this one.
     pub after: usize,
-    /// The position in [`SplicedRecords::bytes`], whose two parts count as one.
+    /// The offset of the records in [`SplicedRecords::bytes`], as if its two slices were concatenated.
     pub start: usize,
     pub len: usize,
 }

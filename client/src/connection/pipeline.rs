@@ -22,7 +22,8 @@ pub(super) struct RequestPipeline<'m> {
     config: &'m Config<'m>,
     phase: ConnectionPhase,
     login_progress: LoginProgress,
-    /// Whether a request has ended since the timers were checked, so that the client should take another step at once.
+    /// Whether a request has ended or the connection has closed since the timers were checked. The client should then take
+    /// another step at once.
     needs_step: bool,
     /// Whether the broker has answered a request after the login, since the last [`take_outcome`](Self::take_outcome).
     has_answered: bool,
@@ -131,7 +132,8 @@ impl<'m> RequestPipeline<'m> {
         self.restart_timeout();
     }
 
-    /// Continues on a socket that has been in use, where an early close does not hint at TLS or SASL.
+    /// Turns off the hints at TLS and SASL, for a socket that has already been in use. A close there says nothing about the
+    /// listener's settings.
     pub fn resume(&mut self) {
         self.login_progress = LoginProgress::NothingToExplain;
     }
@@ -239,8 +241,8 @@ impl<'m> RequestPipeline<'m> {
         Ok(id)
     }
 
-    /// Sends a request without copying its records. `splices` says where the records are, and this fills in each
-    /// [`Splice::after`].
+    /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
+    /// in each [`Splice::after`].
     pub fn send_spliced<R: Request>(
         &mut self,
         request: &R,
@@ -286,7 +288,7 @@ impl<'m> RequestPipeline<'m> {
 
     pub fn on_written(&mut self, len: usize) {
         self.outgoing.advance(len);
-        // A dead connection accepts bytes too, so later requests must not extend the timeout of the oldest.
+        // Writes also succeed on a dead connection, so writing a later request must not extend the timeout of the oldest one.
         if len > 0 && self.in_flight.len() == 1 {
             self.timers.on_bytes_moved();
         }
@@ -367,7 +369,8 @@ impl<'m> RequestPipeline<'m> {
                 Some(_) => return Err(ProtocolError::NotKafka.into()),
             }
         }
-        // A premature response must not free records that are still being written.
+        // A response that arrives before its request is fully written has to wait. Reading it could free records that are still
+        // being written.
         if self.in_flight.len() == 1 && self.is_writing() {
             return Ok(());
         }

@@ -17,7 +17,8 @@ use kafka_view::{ApiKey, Array, Decode, Request, Str, VersionError, Window};
 /// It negotiates versions, logs in and re-authenticates (KIP-368), matches responses to up to five requests, and closes
 /// after a timeout or when idle. Drive it as a [`Machine`](crate::Machine).
 ///
-/// When it has become [ready](Self::is_ready), no request is in flight. A proxy can then drop it and keep the socket.
+/// At the moment when it becomes [ready](Self::is_ready), no request is in flight. A proxy can then drop the `Connection` and
+/// keep the logged-in socket.
 pub struct Connection<'m> {
     pipeline: RequestPipeline<'m>,
     login: Login,
@@ -56,7 +57,8 @@ impl<'m> Connection<'m> {
 
     /// Makes a new connection renew the login of a socket that a proxy has taken over. Call it before any I/O.
     ///
-    /// It skips ApiVersions, which a broker refuses once the login has expired, and so is of no use for other requests.
+    /// The connection skips ApiVersions, because a broker refuses that request once the login has expired. It therefore does
+    /// not learn the broker's versions, and is of no use for other requests.
     pub fn resume(&mut self) {
         if self.phase() == ConnectionPhase::Connecting && self.config().sasl.is_some() {
             self.login.skip_versions();
@@ -87,7 +89,8 @@ impl<'m> Connection<'m> {
         self.pipeline.error()
     }
 
-    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    /// The details of a failed login: the broker's reason, the SASL mechanisms that it offers, or a hint that it expects TLS or
+    /// SASL.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.login.failure(&self.pipeline)
@@ -180,14 +183,15 @@ impl<'m> Connection<'m> {
         self.login.set_nonce_seed(seed);
     }
 
-    /// Continues the login, and checks the timers.
+    /// Moves on to the next response, continues the login or a re-authentication, and checks the timers.
     pub(crate) fn update(&mut self, now: u64) {
         self.pipeline.timers.set_now(now);
         self.pipeline.advance_to_next_response();
         match self.login.advance(&mut self.pipeline) {
             Ok(()) => {}
-            // A broker may accept on a new connection what it rejects here, such as another principal.
-            // No other request is in flight during a re-authentication, so closing loses none.
+            // A failed re-authentication is not reported as an error, because a new connection may succeed: for example, a
+            // broker rejects a change of principal only here. No other request is in flight during a re-authentication, so
+            // closing loses none.
             Err(error) if self.reauthenticate_at().is_some() => {
                 info!("closing a connection whose re-authentication has failed: {}", error);
                 self.close();
@@ -255,8 +259,8 @@ impl<'m> Connection<'m> {
         self.login.versions().choose(api, ours)
     }
 
-    /// Sends a request without copying its records. `splices` says where the records are, and this fills in each
-    /// [`Splice::after`].
+    /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
+    /// in each [`Splice::after`].
     pub(crate) fn send_spliced(
         &mut self,
         request: &impl Request,
@@ -298,7 +302,8 @@ impl<'m> Connection<'m> {
         self.pipeline.clear_answered();
     }
 
-    /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
+    /// Records whether a long poll has returned records. If it came back early and empty, the connection pauses, so that the
+    /// next poll cannot start a busy loop.
     pub(crate) fn on_long_poll_response(&mut self, has_records: bool) {
         self.was_poll_empty = !has_records;
         if !has_records {
@@ -311,7 +316,7 @@ impl<'m> Connection<'m> {
         self.was_poll_empty
     }
 
-    /// Holds off the idle timer, until the next request restarts it.
+    /// Keeps the connection from closing as idle before `time`. The next request restarts the idle timer as usual.
     pub(crate) fn keep_open_until(&mut self, time: u64) {
         self.pipeline.timers.keep_open_until(time);
     }
@@ -370,7 +375,7 @@ impl Connection<'_> {
         self.send(request, version, 0)
     }
 
-    /// Whether [`response`](Self::response) has a result.
+    /// Whether [`response`](Self::response) would return a response or an error, rather than `None`.
     pub(crate) fn has_result(&self, id: i32) -> bool {
         !matches!(self.pipeline.body(id), Ok(None))
     }

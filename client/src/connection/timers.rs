@@ -5,7 +5,7 @@
 use crate::config::Config;
 use crate::time::{LATE_CALL_THRESHOLD_MS, NEVER};
 
-/// A broker disconnects a client that re-authenticates more often.
+/// The shortest time between re-authentications. A broker disconnects a client that re-authenticates more often.
 const MIN_REAUTHENTICATION_INTERVAL_MS: u64 = 1000;
 
 /// The timers of one connection.
@@ -60,7 +60,8 @@ impl ConnectionTimers {
         self.reauthenticate_at = NEVER;
     }
 
-    /// Suspends the timeout until the connect starts. The timeout of a canceled connect keeps running.
+    /// Suspends the timeout while the connect waits for its turn. If the connect had already started and was canceled, its
+    /// timeout keeps running.
     pub fn queue_connect(&mut self) {
         if self.timeout_state == TimeoutState::RestartPending {
             self.timeout_state = TimeoutState::ConnectQueued;
@@ -101,8 +102,8 @@ impl ConnectionTimers {
         has_moved
     }
 
-    /// Extends the timeout, once, if the application calls the client late. The response may be waiting
-    /// in a network stack that has not run either.
+    /// Extends the timeout, once, if the application calls the client long after the deadline. The network stack may not have
+    /// run in the meantime either, and may still deliver the response.
     pub fn extend_timeout_if_called_late(&mut self) {
         if self.now > self.timeout_at + LATE_CALL_THRESHOLD_MS && self.timeout_state == TimeoutState::Running {
             self.timeout_at = self.now + LATE_CALL_THRESHOLD_MS;
@@ -118,7 +119,7 @@ impl ConnectionTimers {
         self.throttled_until = self.now + u64::from(pause_ms);
     }
 
-    /// Records that the next request has to wait until `min_ms` from now if this long poll returns no records.
+    /// Records the start of a long poll. If the poll returns no records, the next request has to wait until `min_ms` from now.
     pub fn start_long_poll(&mut self, min_ms: u32) {
         self.next_poll_at = self.now + u64::from(min_ms);
     }
@@ -132,7 +133,7 @@ impl ConnectionTimers {
         self.idle_expires_at = self.now + u64::from(idle_ms);
     }
 
-    /// Holds off the idle timer, until the next request restarts it.
+    /// Keeps the connection from closing as idle before `time`. The next request restarts the idle timer as usual.
     pub fn keep_open_until(&mut self, time: u64) {
         self.idle_expires_at = self.idle_expires_at.max(time);
     }
@@ -141,8 +142,8 @@ impl ConnectionTimers {
         self.now >= self.idle_expires_at
     }
 
-    /// Schedules the re-authentication after three quarters of the lifetime of a login that began at `started_at`. Only a
-    /// positive lifetime is a limit.
+    /// Schedules the re-authentication for when three quarters of the login's lifetime, counted from `started_at`, have passed.
+    /// A `lifetime_ms` of 0 or less means that the login does not expire. The first login also starts the idle timer.
     pub fn on_logged_in(&mut self, started_at: u64, lifetime_ms: i64, config: &Config<'_>) {
         // A re-authentication does not count as use.
         if self.reauthenticate_at == NEVER {

@@ -10,8 +10,9 @@ const API_KEY_COUNT: usize = match ApiKey::ALL.last() {
     None => 0,
 };
 
-/// ApiVersions 0 consists of rows of this length: the error code and the count, then one row per API. Reading them one
-/// by one needs no window for the whole response, and none of the flash and RAM of `ChunkedEvents`.
+/// The body of an ApiVersions v0 response consists of rows of this length. The first row holds the error code and the number of
+/// APIs, and each further row holds one API's versions. Reading row by row works with a small window, and saves the flash and
+/// RAM that `ChunkedEvents` would take.
 pub(super) const API_VERSIONS_ROW_LEN: usize = 6;
 
 /// The range of versions that one broker supports for each API.
@@ -41,7 +42,8 @@ impl VersionRange {
 impl NodeApiVersions {
     pub const UNKNOWN: Self = NodeApiVersions { ranges: [VersionRange::EMPTY; API_KEY_COUNT], rows_left: None };
 
-    /// SaslAuthenticate 1, which a broker supports if it limits the lifetime of a login.
+    /// The versions to assume when ApiVersions is skipped: only SaslAuthenticate v1. Every broker that limits the lifetime of a
+    /// login supports that version.
     pub fn for_reauthentication() -> Self {
         let mut versions = NodeApiVersions { rows_left: Some(0), ..Self::UNKNOWN };
         if let Some(range) = versions.ranges.get_mut(ApiKey::SASL_AUTHENTICATE.0 as usize) {

@@ -1,6 +1,7 @@
 //! Tracks the topics of the assignment: which are assigned as a whole, and which have been recreated.
 //!
-//! A whole topic gets its partitions from the metadata, so they are assigned later than the topic, and more can follow.
+//! A *whole topic* is one that was assigned with `assign_all`. Its partitions come from the metadata, so they are assigned later
+//! than the topic, and more can follow.
 
 use super::config::Start;
 use crate::cluster::{PartitionScope, TopicCache};
@@ -60,7 +61,8 @@ impl<'m> AssignedTopics<'m> {
         self.topics[topic].whole = None;
     }
 
-    /// Tells the metadata how much of a topic is in use. A topic of which nothing is assigned is retired.
+    /// Tells the `TopicCache` whether all or only selected partitions of a topic are in use, and retires the topic if nothing of
+    /// it is assigned.
     pub fn update_coverage(&mut self, topics: &mut TopicCache<'_>, slot: TopicSlot) {
         let topic = &mut self.topics[slot];
         let coverage = if topic.whole.is_some() { PartitionScope::All } else { PartitionScope::Selected };
@@ -98,7 +100,8 @@ impl<'m> AssignedTopics<'m> {
         self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.assigned_count == 0))
     }
 
-    /// Makes a commit wait for the first partitions of each whole topic whose start it `should_commit`.
+    /// Makes a commit wait for each whole topic that has no partitions yet, if `should_commit` returns true for the topic's
+    /// start.
     pub fn delay_commit_for_starts(&mut self, should_commit: impl Fn(Start) -> bool) {
         for slot in self.topics.slots() {
             if let Some(whole) = &mut self.topics[slot].whole {

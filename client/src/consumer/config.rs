@@ -16,7 +16,7 @@ pub struct ConsumerConfig<'a> {
     pub group: Option<&'a str>,
     /// Where to continue without a committed offset, or when the position is out of range. Default: the earliest offset.
     pub reset: Reset,
-    /// Whether to return an error once when retention or truncation moves the position. If the group's offset is invalid
+    /// Whether to return one error each time that retention or truncation moves the position. If the group's offset is invalid
     /// too, the new position is committed first, so that a restart continues from there. Default: `true`.
     pub report_resets: bool,
     /// Whether to leave out open and aborted transactions. Default: `false`.
@@ -31,8 +31,8 @@ pub struct ConsumerConfig<'a> {
     pub idle_wait_ms: u32,
     /// The bytes of records that a broker waits for. Default: 1.
     pub min_bytes: u32,
-    /// A soft limit for a response, which needs no memory. A host asks for less after a broken connection.
-    /// Default: 50 MiB.
+    /// A soft limit for the size of a response. A higher limit needs no more memory. A host asks for less after a broken
+    /// connection. Default: 50 MiB.
     pub max_bytes: u32,
     /// A soft limit for each partition in a response. Default: `None`, the size of the record buffer. On hosts, that default
     /// grows to 16 batches, because a broker truncates the last batch.
@@ -64,7 +64,7 @@ impl<'a> ConsumerConfig<'a> {
         }
     }
 
-    /// The bytes that a [`Memory`](super::Memory) with these `SOCKETS` needs for a record buffer of `buffer_len` bytes.
+    /// The bytes that a [`Memory`](super::Memory) needs for `sockets` sockets and a record buffer of `buffer_len` bytes.
     #[must_use]
     pub const fn memory_len(&self, sockets: usize, buffer_len: usize) -> usize {
         let per_socket = self.client.request_buffer_len.saturating_add(self.window_len);

@@ -1,7 +1,8 @@
 //! Tracks which partitions need attention, so that the work of a step does not depend on the number of partitions.
 //!
-//! A step visits only the *due* partitions. Any code that changes a partition marks it as due. Once per step, each due
-//! partition is classified again by its [`PartitionReadiness`]. An unnecessary entry in either set only costs one visit.
+//! A step visits only the *due* partitions. Any code that changes a partition marks it as due. Once per step, the
+//! [`PartitionReadiness`] of each due partition decides whether it stays due, is *blocked* until a request ends, or is idle.
+//! Marking a partition as due or blocked without need is harmless, and costs only one visit.
 
 use crate::slot::{PartitionSlot, ReadySet};
 

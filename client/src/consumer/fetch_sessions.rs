@@ -18,7 +18,7 @@ use kafka_view::ApiKey;
 
 const FIRST_VERSION_WITH_SESSIONS: i16 = 7;
 
-/// How long no session is opened after a sign that it would not last. Each session occupies a slot in the broker's cache.
+/// How long to open no new sessions after a sign that they would not last. Each session occupies a slot in the broker's cache.
 const SUSPENSION_MS: u32 = 10_000;
 
 /// The fetch session of each socket, and what the brokers have cached for each partition.
@@ -179,7 +179,8 @@ impl FetchSessions<'_> {
         }
     }
 
-    /// Makes a partition in a response accept its records, if they start at its position. Otherwise only its end offset counts.
+    /// Handles the start of a partition's data in a response. The cursor accepts the records only if the session has fetched them
+    /// from the cursor's position. Otherwise it takes only the end offset.
     pub fn on_partition_start(
         &mut self,
         cursors: &mut FetchCursors<'_>,

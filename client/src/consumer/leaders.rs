@@ -18,7 +18,8 @@ use crate::slot::{PartitionSlot, Slot, SocketSlot, Table};
 /// The consumer's requests to partition leaders.
 pub(super) struct LeaderRequests<'m> {
     in_flight: Table<'m, SocketSlot, Option<LeaderRequest>>,
-    /// A clock that ticks with each Fetch. It shows which partition has waited longest to come first in a request.
+    /// A counter that grows with each Fetch. Its distance from a partition's `last_fetch_turn` shows how long the partition has
+    /// waited to come first in a request.
     fetch_turn: u32,
     /// The aborted transactions of the partition that is being read.
     aborted: AbortedTransactions,
@@ -47,7 +48,7 @@ pub(super) enum LeaderApi {
 #[derive(Clone, Copy, PartialEq)]
 enum RequestTrigger {
     AnyPartition,
-    /// A partition without known further records only joins the requests that other partitions cause.
+    /// Only a partition that is known to have more records. The other partitions join a request, but do not cause one.
     PartitionWithBacklog,
 }
 
@@ -78,7 +79,7 @@ impl<'m> LeaderRequests<'m> {
         (partition.is_fetchable() && cursor.can_fetch(now) && !is_in_session).then_some(LeaderApi::Fetch)
     }
 
-    /// Sends the requests that the partitions are ready for. It fetches only if the application `wants_records`.
+    /// Sends the requests that the partitions are ready for. Fetch requests are sent only if `wants_records` is true.
     pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
         // An idle poll would delay the query, because a partition gets no ListOffsets while its Fetch is in flight.
         if positions.has_query() {
@@ -92,8 +93,8 @@ impl<'m> LeaderRequests<'m> {
         if !wants_records {
             return;
         }
-        // If the buffered records are the last ones for now, the next Fetch waits until they are delivered. Its long poll
-        // would be in the way of their commit.
+        // If no more records are expected for now, the next Fetch waits until the buffered records are delivered. That Fetch
+        // would be a long poll, which would delay the commit of those records.
         if positions.next_record_slot().is_some() && !self.expects_more_records(positions) {
             self.send_to_all_leaders(brokers, positions, LeaderApi::Fetch, RequestTrigger::PartitionWithBacklog);
         } else {
@@ -102,7 +103,7 @@ impl<'m> LeaderRequests<'m> {
         }
     }
 
-    /// Reads what has arrived on a socket.
+    /// Reads what has arrived of the Fetch or ListOffsets response on a socket.
     ///
     /// `on_lookup_failed` gets each error of ListOffsets that is not transient.
     pub fn receive(
@@ -158,7 +159,7 @@ impl<'m> LeaderRequests<'m> {
         } else {
             return PartitionReadiness::Idle;
         };
-        // A blocked partition would wait for an idle poll to end, instead of interrupting it.
+        // If the socket is busy with an idle poll, the partition stays due, so that it can interrupt the poll instead of waiting.
         let is_blocked =
             needed_socket.is_some_and(|socket| self.is_busy(socket) && !brokers.sockets[socket].has_idle_poll());
         if is_blocked { PartitionReadiness::Blocked } else { PartitionReadiness::Due }
@@ -174,7 +175,8 @@ impl<'m> LeaderRequests<'m> {
     fn close_broken_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
         let Some(sessions) = self.sessions.get_mut() else { return };
         for socket in brokers.sockets.slots() {
-            // The socket is about to serve another broker. While brokers take turns with the sockets, no session lasts.
+            // A draining socket is about to connect to another broker. So there are more brokers than sockets, and a new session
+            // would soon lose its connection.
             if brokers.sockets[socket].is_draining() {
                 sessions.suspend(&brokers.context);
             }
@@ -242,7 +244,7 @@ impl<'m> LeaderRequests<'m> {
         };
     }
 
-    /// The bytes of a partition in a request to `leader`, or 0 if the partition does not belong in that request.
+    /// The bytes that a partition occupies in a request to `leader`, or 0 if the partition does not belong in that request.
     fn len_in_request(
         &self,
         topics: &TopicCache<'_>,
@@ -256,7 +258,7 @@ impl<'m> LeaderRequests<'m> {
         if belongs { FETCH_PARTITION_LEN } else { 0 }
     }
 
-    /// Of the partitions that belong in a request, the one that has waited longest to come first.
+    /// Returns the partition that has waited longest to come first, among those for which `partition_len` is not 0.
     ///
     /// A broker exceeds the limits of a Fetch only for the first partition with records (KIP-74). So the partitions take
     /// turns at the front, and none with a large batch starves.

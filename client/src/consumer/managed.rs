@@ -39,7 +39,7 @@ impl<'m> Consumer<'m> {
         Ok(())
     }
 
-    /// Stops delivering a partition. Its position stays for a commit. If it has none yet, the lookup ends.
+    /// Stops delivering a partition, but keeps its position for a commit. If it has no position yet, the lookup is abandoned.
     pub(crate) fn stop_partition(&mut self, slot: PartitionSlot) {
         match self.positions.partitions[slot].position() {
             Some(_) => self.positions.pause(slot),
@@ -105,9 +105,9 @@ impl<'m> Consumer<'m> {
 
     // Steps
 
-    /// Whether a request to a leader is in the way of another request on `socket`.
+    /// Whether a Fetch or ListOffsets request in flight would delay another request on `socket`.
     ///
-    /// For a request that has no socket yet, it returns whether no socket is spare.
+    /// With `None`, the other request has no socket yet, and counts as blocked if all sockets are in use.
     pub(crate) fn is_blocked_by_leader_request(&self, socket: Option<SocketSlot>) -> bool {
         let sockets = &self.cluster.brokers.sockets;
         match socket {

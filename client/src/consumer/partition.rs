@@ -8,9 +8,10 @@ use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 #[derive(Clone, Copy)]
 pub(super) struct AssignedPartition {
     state: PositionState,
-    /// The leader epoch of the committed offset at which the partition started, until the metadata has reached it, or -1.
+    /// The leader epoch that the metadata has to reach before the partition is fetched, or -1. It comes from the committed offset
+    /// at which the partition started.
     min_leader_epoch: i32,
-    /// When the partition last used its turn to come first in a Fetch.
+    /// The value of the `fetch_turn` counter when the partition last used its turn to come first in a Fetch.
     pub last_fetch_turn: u32,
     is_paused: bool,
     /// Whether the partition is paused, and its end offset has not been looked up since.
@@ -154,7 +155,8 @@ impl AssignedPartition {
         self.min_leader_epoch = leader_epoch;
     }
 
-    /// Returns whether the metadata's leader epoch is older than the required epoch. Reaching that epoch once is enough.
+    /// Returns whether the metadata's leader epoch is known, and lower than the required epoch. Once the metadata has reached the
+    /// required epoch, the requirement is dropped.
     pub fn check_metadata_is_stale(&mut self, metadata_epoch: i32) -> bool {
         if metadata_epoch >= self.min_leader_epoch {
             self.min_leader_epoch = -1;
@@ -174,6 +176,7 @@ impl AssignedPartition {
         (self.query.needs_committed || self.query.needs_end) && self.is_assigned()
     }
 
+    /// Whether the query still lacks the partition's committed offset.
     pub fn is_committed_queried(&self) -> bool {
         self.query.needs_committed && self.is_assigned()
     }
@@ -192,6 +195,7 @@ impl AssignedPartition {
         core::mem::take(&mut self.query.needs_end)
     }
 
+    /// Records that ListOffsets has returned the end offset.
     pub fn on_end_listed(&mut self) {
         self.query.needs_end = false;
         self.is_end_stale = false;

@@ -43,11 +43,12 @@ pub(super) struct Positions<'m> {
     pub partitions: Table<'m, PartitionSlot, AssignedPartition>,
     /// The result so far of the application's query of offsets, if one is in progress.
     query: Option<Result<(), Error>>,
-    /// Until this time, unreported resets wait for their commits.
+    /// The deadline for committing reset positions, after which the resets are reported anyway. It is 0 once the commits have
+    /// ended.
     pub report_resets_at: u64,
     pub fetcher: Fetcher<'m>,
     pub due: DuePartitions<'m>,
-    /// The revision of the topics in the previous step.
+    /// The revision of the `TopicCache` in the previous step. A different revision means that the metadata may have changed.
     topics_revision: Option<usize>,
 }
 
@@ -80,20 +81,20 @@ impl<'m> Positions<'m> {
             }
         }
         for slot in self.due.iter() {
-            // This asks for a step at the end of the backoff.
+            // Polling the timer schedules another step for the end of the backoff.
             let _ = brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.until());
         }
         has_changed
     }
 
-    /// Makes the blocked partitions due. The partitions that the request has left unanswered back off.
+    /// Handles the end of a request to a leader: blocked partitions become due, and those that got no answer back off.
     pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
         self.due.on_request_ended();
         self.fetcher.on_request_ended(brokers, request, self.due.iter());
     }
 
-    /// Whether a partition needs nothing but requests to its leader: it has no buffered records, no error and no backoff, and
-    /// does not wait for the coordinator.
+    /// Whether only a request to its leader can move a partition forward. Such a partition has no buffered records, no error and
+    /// no backoff, and does not wait for the coordinator.
     pub fn needs_only_leader(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
         let cursor = &self.fetcher.cursors[slot];
@@ -112,7 +113,7 @@ impl<'m> Positions<'m> {
         self.due.insert(slot);
     }
 
-    /// Starts a partition anew, and discards its buffered records. The start may have to be looked up first.
+    /// Moves a partition to `start`, and discards its buffered records. The offset of `start` may have to be looked up first.
     pub fn restart(&mut self, slot: PartitionSlot, start: Start) {
         let partition = &mut self.partitions[slot];
         partition.restart(start);
@@ -140,7 +141,7 @@ impl<'m> Positions<'m> {
         self.due.insert(slot);
     }
 
-    /// Continues after unreadable records, unless the position has moved since they were reported.
+    /// Seeks past a range of unreadable records, unless the position has moved since the range was reported.
     pub fn skip_unreadable(&mut self, slot: PartitionSlot, first_offset: i64, last_offset: i64) {
         if self.partitions[slot].position().is_some_and(|position| position.offset == first_offset) {
             self.fetcher.cursors[slot].backoff.pause_until(0);
@@ -148,7 +149,8 @@ impl<'m> Positions<'m> {
         }
     }
 
-    /// If the buffer is empty, moves each position to its cursor: past markers, aborted records and compacted offsets.
+    /// If the buffer is empty, advances each position to its cursor. This skips the offsets that have no record to deliver:
+    /// transaction markers, aborted records and gaps from compaction.
     pub fn catch_up_with_cursors(&mut self) {
         if self.next_record_slot().is_some() {
             return;
@@ -161,7 +163,7 @@ impl<'m> Positions<'m> {
         }
     }
 
-    /// Discards an unreported error about the position of one partition, or with `None` of any partition in the topic.
+    /// Discards an unreported error about the position of partition `index`. With `None`, any partition of the topic matches.
     pub fn discard_position_error(&mut self, topics: &TopicCache<'_>, topic: TopicSlot, index: Option<i32>) {
         self.fetcher.next_error.discard_position_error(topics, topic, index);
     }
@@ -187,10 +189,10 @@ impl<'m> Positions<'m> {
 
     // Offsets for the application
 
-    /// The position as the application may see it.
+    /// The offset to show to the application as the partition's position.
     ///
-    /// With streamed batches, the position is hidden from a reset until the application has received the error. A position
-    /// beyond a streamed batch would tell the application that the batch's checksum has matched.
+    /// With streamed batches, it is `None` after a reset until the application has received the reset's error. Otherwise the
+    /// application could see a position beyond a streamed batch, and wrongly conclude that the batch's checksum has matched.
     pub fn visible_offset(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> Option<i64> {
         let has_unreported_reset = self.fetcher.cursors[slot].unreported_reset().is_some()
             || (self.config.reset != Reset::Fail && self.fetcher.next_error.is_out_of_range(topics, slot));
@@ -200,7 +202,8 @@ impl<'m> Positions<'m> {
         self.partitions[slot].position().map(|position| position.offset)
     }
 
-    /// Lowers an offset that the application wants to commit to the verified position, if it has provisional records.
+    /// Limits an offset that the application wants to commit to the verified position, if the application has received
+    /// provisional records of the partition. Those records have not passed their checksum yet.
     pub fn committable_offset(&self, slot: PartitionSlot, offset: i64) -> i64 {
         match self.partitions[slot].position() {
             Some(verified) if self.fetcher.cursors[slot].has_provisional_after(verified.offset) => {
@@ -212,7 +215,7 @@ impl<'m> Positions<'m> {
 
     /// Whether to commit an offset again that the group already has, which keeps the offset from expiring.
     ///
-    /// Such a commit would interrupt a streamed batch.
+    /// With streamed batches, unchanged offsets are left out, because their commit would interrupt the transfer of a batch.
     pub fn should_repeat_commits(&self) -> bool {
         !self.config.batch_mode.is_streamed()
     }

@@ -1,4 +1,4 @@
-//! Commits a reset position before the reset is reported.
+//! Commits the new position after an offset reset, before the application gets the error that reports the reset.
 //!
 //! Otherwise an application that exits on the error would get the same error at every start. The group's offset is replaced
 //! only if the log no longer contains it. The new offset is where the reset policy continues, so `Reset::Latest` also commits
@@ -13,7 +13,9 @@ use crate::fetched::{PartitionError, ResetCause};
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
-/// Advances the commits of the unreported resets. All resets are reported after the last commit, so one restart is enough.
+/// Starts a commit for each unreported reset that needs one, and lets the resets be reported once all commits have ended.
+///
+/// All resets wait for the last commit, so that an application that exits on the first error has to restart only once.
 pub(super) fn advance_commits(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
@@ -32,7 +34,10 @@ pub(super) fn advance_commits(
     }
 }
 
-/// Ready unless the partition has a reset whose commit has yet to end. A refused commit is not repeated.
+/// Commits the new position of a partition with an unreported reset, if the log no longer contains the group's offset.
+///
+/// Pending while the new position is being looked up, or a commit of the partition is in progress. A refused commit is not
+/// repeated.
 fn poll_commit(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,

@@ -22,9 +22,9 @@ use kafka_view::compression::Decompressor;
 /// It hands over the records of each partition once and in order, after the checksum of their batch has matched,
 /// unless you choose [`BatchMode::STREAMED`](super::BatchMode::STREAMED).
 pub struct Consumer<'m> {
-    /// Whether the application has polled since it last started to wait for something else.
+    /// Whether to fetch. Polling sets it, and starting a commit or a query of offsets clears it.
     pub(super) wants_records: bool,
-    /// Whether the application has assigned a start since it last polled.
+    /// Whether the application has called `assign` or `assign_all` since it last polled.
     has_new_start: bool,
     pub(super) assignment: AssignedTopics<'m>,
     pub(super) offsets: GroupOffsetManager<'m>,
@@ -62,7 +62,7 @@ impl<'m> Consumer<'m> {
         self.cluster.last_error()
     }
 
-    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    /// Details of a failed login: the broker's reason, the mechanisms that it supports, or a hint at what it expects.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.cluster.login_failure()
@@ -197,7 +197,7 @@ impl Consumer<'_> {
         self.assignment.update_coverage(topics, metadata.topic);
     }
 
-    /// Starts the partitions that the metadata has added to whole topics.
+    /// Assigns the partitions that have newly appeared in the metadata of the topics from `assign_all`.
     pub(super) fn assign_discovered_partitions(&mut self) {
         let brokers = &mut self.cluster.brokers;
         let result = self.assignment.discover_partitions(&mut brokers.topics, |partition| {
@@ -263,11 +263,12 @@ impl Consumer<'_> {
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
-    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
-    /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
+    /// If you commit after assigning and before the next poll, it also looks up and commits each [`Start`] other than
+    /// `Committed`. After a poll, it leaves out partitions that still have no position. It always leaves out paused partitions
+    /// whose position is already committed.
     ///
-    /// With [`BatchMode::STREAMED`](super::BatchMode::STREAMED), a position passes only verified records, and one that is
-    /// committed is left out.
+    /// With [`BatchMode::STREAMED`](super::BatchMode::STREAMED), a position moves only past verified records, and a position that
+    /// is already committed is left out.
     ///
     /// # Errors
     ///
@@ -298,7 +299,7 @@ impl Consumer<'_> {
 
     /// Starts to commit, for one assigned partition, the offset of the next record to process. The position stays.
     ///
-    /// Unless it is the position, it is stored without a leader epoch, so that truncation goes unnoticed across a restart.
+    /// An offset other than the current position is stored without a leader epoch, so truncation goes unnoticed across a restart.
     /// While a [streamed](super::BatchMode::STREAMED) batch is unverified, the offset is lowered to the position.
     ///
     /// # Errors
@@ -323,7 +324,7 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Returns the result of a commit once, as soon as there is one. Outages are retried without limit.
+    /// Returns the result of a commit as soon as the commit has ended, and only once. Outages are retried without limit.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
         if self.assignment.is_commit_waiting() { None } else { self.offsets.take_commit_result() }
     }
@@ -351,8 +352,8 @@ impl Consumer<'_> {
         }
     }
 
-    /// Returns the result of [`query_offsets`](Self::query_offsets) once, as soon as there is one. Outages are retried
-    /// without limit.
+    /// Returns the result of [`query_offsets`](Self::query_offsets) as soon as the query has ended, and only once. Outages are
+    /// retried without limit.
     pub fn query_result(&mut self) -> Option<Result<(), Error>> {
         let topics = &self.cluster.brokers.topics;
         let mut without_metadata = topics.slots().filter(|topic| topics.partition_count(*topic) == 0);

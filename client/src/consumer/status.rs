@@ -14,7 +14,8 @@ pub struct PartitionStatus<'a> {
     /// The group's offset.
     pub committed: Option<i64>,
     /// The high watermark, or with `read_committed` the last stable offset. A paused partition is not fetched, so its end is
-    /// `None`. In a partition consumer, `offsets` and `query_offsets` look the end up, and it then keeps that value.
+    /// `None`. In a partition consumer, `offsets` and `query_offsets` look up the end of a paused partition too, and the
+    /// partition then keeps that value.
     pub end: Option<i64>,
 }
 

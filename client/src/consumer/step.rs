@@ -1,4 +1,5 @@
-//! One step of the partition consumer: it checks the metadata, then serves the coordinator, and then the leaders.
+//! One step of the partition consumer: it checks the metadata, exchanges requests with the coordinator, and then with the
+//! leaders.
 //!
 //! A group consumer calls the same functions, with its own work between them.
 
@@ -94,7 +95,8 @@ impl Consumer<'_> {
             if !self.leaders.is_busy(socket) {
                 continue;
             }
-            // An application that waits for a query or a commit does not empty the buffer.
+            // An application that waits for a query or a commit does not empty the buffer. A Fetch response that waited for room
+            // would then block the awaited response forever.
             let could_deadlock = !self.wants_records && (self.positions.has_query() || self.can_fetch_block_commit());
             let when_full = if could_deadlock { WhenBufferFull::Skip } else { when_full };
             self.leaders.receive(&mut self.cluster.brokers, &mut self.positions, socket, when_full, |slot, error| {
@@ -112,8 +114,8 @@ impl Consumer<'_> {
             || (self.offsets.has_pending_commits() && !has_own_socket)
     }
 
-    /// Does what has to happen between the responses and the next requests: checks leader epochs, passes new positions to a
-    /// waiting commit, and handles errors.
+    /// Checks leader epochs, passes new positions to a waiting commit, and handles the errors of partitions. It runs after the
+    /// responses have been read, and before the next requests are sent.
     fn check_due_partitions(&mut self) {
         let brokers = &mut self.cluster.brokers;
         let positions = &mut self.positions;
@@ -124,7 +126,7 @@ impl Consumer<'_> {
             {
                 positions.check_leader_epoch(brokers, slot);
             }
-            // A start that this step has found joins the commit before a poll can move the position past it.
+            // If a commit waits for the partition's start offset, it has to get the offset now, before a poll moves the position.
             if let Some(start) = positions.partitions[slot].position() {
                 let was_awaited = self.offsets.on_start_lookup(slot, Ok(start));
                 if was_awaited {

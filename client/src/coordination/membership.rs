@@ -38,7 +38,7 @@ pub(crate) struct Membership {
     coordinator: CoordinatorFinder,
     /// A UUID in base64url.
     id: [u8; 22],
-    /// The start of the explanation for the latest refused heartbeat.
+    /// The coordinator's explanation for the latest refused heartbeat, truncated to fit.
     error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
 }
 
@@ -158,7 +158,7 @@ impl Membership {
         self.epoch = 0;
     }
 
-    /// Lets the request to leave follow the heartbeat in flight, without waiting for its response.
+    /// Abandons the heartbeat in flight, so that the request to leave can be sent without waiting for that heartbeat's response.
     #[cfg(feature = "alloc")]
     pub fn abandon_heartbeat(&mut self, brokers: &mut Brokers<'_>) {
         if self.state == MemberState::Joined {
@@ -172,7 +172,8 @@ impl Membership {
         self.id = random_id(context);
     }
 
-    /// Sends a heartbeat if one is due. `send` gets the socket, the member ID and the epoch.
+    /// Sends a heartbeat if one is due. It first finds the coordinator if necessary. The closure `send` encodes and sends the
+    /// request, given the socket, the member ID and the epoch.
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -183,7 +184,7 @@ impl Membership {
         if self.request.sent_request().is_some() {
             return;
         }
-        // A member that has nothing more to send still lets a search for the coordinator finish.
+        // Even if the member has nothing more to send, it reads the response to a FindCoordinator that is in flight.
         let has_nothing_to_send = intent != MembershipIntent::Stay && !self.has_joined();
         if has_nothing_to_send && !self.coordinator.has_request_in_flight() {
             return;
@@ -207,7 +208,8 @@ impl Membership {
         }
     }
 
-    /// Reads the response to a heartbeat of type `R`, if it has arrived.
+    /// Reads the response to a heartbeat of type `R`, if it has arrived, and schedules the next heartbeat. The closure `read`
+    /// applies the assignment. Returns whether the member has been fenced.
     pub fn receive<R: HeartbeatRequest>(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -293,7 +295,7 @@ impl Membership {
 
 /// A random member ID that looks like a UUID in base64url, but has only letters.
 fn random_id(context: &mut Context<'_>) -> [u8; 22] {
-    // The last character of a UUID has only two bits.
+    // In base64url, the last character of a UUID encodes only two bits, so it stays `A`.
     let mut id = [b'A'; 22];
     for character in id.iter_mut().take(21) {
         let [random, ..] = context.random().to_le_bytes();

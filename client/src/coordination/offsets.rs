@@ -15,7 +15,7 @@ use kafka_view::{ApiKey, ErrorCode};
 /// The bytes of a partition in either direction, with some room for the metadata that other clients commit.
 const OFFSET_PARTITION_LEN: usize = 64;
 
-/// The broker's error for a commit for an earlier topic of the same name.
+/// The error of a commit whose topic has been deleted and recreated under the same name. A broker returns the same error.
 pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID);
 
 /// A group's committed offsets, and the commits that are pending or in flight.
@@ -23,7 +23,8 @@ pub(crate) struct GroupOffsetManager<'m> {
     partitions: Table<'m, PartitionSlot, GroupOffset>,
     /// The result so far of the commit that the application has started.
     commit: Option<Result<(), Error>>,
-    /// Whether the position after an offset reset may be among the pending commits. It needs no `commit`, and has no result.
+    /// Whether the pending commits may include the position after an offset reset. Such a position is sent even if no commit has
+    /// been started, and has no result of its own.
     has_reset: bool,
     /// The API of the latest request.
     api: ApiKey,
@@ -39,7 +40,7 @@ pub(crate) struct GroupOffset {
     committed_epoch: i32,
     /// The position to commit. It stays pending until the coordinator has confirmed it.
     pending_commit: Option<FetchPosition>,
-    /// Whether the commit also waits for the partition's start to be looked up.
+    /// Whether the commit is waiting for the lookup of the partition's start offset, which it then includes.
     awaits_start: bool,
     in_flight: OffsetRequestInFlight,
 }
@@ -52,11 +53,11 @@ enum OffsetRequestInFlight {
     Commit(FetchPosition),
 }
 
-/// The result of looking up a partition.
+/// The result of looking up a partition's committed offset.
 pub(crate) struct CommittedOffsetLookup {
     /// The offset is negative if the group has none.
     pub position: FetchPosition,
-    /// Whether a commit that is still to be sent will replace it.
+    /// Whether the partition has a pending commit, which will replace `position`.
     pub is_stale: bool,
 }
 
@@ -109,7 +110,8 @@ impl<'m> GroupOffsetManager<'m> {
         Some(self.partitions[slot].committed).filter(|offset| *offset >= 0)
     }
 
-    /// Whether the group has this position, and no other commit is pending. After a truncation, only the epoch may differ.
+    /// Whether `position` is the group's committed position, and no other commit is pending. The leader epoch is compared too,
+    /// because after a log truncation it may be the only difference.
     pub fn is_committed(&self, slot: PartitionSlot, position: FetchPosition) -> bool {
         let partition = &self.partitions[slot];
         FetchPosition { offset: partition.committed, leader_epoch: partition.committed_epoch } == position
@@ -121,7 +123,8 @@ impl<'m> GroupOffsetManager<'m> {
         self.partitions[slot] = GroupOffset::NEW;
     }
 
-    /// Drops what belongs to an earlier topic of the same name. That fails a commit.
+    /// Forgets a partition's committed and pending offsets, because its topic has been recreated. If an offset was pending, the
+    /// started commit fails.
     pub fn on_topic_recreated(&mut self, slot: PartitionSlot) {
         let partition = &mut self.partitions[slot];
         partition.committed = -1;
@@ -152,12 +155,13 @@ impl<'m> GroupOffsetManager<'m> {
         self.partitions[slot].pending_commit.is_some()
     }
 
-    /// Makes the commit wait, or no longer wait, for a partition's start.
+    /// Sets whether the commit waits for the lookup of a partition's start offset.
     pub fn set_awaiting_start(&mut self, slot: PartitionSlot, awaits_start: bool) {
         self.partitions[slot].awaits_start = awaits_start;
     }
 
-    /// Handles the result of looking up a partition's start. Returns whether the commit has waited for that result.
+    /// Handles the result of looking up a partition's start offset. If the commit was waiting for the result, this adds the
+    /// position to the commit or fails the commit, and returns `true`.
     pub fn on_start_lookup(&mut self, slot: PartitionSlot, start: Result<FetchPosition, Error>) -> bool {
         let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start);
         match start {
@@ -229,7 +233,7 @@ impl<'m> GroupOffsetManager<'m> {
             |slot| if is_commit { self.partitions[slot].pending_commit.is_some() } else { needs_lookup(slot) };
         let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { OFFSET_PARTITION_LEN } else { 0 };
         let first = brokers.topics.partition_slots().find(|slot| cost(*slot) > 0);
-        // Without anything to send, a search for the coordinator is still finished.
+        // Even with nothing to send, read the response to a FindCoordinator that is in flight.
         if first.is_none() && !self.coordinator.has_request_in_flight() {
             return;
         }
@@ -324,7 +328,7 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// Handles the error of one partition. Returns the error of a lookup if it is not transient.
     ///
-    /// An error never means "no offset".
+    /// An error is never treated as "the group has no offset", because the consumer would then reset its position.
     fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, broker_error: BrokerError) -> Option<Error> {
         brokers.context.set_last_error(broker_error.error());
         let is_commit = broker_error.api == ApiKey::OFFSET_COMMIT;

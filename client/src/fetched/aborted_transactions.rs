@@ -15,9 +15,9 @@ const CAPACITY: usize = if cfg!(test) { 8 } else { SIZES.aborted_transactions };
 pub(crate) struct AbortedTransactions {
     transactions: [AbortedTransaction; CAPACITY],
     priority_producer_id: i64,
-    /// The first offset of the earliest evicted transaction of the priority producer.
+    /// The first offset of the priority producer's earliest evicted transaction, or `i64::MAX` if none was evicted.
     priority_evicted_from: i64,
-    /// The first offset of the earliest evicted transaction of any other producer.
+    /// The first offset of the earliest evicted transaction of any other producer, or `i64::MAX` if none was evicted.
     others_evicted_from: i64,
 }
 

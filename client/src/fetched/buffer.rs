@@ -61,7 +61,7 @@ pub(super) struct PendingEntry {
 pub(super) struct EntryOverflow {
     /// Every wanted record below this offset delta is stored.
     pub offset_delta: i64,
-    /// Why the record could not be stored in an empty buffer either.
+    /// Set if even an empty buffer could not store the record, so that fetching it again would not help.
     pub unreadable: Option<Unreadable>,
 }
 
@@ -73,7 +73,7 @@ struct EntryPrefix {
 }
 
 impl<'m> RecordBuffer<'m> {
-    /// The least memory with which every batch either makes progress or fails.
+    /// The smallest buffer with which reading a batch always stores a record or reports an error, and so never stalls.
     pub(super) const MIN_LEN: usize = ENTRY_OVERHEAD + MAX_RECORD_PREFIX_LEN;
 
     pub(super) fn new(memory: &'m mut [u8]) -> Self {
@@ -308,7 +308,8 @@ impl PendingEntry {
         unwanted_len
     }
 
-    /// Ends the entry after its last whole record, and sets its overflow. `records` fills all of the entry's memory.
+    /// Ends the entry after its last whole record, and remembers the first record that did not fit. `records` fills all of the
+    /// entry's memory.
     fn truncate_to_whole_records(&mut self, mut records: &[u8], buffer_capacity: usize) {
         let mut offset_delta = self.first_wanted_delta;
         let unreadable = loop {

@@ -25,7 +25,7 @@ pub enum ConsumeError {
     /// The log does not contain `offset`, for example because retention has deleted it, or the topic was created anew.
     #[non_exhaustive]
     OutOfRange { topic: TopicName, partition: i32, offset: i64 },
-    /// A new leader lacks the records from `end_offset` up to `position`, which were read from an earlier one.
+    /// A new leader lacks the records from `end_offset` up to `position`, which were read from an earlier leader.
     #[non_exhaustive]
     Truncated { topic: TopicName, partition: i32, position: i64, end_offset: i64 },
     /// The group has no committed offset, and the consumer must not reset.
@@ -134,7 +134,7 @@ pub(crate) enum PartitionError {
         leader_epoch: i32,
     },
     NoOffset,
-    /// The position has already moved, and the error is reported once the new position is committed.
+    /// The reset policy has already moved the position. The error is reported once the new position is committed.
     Reset {
         cause: ResetCause,
         /// The position before the reset.

@@ -143,7 +143,7 @@ impl FetchCursor {
         self.socket = Some(socket);
     }
 
-    /// Ignores whatever else the response says about the partition.
+    /// Stops waiting for a response, so that anything else that the response says about the partition is ignored.
     pub fn ignore_response(&mut self) {
         self.socket = None;
     }
@@ -156,7 +156,10 @@ impl FetchCursor {
         }
     }
 
-    /// Handles an error code for the partition. The position stays. Returns whether the error will be reported.
+    /// Handles a broker's error code for the partition, and keeps the position. Returns whether the error will be reported.
+    ///
+    /// An error that is not transient is stored in the cursor. The partition backs off, except after a Fetch that was out of
+    /// range.
     pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, broker_error: BrokerError) -> bool {
         let socket = self.socket.take();
         brokers.on_leader_error(socket, broker_error.code, &self.backoff);
@@ -179,7 +182,8 @@ impl FetchCursor {
         self.progress.error.is_some()
     }
 
-    /// Stops fetching until the error has been removed. It never replaces an unreported reset, which no retry would repeat.
+    /// Stores an error, which stops fetching until the error is taken. It never replaces an unreported reset, because a retry can
+    /// bring back any other error, but not the reset.
     pub fn set_error(&mut self, error: PartitionError) {
         if self.unreported_reset().is_none() {
             self.progress.error = Some(error);
@@ -199,7 +203,8 @@ impl FetchCursor {
         self.progress.unreadable()
     }
 
-    /// Removes and returns the error. Unreadable records include the provisional ones, which will be delivered again.
+    /// Removes and returns the error. An error about unreadable records also covers the provisional records that the application
+    /// has received, so the cursor forgets them, and they will be delivered again.
     pub fn take_error(&mut self) -> Option<PartitionError> {
         if self.unreadable().is_some() {
             self.progress.provisional.digest = RecordsDigest::NONE;

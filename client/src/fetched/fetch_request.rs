@@ -19,7 +19,8 @@ pub(crate) const FETCH_PARTITION_LEN: usize = 33;
 /// How long a broker may wait before it answers a Fetch, and what the response may contain.
 pub(crate) struct FetchLimits {
     pub max_wait_ms: u32,
-    /// Makes the request an idle poll with this wait. The request's timeout still follows `max_wait_ms`.
+    /// If set, the request is an idle poll, and the broker waits this long instead. The request's timeout is still based on
+    /// `max_wait_ms`.
     pub idle_wait_ms: Option<u32>,
     pub min_bytes: u32,
     pub max_bytes: u32,
@@ -51,7 +52,7 @@ pub(crate) fn max_fetch_version(selection: &PartitionSelection) -> i16 {
     if selection.has_topic_ids() { FIRST_FETCH_VERSION_WITH_TOPIC_IDS } else { FIRST_FETCH_VERSION_WITH_TOPIC_IDS - 1 }
 }
 
-/// Sends a Fetch. `default_partition_limit` applies unless `limits` has a limit for each partition.
+/// Sends a Fetch. `default_partition_limit` applies if `limits.max_partition_bytes` is `None`.
 #[inline(never)]
 pub(super) fn send(
     brokers: &mut Brokers<'_>,

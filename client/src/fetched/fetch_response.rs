@@ -117,7 +117,8 @@ impl FetchResponseReader {
     }
 }
 
-/// Applies a part of a partition's data that contains no error. The aborted transactions and the records separate the parts.
+/// Updates a cursor from one part of a partition's data, if that part has no error code. The decoder returns the data in several
+/// parts, because the aborted transactions and the records lie between its fields.
 fn on_partition_data(
     cursor: &mut FetchCursor,
     part: &Part<PartitionDataView<'_>>,

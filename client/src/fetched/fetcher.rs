@@ -90,7 +90,8 @@ impl<'m> Fetcher<'m> {
         self.reader.buffer.discard(slot);
     }
 
-    /// Like `seek`, to the application's own position. Provisional records after that position are not delivered again.
+    /// Moves a partition's cursor back to the application's position, and discards its buffered records. Unlike after a seek,
+    /// provisional records that the application has already received are not delivered again.
     pub fn rewind(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.cursors[slot].rewind(position);
         self.reader.buffer.discard(slot);
@@ -140,7 +141,7 @@ impl<'m> Fetcher<'m> {
         }
     }
 
-    /// Releases the buffer, and backs off those of the `candidates` that the request has left unanswered.
+    /// Releases the request's claim on the buffer. Each partition in `candidates` that still waits for the response backs off.
     pub fn on_request_ended(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -168,7 +169,7 @@ impl<'m> Fetcher<'m> {
         aborted: Option<&mut AbortedTransactions>,
         when_full: WhenBufferFull,
     ) -> Poll<()> {
-        // The connection has already recorded an error, and the unanswered partitions back off.
+        // The result can be ignored: the connection has already recorded any error, and the unanswered partitions back off.
         let _ = ready!(self.poll_response(brokers, request, aborted, when_full, |_, _| ()));
         self.on_request_ended(brokers, request, brokers.topics.partition_slots());
         Poll::Ready(())
@@ -176,7 +177,7 @@ impl<'m> Fetcher<'m> {
 
     /// Reads what has arrived of a Fetch response. Once it is ready, call [`on_request_ended`](Self::on_request_ended).
     ///
-    /// With `aborted`, it keeps only committed records.
+    /// If `aborted` is given, the records of aborted transactions are dropped, as `read_committed` requires.
     ///
     /// An error means that the response is lost or malformed.
     pub fn poll_response(
@@ -225,7 +226,7 @@ impl<'m> Fetcher<'m> {
         self.response.partition = partition;
     }
 
-    /// Reads the rest of the current records field. The records are skipped unless their partition waits for them.
+    /// Reads the rest of the current `records` field. The records are skipped unless their partition waits for this response.
     pub fn poll_records(
         &mut self,
         sockets: &mut SocketPool<'_>,
@@ -259,7 +260,8 @@ impl<'m> Fetcher<'m> {
 
     // Claims on the buffer
 
-    /// Claims the buffer for a response, once no other response has it. Returns whether the claim is new.
+    /// Claims the buffer for the response to `request`. Pending while another response has the buffer. Returns whether the claim
+    /// is new.
     pub fn poll_claim_buffer(&mut self, sockets: &SocketPool<'_>, request: SentRequest) -> Poll<bool> {
         if let Some(owner) = self.buffer_owner.filter(|owner| !owner.has_ended(sockets)) {
             return if owner == request { Poll::Ready(false) } else { Poll::Pending };

@@ -11,7 +11,7 @@ use kafka_view::records::{BatchSettings, Batches, BuildError, HEADER_LEN, NewRec
 /// The bytes of a message's offset and length fields.
 const LOG_OVERHEAD: usize = 12;
 
-/// How many of a message's wanted records have been stored.
+/// Whether all wanted records of a message have been stored, or the buffer has filled up first.
 pub(super) enum LegacyStored {
     AllRecords,
     UntilBufferFull,

@@ -17,11 +17,11 @@ const MIN_LEN: u32 = 1 << 10;
 /// The limit grows to at most this multiple of a response, because a link may let a short burst pass quickly.
 const MAX_GROWTH_FACTOR: u32 = 64;
 
-/// The time between two breaks spans this many target times. A break wastes half a target time on average.
+/// The target time is the time between two breaks, divided by this number. A break wastes half a target time on average.
 const TARGETS_PER_BREAK: u32 = 8;
 const MIN_TARGET_MS: u32 = 1000;
 
-/// The size of a response that the link can carry within the target time.
+/// Estimates the size of a response that the link can carry within the target time.
 pub(crate) struct LinkFetchSizer {
     len: u32,
     /// The time of the latest break, or else of the first request.

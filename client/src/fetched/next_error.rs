@@ -13,7 +13,8 @@ pub(crate) struct NextError {
     /// When to report a topic or partition that does not exist.
     report_missing_at: u64,
     error: Option<ConsumeError>,
-    /// The revision of the topics at the latest check. Another check of the same revision would find the same.
+    /// The revision of the `TopicCache` at the latest search for missing topics. The search is repeated when the revision
+    /// changes.
     checked_revision: Option<usize>,
     /// Whether the latest check found a topic without metadata.
     needs_refresh: bool,
@@ -31,7 +32,7 @@ struct MissingPartition {
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum AssignedBy {
     Application,
-    /// A slot may hold a revoked partition, which need not exist.
+    /// The group's coordinator. A slot may then still hold a revoked partition, so a missing partition is not an error.
     Coordinator,
 }
 
@@ -56,7 +57,7 @@ impl NextError {
         if self.error.is_some() { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    /// Removes and returns the error. Without one, it returns the best explanation for the lack of a record.
+    /// Removes and returns the error. If there is none, it returns the client's latest error, or else a timeout.
     pub fn take(&mut self, context: &Context<'_>) -> ConsumeError {
         let error = self.error.take().unwrap_or(context.last_error_or_timeout().into());
         self.fail_if_corrupt(context);
@@ -76,7 +77,7 @@ impl NextError {
         topic.slot(topics) == Some(topics[slot].topic) && *partition == topics[slot].index
     }
 
-    /// Discards an error about the position of one partition, or with `None` of any partition in the topic.
+    /// Discards an error about the position of partition `index`. With `None`, any partition of the topic matches.
     ///
     /// An application that acted on such an error after a seek would undo the seek.
     pub fn discard_position_error(&mut self, topics: &TopicCache<'_>, slot: TopicSlot, index: Option<i32>) {

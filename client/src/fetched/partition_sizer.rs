@@ -1,10 +1,10 @@
 //! Chooses the `partition_max_bytes` of a Fetch from the sizes of recent batches and of the record buffer.
 //!
-//! A broker truncates the last batch at that limit, and the truncated part is transferred in vain. So the limit should span
-//! many batches. A long response needs no memory, because it waits in its socket. But when a response cannot wait, whatever
-//! exceeds the buffer is wasted too, so the limit then falls back to the size of the buffer.
+//! A broker truncates the last batch at that limit, and the truncated part is transferred in vain. So the limit should span many
+//! batches. A long response needs no memory, because it waits in its socket until the buffer has room. Sometimes a response is
+//! not allowed to wait, and the batches that exceed the buffer are skipped. The limit then falls back to the size of the buffer.
 
-/// The limit spans this many batches, so that at most one in this many is truncated.
+/// The number of batches that the limit should span. Only the last of them is truncated.
 const BATCHES_PER_FETCH: usize = 16;
 
 /// A broker's default `message.max.bytes`, rounded down. franz-go and librdkafka fill batches of this size.
@@ -52,7 +52,7 @@ impl PartitionFetchSizer {
         self.current_response = ResponseUsage::PartlyWasted;
     }
 
-    /// Doubles the limit, up to [`BATCHES_PER_FETCH`] batches, or resets it after waste.
+    /// Doubles the limit, up to [`BATCHES_PER_FETCH`] batches. If batches were skipped, the limit returns to the buffer's size.
     pub fn on_response_end(&mut self) {
         let limit = match self.current_response {
             ResponseUsage::NoBatches => return,

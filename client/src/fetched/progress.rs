@@ -36,7 +36,8 @@ impl FetchProgress {
         FetchProgress { offset, leader_epoch, error: None, provisional: ProvisionalRecords::NONE }
     }
 
-    /// Marks a batch as unreadable from the current offset on. A record that is too large affects no other record.
+    /// Marks the records from the current offset through `last_offset` as unreadable. If the cause is a record that is too large,
+    /// only that record is marked.
     pub fn set_unreadable(&mut self, cause: Unreadable, last_offset: i64) {
         let is_single_record = matches!(cause, Unreadable::TooLarge { .. });
         let last_offset = if is_single_record { self.offset } else { last_offset.max(self.offset) };

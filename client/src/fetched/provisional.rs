@@ -1,7 +1,8 @@
 //! Remembers the *provisional* records of a streamed batch: those that were delivered before the batch's checksum.
 //!
-//! If the transfer of the batch breaks off, the checksum of the next transfer says nothing about the records from the first
-//! one. So the next transfer must start with the same records, which a digest confirms. They are not delivered again.
+//! If the transfer of the batch breaks off, the batch is fetched again. The checksum of the new transfer says nothing about the
+//! records that were delivered from the broken one. So a digest confirms that the new transfer starts with the same records,
+//! which are not delivered again.
 
 use kafka_view::records::crc32c;
 

@@ -29,7 +29,7 @@ pub(crate) struct RecordsReader<'m> {
     /// Whether the rest of the field is being skipped.
     pub(super) is_skipping: bool,
     pub(super) streaming: StreamingState,
-    /// Without a sizer, each partition is asked for one bufferful.
+    /// A microcontroller has no sizer, and asks for as many bytes per partition as the buffer holds.
     sizer: HostOnly<PartitionFetchSizer>,
 }
 
@@ -40,7 +40,8 @@ pub(super) struct IncomingBatch {
     last_offset: i64,
     leader_epoch: i32,
     pub codec: Codec,
-    /// Whether the record count agrees with the last offset. If so, that offset is trusted even when the checksum fails.
+    /// Whether the record count in the header agrees with the last offset. If so, an error for a failed checksum can name the
+    /// batch's whole range of offsets. Otherwise it names only the base offset.
     is_last_offset_confirmed: bool,
     /// The buffer entry that collects the records. It is `None` if no record is wanted.
     pub entry: Result<Option<PendingEntry>, Unreadable>,
@@ -266,7 +267,8 @@ impl<'m> RecordsReader<'m> {
         Ok(RestOfField::Read)
     }
 
-    /// A broker may truncate the last batch of a field, but never the first one (KIP-74).
+    /// Skips a batch that extends beyond the field. A broker may truncate the last batch of a field, but never the first one
+    /// (KIP-74), so a truncated first batch is an error.
     fn on_truncated_batch(&self, destination: &mut RecordsDestination<'_>) -> RestOfField {
         if self.previous_last_offset < 0 {
             destination.progress.set_unreadable(Unreadable::Inconsistent, -1);

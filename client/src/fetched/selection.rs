@@ -75,7 +75,7 @@ impl PartitionSelection {
         self.slots.get(..self.len).unwrap_or_default()
     }
 
-    /// Whether a partition did not fit, and has to wait for another request.
+    /// Whether any partition was left out for lack of room, and has to wait for another request.
     pub fn is_partial(&self) -> bool {
         self.is_partial
     }

@@ -15,7 +15,7 @@ use kafka_view::Window;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
 
-/// Skipping more of a batch than this costs more than a new connection, with TLS and a login.
+/// The most bytes of an unwanted batch to receive and discard. Beyond that, reconnecting with TLS and a login is cheaper.
 const MAX_SKIPPED_LEN: usize = 16 << 10;
 
 /// How a partition consumer reads a batch that exceeds its record buffer. A program links only the modes that it names.
@@ -135,7 +135,7 @@ impl RecordsReader<'_> {
     }
 }
 
-/// Reads a header or a payload without streaming. After a header, it decides whether to stream the batch.
+/// Reads the next batch header or payload in the ordinary way. After a header, it decides whether to stream the batch.
 fn read_until_streamed_batch(
     reader: &mut RecordsReader<'_>,
     window: &mut Window<'_>,
@@ -168,8 +168,8 @@ fn read_until_streamed_batch(
         streaming.is_active = can_stream && (is_resumed || entry_len > capacity);
         streaming.copied_len = 0;
         streaming.has_small_batches = entry_len <= capacity / 4;
-        // A provisional record in the buffer still needs the old digest. In that case the response could not wait for the
-        // buffer, so the new batch will be skipped.
+        // A provisional record in the buffer still needs the old digest. If the buffer has such a record at this point, the
+        // response is not allowed to wait for room, so the new batch will be skipped and needs no digest.
         if is_buffer_empty {
             let header = reader.buffer.next_entry_space().get(..HEADER_LEN).unwrap_or_default();
             streaming.digest = RecordsDigest::of_header(header);
@@ -216,13 +216,14 @@ enum RecordCopy {
     Incomplete,
     /// The pending entry holds a record for the application, and more records follow.
     Provisional,
-    /// Only the checksum remains. The pending entry holds the last record, an overflow, or nothing.
+    /// Only the checksum remains to be checked. The pending entry holds the last record, a note that a record did not fit, or
+    /// nothing.
     EndOfBatch,
 }
 
 impl StreamingState {
-    /// Copies the next wanted record to the start of the empty buffer. It leaves out the records that an earlier transfer
-    /// has `delivered`.
+    /// Copies the next wanted record to the start of the empty buffer. `delivered` describes the records that the application has
+    /// received from an earlier transfer of the batch. Those records are checked, but not delivered again.
     fn copy_next_record(
         &mut self,
         buffer: &mut RecordBuffer<'_>,
@@ -292,7 +293,8 @@ impl StreamingState {
         }
     }
 
-    /// Validates a complete record, and adds it to the digest. At the last `delivered` record, the two digests must match.
+    /// Validates a complete record, and adds it to the digest. When the digest covers as many records as `delivered`, the two
+    /// digests must match.
     fn check_record(
         &mut self,
         header: &BatchHeader<'_>,

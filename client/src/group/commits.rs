@@ -1,7 +1,7 @@
 //! Decides what a group consumer commits, and when.
 //!
-//! A commit has the position after the finished records of each partition. There is one commit at a time: if the application
-//! commits while an automatic commit is in progress, or vice versa, the two are merged.
+//! For each partition, the consumer commits the position after the records that the application has finished. There is one commit
+//! at a time: if the application commits while an automatic commit is in progress, or vice versa, the two are merged.
 
 use crate::consumer::{CommitScope, Consumer};
 use crate::error::Error;
@@ -9,8 +9,8 @@ use crate::fetched::FetchPosition;
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
-/// Positions that have not moved are committed again this often. Once a group is empty, a broker expires each offset by the
-/// time of its commit, so a short restart could otherwise lose the offset of a quiet partition.
+/// Positions that have not moved are committed again this often. Once a group is empty, a broker counts the retention of each
+/// offset from the time of its commit, so a short restart could otherwise lose the offset of a quiet partition.
 const RECOMMIT_INTERVAL_MS: u32 = 60_000;
 
 /// Starts the automatic commits and the application's commits, and keeps an unfinished record out of them.
@@ -117,7 +117,7 @@ impl GroupCommitter {
         self.recommit_at = 0;
     }
 
-    /// Starts the periodic commit if it is due. An earlier commit ends first, which may take several requests.
+    /// Starts the periodic commit if it is due. It waits for an earlier commit to end, which may take several requests.
     pub fn auto_commit_if_due(&mut self, consumer: &mut Consumer<'_>) {
         if self.is_automatic()
             && !consumer.offsets().has_commit()
@@ -127,7 +127,8 @@ impl GroupCommitter {
         }
     }
 
-    /// Passes on the result of a commit that has ended. Ready if no commit is in progress.
+    /// Ready if no commit is in progress. When a commit has ended, it keeps the result for the application if the commit was
+    /// manual, and reports the error of an automatic commit.
     pub fn poll_idle(&mut self, consumer: &mut Consumer<'_>) -> Poll<()> {
         let Some(result) = consumer.offsets().take_commit_result() else {
             let is_in_progress = consumer.offsets().has_commit() || consumer.offsets().has_pending_commits();

@@ -36,7 +36,7 @@ pub(super) struct HeartbeatManager<'m> {
 
 /// When heartbeats were accepted and are expected, and what has delayed them.
 struct HeartbeatTiming {
-    /// When the latest accepted heartbeat was sent. The coordinator's session started no earlier.
+    /// When the latest accepted heartbeat was sent. The coordinator restarted its session timer no earlier than that.
     confirmed_at: u64,
     /// The next heartbeat is late unless it has been accepted by this time.
     late_at: u64,
@@ -64,8 +64,8 @@ impl HeartbeatTiming {
     }
 }
 
-/// The state of a heartbeat that records wait for, because the member may have been fenced, or because other members are
-/// waiting for its partitions.
+/// The state of a heartbeat that has to be accepted before more records are handed over. A heartbeat is urgent if the member may
+/// have been fenced, or if other members are waiting for partitions that it has released.
 #[derive(Clone, Copy, PartialEq)]
 enum UrgentHeartbeat {
     None,
@@ -129,7 +129,7 @@ impl<'m> HeartbeatManager<'m> {
         self.member.abandon_heartbeat(brokers);
     }
 
-    /// Notes the delay of a step that should have run at `due_at`.
+    /// Notes how late a step is that should have run at `due_at`. A long delay counts as a stall of the application.
     pub fn on_step(&mut self, due_at: u64, now: u64) {
         let ms = now.saturating_sub(due_at);
         if ms >= u64::from(HEARTBEAT_GRACE_MS) {
@@ -156,7 +156,8 @@ impl<'m> HeartbeatManager<'m> {
         context.poll_timer(self.timing.confirmed_at + u64::from(ms)).is_ready()
     }
 
-    /// Reads the response, if it has arrived, and notes its changes in `ownership`.
+    /// Reads the heartbeat response, if it has arrived, and notes the changes of the assignment in `ownership`. Returns whether
+    /// the member has lost its session.
     #[inline(never)]
     pub fn receive(
         &mut self,
@@ -176,7 +177,7 @@ impl<'m> HeartbeatManager<'m> {
             outcome
         });
         match code {
-            // Kafka 3.9 has the API, and later brokers can turn it off.
+            // A broker can advertise the API and still refuse it: Kafka 3.9 does, and later brokers can turn the protocol off.
             ErrorCode::UNSUPPORTED_VERSION => brokers.context.report_error(Error::Unsupported(API)),
             // Older brokers do not let a member that they still know join again.
             ErrorCode::FENCED_MEMBER_EPOCH if was_joining => self.member.regenerate_id(&mut brokers.context),
@@ -184,7 +185,8 @@ impl<'m> HeartbeatManager<'m> {
         }
         let has_lost_epoch = !was_joining && self.member.epoch() == 0;
         if change == MemberChange::Fenced || has_lost_epoch {
-            // The group's session may be much shorter than the settings say.
+            // Even a short stall may be the cause, because the broker's session timeout may be much shorter than the configured
+            // one.
             return self.lose_session(ownership, HEARTBEAT_GRACE_MS);
         }
         GroupSessionChange::Unchanged
@@ -206,8 +208,8 @@ impl<'m> HeartbeatManager<'m> {
         GroupSessionChange::Unchanged
     }
 
-    /// Loses all partitions. The cause is the application if it has stalled for `min_stall_ms`, and otherwise an outage or
-    /// the group.
+    /// Marks all partitions as lost, and returns the cause. The application is the cause if it has stalled for at least
+    /// `min_stall_ms`. Otherwise the cause is an outage or the group.
     fn lose_session(&self, ownership: &mut OwnedPartitions<'_>, min_stall_ms: u32) -> GroupSessionChange {
         ownership.mark_all_lost();
         if self.timing.stall.ms >= u64::from(min_stall_ms) {
@@ -241,7 +243,8 @@ fn read_response(
 ) -> HeartbeatOutcome {
     let code = response.error_code;
     let epoch = response.member_epoch.max(0);
-    // A session always has room for several heartbeats, and a longer pause would hold up records.
+    // Cap the interval so that several heartbeats fit into one session timeout. A longer interval would also hold up records,
+    // which wait once the latest heartbeat is older than a third of the timeout.
     let interval_ms = response.heartbeat_interval_ms.min(saturating_i32(config.session_timeout_ms / 4)).max(1);
     let should_follow_assignment = code.is_ok() && epoch > 0 && intent == MembershipIntent::Stay;
     let assignment = match &response.assignment {

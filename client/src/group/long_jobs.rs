@@ -1,4 +1,4 @@
-//! Detects a job that keeps outlasting the group's session.
+//! Detects a job that repeatedly outlasts the member's session timeout. A job is the application's work on one record.
 //!
 //! The member then loses its partitions before it can commit the job's record. Without an error, the application would get the
 //! same record again forever.
@@ -23,7 +23,8 @@ struct LongJobRecord {
 impl LongJobDetector {
     pub const NONE: Self = LongJobDetector(None);
 
-    /// Handles a session that has ended while the application was busy. `latest` is the position before its latest record.
+    /// Handles a session that has ended while the application was busy. `latest` is the partition of the application's latest
+    /// record, and the position before that record.
     ///
     /// Reports `JobTooLong` if the member has not moved past the record during which the previous session ended.
     pub fn on_session_lost(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, FetchPosition)>) {

@@ -9,8 +9,8 @@ use crate::error::Error;
 use crate::limits;
 use crate::slot::{ListStorage, TableStorage};
 
-/// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts the partitions that the member
-/// owns at one time, which are all of them while it is alone in its group.
+/// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts the partitions that the member owns
+/// at one time, which are all partitions of its topics while it is alone in its group.
 ///
 /// The bytes are divided as in a [partition consumer's](consumer::Memory). One socket is enough. The consumer works best with
 /// one for each leader and one for the coordinator.
@@ -38,7 +38,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         Memory { consumer, partitions: TableStorage::filled(PartitionOwnership::UNOWNED), indexes: ListStorage::new() }
     }
 
-    /// Lets the client use the sockets of its network. It needs at least `S`.
+    /// Lets the client use the sockets of its network. The network needs at least `S` sockets.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.consumer.offer_sockets(sockets)
     }

@@ -26,7 +26,7 @@ pub(super) struct OwnedPartitions<'m> {
     next_event_index: usize,
     /// The number of partitions that are `Revoked` or `AwaitingCommit`.
     revoking_count: usize,
-    /// Whether the application is done with the revoked partitions, so that they are released once the commit has ended.
+    /// Whether the application is done with the revoked partitions, so that they can be released once the commit has ended.
     can_release_revoked: bool,
     /// Whether a partition has a change that [`apply_changes`](Self::apply_changes) has not seen.
     has_changes: bool,
@@ -107,7 +107,8 @@ impl<'m> OwnedPartitions<'m> {
         }
     }
 
-    /// Whether heartbeats list the partition, and it may be committed.
+    /// Whether the member owns the partition, so that heartbeats list it and its offset may be committed. A revoked partition is
+    /// owned until it is released.
     pub fn is_owned(&self, slot: PartitionSlot) -> bool {
         !matches!(self.partitions[slot].stage, OwnershipStage::Unowned | OwnershipStage::Lost)
     }
@@ -136,8 +137,8 @@ impl<'m> OwnedPartitions<'m> {
         self.loss != LossNotification::None
     }
 
-    /// Returns `true` once after a slot has become free. The group may be waiting for the slot's former partition, or have
-    /// another partition for the slot.
+    /// Returns `true` once after a slot has become free. A heartbeat is urgent then: the group may be waiting for the released
+    /// partition, or may have assigned a partition that had no slot until now.
     pub fn take_has_freed_slot(&mut self) -> bool {
         core::mem::take(&mut self.has_freed_slot)
     }
@@ -150,7 +151,7 @@ impl<'m> OwnedPartitions<'m> {
     ///
     /// # Errors
     ///
-    /// The memory has too few slots. The partitions that fit are read.
+    /// The memory has too few slots. The partitions that got a slot are still consumed.
     pub fn on_assignment(
         &mut self,
         topics: &mut TopicCache<'_>,
@@ -235,8 +236,8 @@ impl<'m> OwnedPartitions<'m> {
 
     // The application's progress
 
-    /// Notes that the application polls. Returns `true` at the first poll after the last `Revoked` event, with which the
-    /// application lets go of the revoked partitions.
+    /// Notes that the application polls, and updates how far a loss has been reported. Returns `true` at the first poll after the
+    /// application has taken all events of a revocation. That poll means that it is done with the revoked partitions.
     pub fn on_poll(&mut self) -> bool {
         let has_loss_to_report = self.is_reporting_loss() && self.has_event();
         self.loss = if has_loss_to_report { LossNotification::Reporting } else { LossNotification::None };
@@ -270,7 +271,7 @@ impl<'m> OwnedPartitions<'m> {
         })
     }
 
-    /// Releases the revoked partitions, if the application has let go of them. No commit may be in progress.
+    /// Releases the revoked partitions, if the application is done with them. No commit may be in progress.
     pub fn release_revoked(&mut self, consumer: &mut Consumer<'_>) {
         if self.can_release_revoked {
             self.release_if(consumer, |stage| stage == OwnershipStage::AwaitingCommit);
@@ -292,7 +293,8 @@ impl<'m> OwnedPartitions<'m> {
         }
     }
 
-    /// Moves a partition to another stage, and keeps the counts up to date.
+    /// Moves a partition to another stage, updates the counts, and logs the change. A partition that becomes `Unowned` loses its
+    /// slot.
     #[inline(never)]
     fn set_stage(&mut self, consumer: &mut Consumer<'_>, slot: PartitionSlot, stage: OwnershipStage) {
         let old = core::mem::replace(&mut self.partitions[slot].stage, stage);

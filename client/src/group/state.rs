@@ -33,7 +33,8 @@ use kafka_view::compression::Decompressor;
 /// buffered records.
 pub struct GroupConsumer<'m> {
     record_gate: RecordGate,
-    /// Whether the application has polled since it last started to wait for something else.
+    /// Whether the consumer should fetch. A poll sets this. It is cleared when the application waits for something else, such as
+    /// a commit.
     wants_records: bool,
     intent: MembershipIntent,
     /// The uptime at which the next step is due.
@@ -48,9 +49,9 @@ pub struct GroupConsumer<'m> {
 /// Whether records may be handed over.
 #[derive(Clone, Copy, PartialEq)]
 enum RecordGate {
-    /// A poll has found that nothing has to come before the records.
+    /// A poll has found no event that has to be returned before the records.
     Open,
-    /// There may be events first.
+    /// Records are allowed, but no poll since the latest step has found that all events are taken.
     EventsUnchecked,
     /// The records wait for a heartbeat or a revocation, or the consumer is closing.
     Blocked,
@@ -191,8 +192,9 @@ impl GroupConsumer<'_> {
     ///
     /// # Errors
     ///
-    /// Those of a [partition consumer](Consumer::poll), the group refuses the member or an automatic commit, the memory has
-    /// too few `PARTITIONS` for the assignment, a job is [too long](Error::JobTooLong), or the consumer is closed.
+    /// It returns the errors of a [partition consumer](Consumer::poll). It also fails if the group refuses the member or an
+    /// automatic commit, the memory has too few `PARTITIONS` for the assignment, a job is [too long](Error::JobTooLong), or the
+    /// consumer is closed.
     pub fn poll(&mut self) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.poll_ready().is_ready() { self.take_event().map(Some) } else { Ok(None) }
     }
@@ -368,8 +370,8 @@ impl<'m> GroupConsumer<'m> {
         }
     }
 
-    /// Starts to commit, for one partition, the offset of the next record to process. The position stays, so an automatic
-    /// commit would replace it.
+    /// Starts to commit, for one partition, the offset of the next record to process. The partition's position does not change,
+    /// so an automatic commit would overwrite the committed offset.
     ///
     /// # Errors
     ///
@@ -385,8 +387,9 @@ impl<'m> GroupConsumer<'m> {
         Ok(())
     }
 
-    /// Removes and returns the result of your latest commit, once there is one. It is [`Error::PartitionsLost`] if the member
-    /// has lost partitions since the latest poll. Outages are retried until then.
+    /// Removes and returns the result of your latest commit, once there is one. It is [`Error::PartitionsLost`] if the member has
+    /// lost partitions since the latest poll. During an outage, the commit is retried until it has a result or the partitions are
+    /// lost.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
         self.committer.take_manual_result()
     }
@@ -419,7 +422,8 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
 
 /// The parts of a step.
 impl GroupConsumer<'_> {
-    /// Starts the step, and finds out which partitions are the member's before anything is committed.
+    /// Starts the step, and updates which partitions the member owns before anything is committed. Ownership changes if a topic
+    /// was recreated, a heartbeat response has arrived, or the session has timed out.
     fn follow_group(&mut self, now: Time) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, long_jobs, .. } = self;
         consumer.begin_step(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
@@ -461,7 +465,8 @@ impl GroupConsumer<'_> {
         heartbeats.send(consumer.brokers(), ownership, self.intent);
     }
 
-    /// Fetches, as far as fetching does not delay the requests to the coordinator.
+    /// Decides whether records have to wait for a heartbeat or for the release of partitions. Then it fetches, unless fetching
+    /// would delay the requests to the coordinator.
     fn fetch(&mut self) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
         let is_releasing_partitions = self.ownership.is_revoking() || self.intent != MembershipIntent::Stay;
@@ -472,7 +477,8 @@ impl GroupConsumer<'_> {
                 HeartbeatTimeliness::Urgent => true,
             };
         self.record_gate = if are_records_blocked { RecordGate::Blocked } else { RecordGate::EventsUnchecked };
-        // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
+        // An empty buffer is refilled even while records wait for a heartbeat. Otherwise, slow heartbeats could take every turn
+        // on a shared socket.
         let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
         let when_full = if are_records_blocked { WhenBufferFull::Skip } else { WhenBufferFull::Wait };

@@ -109,7 +109,7 @@ impl<'m, S: Storage> Appender<'m, S> {
         self.writer.log.sync().await
     }
 
-    /// Reads the storage if necessary.
+    /// Reads the storage if necessary, and marks an operation as in progress, so that the next call notices a cancellation.
     async fn begin_operation(&mut self) -> Result<(), LogError> {
         if !self.writer.is_consistent() {
             self.writer.open(&mut self.checkpoint, &mut ()).await?;

@@ -8,7 +8,8 @@ use super::storage::{Geometry, Storage};
 use crate::error::{Error, Resource};
 use core::num::NonZeroU32;
 
-/// The most bytes in one read or write, unless an entry is longer. The rest of a large buffer then stays untouched.
+/// The most bytes in one read or write, unless an entry is longer. With short entries, the rest of a large buffer is therefore
+/// never touched.
 const CHUNK_LEN: u32 = 128 << 10;
 
 /// The most bytes in a read that does not continue the previous one. The read-ahead doubles with each sequential read.
@@ -21,7 +22,7 @@ const ALIGNMENT: usize = 4;
 pub(super) struct LogBuffer<'m, S: Storage> {
     storage: S,
     bytes: &'m mut [u8],
-    /// The sector and the offset that the first `len` bytes belong to.
+    /// The sector and the offset in the storage that correspond to the first `len` bytes of the buffer.
     sector: u32,
     offset: u32,
     len: u32,
@@ -43,7 +44,7 @@ pub(super) struct LogBuffer<'m, S: Storage> {
 /// What the buffer holds.
 #[derive(Clone, Copy, PartialEq)]
 enum LogBufferMode {
-    /// Bytes that the storage has too.
+    /// A copy of bytes that are in the storage.
     Reading,
     /// Bytes that have yet to be written.
     Writing,
@@ -57,7 +58,7 @@ enum WriteDurability {
 }
 
 impl<'m, S: Storage> LogBuffer<'m, S> {
-    /// The geometry has to be valid.
+    /// Creates a buffer in the aligned part of `bytes`. The storage's geometry has to be valid.
     pub fn new(storage: S, bytes: &'m mut [u8]) -> Self {
         let geometry = storage.geometry();
         let start = bytes.as_ptr().align_offset(ALIGNMENT);
@@ -89,14 +90,14 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.storage.geometry()
     }
 
-    /// The geometry in the headers, which keep the unit of the driver that created the outbox.
+    /// The geometry that is stored in the sectors' headers. It keeps the unit length of the driver that created the outbox.
     pub fn stored_geometry(&self) -> Geometry {
         let geometry = self.geometry();
         Geometry { unit_len: self.stored_unit_len.map_or(geometry.unit_len, NonZeroU32::get), ..geometry }
     }
 
-    /// Returns whether the geometry in a header suits the storage and agrees with the earlier headers. The first header that
-    /// suits the storage sets the stored unit length.
+    /// Returns whether a header's geometry is compatible with the storage, and equals the geometry of the headers that were read
+    /// earlier. The first compatible header sets `stored_unit_len`.
     pub fn accept_geometry(&mut self, stored: Geometry) -> bool {
         if self.stored_unit_len.is_none() && self.geometry().can_open(stored) {
             self.stored_unit_len = NonZeroU32::new(stored.unit_len);
@@ -130,7 +131,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.error.is_some()
     }
 
-    /// Combines an error with the details that the buffer has kept.
+    /// Converts a `LogError` to the public error, with the storage's error or the needed length that the buffer has kept.
     pub fn take_error(&mut self, error: LogError) -> OutboxError<S::Error> {
         match (error, self.error.take()) {
             (_, Some(error)) => OutboxError::Storage(error),
@@ -160,7 +161,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.is_torn
     }
 
-    /// Records that the flash is idle. A read has shown that by returning stored bytes, which busy flash does not do.
+    /// Records that the flash is idle. Call it after a read has returned stored bytes, because busy flash reads as blank.
     pub fn set_idle(&mut self) {
         self.may_be_busy = false;
     }
@@ -191,7 +192,8 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         offset + len - self.geometry().align_down(offset) <= self.capacity()
     }
 
-    /// Loads at least `len` bytes, and reads ahead as far as the offset `limit`. There must be no unwritten bytes.
+    /// Loads at least `len` bytes at `offset`, and reads ahead no further than the offset `limit`. The buffer must hold no
+    /// unwritten bytes.
     pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), LogError> {
         debug_assert!(self.mode == LogBufferMode::Reading && offset + len <= limit);
         let start = self.geometry().align_down(offset);
@@ -217,7 +219,8 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.mode == LogBufferMode::Writing && self.len + len > CHUNK_LEN.min(self.capacity())
     }
 
-    /// Reserves `len` bytes for the caller to fill. `offset` must follow the unwritten bytes, or else start a unit.
+    /// Reserves `len` bytes for the caller to fill. `offset` must directly follow the buffer's unwritten bytes. If there are
+    /// none, it must be the start of a unit.
     pub fn push(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
         if self.mode == LogBufferMode::Reading {
             debug_assert_eq!(self.geometry().align_down(offset), offset);
@@ -232,7 +235,8 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.bytes.get_mut(start..self.len as usize).unwrap_or_default()
     }
 
-    /// Where the next bytes go, if the last ones ended at `offset`. A unit cannot be continued once it has been written.
+    /// The offset for the next entry, if the previous entry ends at `offset`. After a flush that is the next unit boundary,
+    /// because a unit cannot be written twice.
     pub fn next_offset(&self, offset: u32) -> u32 {
         if self.mode == LogBufferMode::Writing { offset } else { self.geometry().align_up(offset) }
     }
@@ -247,7 +251,8 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         self.write(WriteDurability::Synced)
     }
 
-    /// Flushing and syncing share one future, because that needs less code.
+    /// Writes the unwritten bytes, and then syncs if `durability` asks for it. Flushing and syncing share this one future,
+    /// because that needs less code.
     async fn write(&mut self, durability: WriteDurability) -> Result<(), LogError> {
         if self.mode == LogBufferMode::Writing {
             self.mode = LogBufferMode::Reading;
@@ -256,7 +261,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
             let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
             bytes.get_mut(unpadded_len..).unwrap_or_default().fill(PADDING);
             self.is_dirty = true;
-            // These two stay set if the write is canceled.
+            // These two flags stay set if the write is canceled.
             self.is_torn = true;
             self.may_be_busy = true;
             let result = self.storage.write(self.sector, self.offset, bytes).await;
@@ -276,7 +281,8 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         debug_assert!(self.mode == LogBufferMode::Reading);
         self.len = 0;
         loop {
-            // Busy flash ignores an erase. Its driver then waits until the flash is idle, and reports success.
+            // Busy flash ignores an erase, but its driver waits until the flash is idle and reports success. So an erase that may
+            // have been ignored is repeated.
             let may_be_ignored = self.may_be_busy;
             self.may_be_busy = true;
             let result = self.storage.erase(sector).await;

@@ -14,7 +14,7 @@ const STAGE_CLOSED: i64 = 0;
 const STAGE_WHOLE: i64 = 1;
 const STAGE_REPAIR: i64 = 2;
 
-/// How a missing attempt is stored.
+/// The values that are stored in place of an attempt if there is none.
 const NO_ATTEMPT: RoundAttempt = RoundAttempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None };
 
 /// What a restart needs to continue forwarding: the cursor, the counters of [`Status`](super::Status), and the open round.
@@ -22,7 +22,7 @@ const NO_ATTEMPT: RoundAttempt = RoundAttempt { producer_id: -1, epoch: -1, star
 pub(super) struct Checkpoint {
     /// The number of the oldest waiting record. It stays at the start of a round until the round is complete.
     pub cursor: u64,
-    /// The hash of the ID of the cluster that gets the records.
+    /// The hash of the cluster ID that the outbox is bound to. `None` accepts any cluster.
     pub cluster: Option<u32>,
     pub possible_duplicates: u64,
     pub refused: u64,
@@ -42,8 +42,9 @@ impl Checkpoint {
         round: Round::CLOSED,
     };
 
-    /// The most bytes in a checkpoint's entry: nine fields of 64 bits, and others of 32. Many fields are far shorter, which leaves
-    /// room for the optional fields at the end. Released programs size their buffers by this length, so it must not grow.
+    /// An upper bound for the length of a checkpoint's entry. It counts nine fields as varints of 64 bits, and the others as
+    /// varints of 32 bits. Many fields are far shorter, which leaves room for the optional fields at the end. Released programs
+    /// size their buffers by this length, so it must not grow.
     #[allow(clippy::cast_possible_truncation, reason = "the limits are small")]
     pub const fn max_len(limits: RoundLimits) -> u32 {
         FRAME_LEN + (9 * 10 + (FIELDS - 9) * 5 + limits.topics * 15 + limits.lanes * 7) as u32
@@ -83,8 +84,9 @@ impl Checkpoint {
         self.possible_duplicates = self.possible_duplicates.wrapping_add(count);
     }
 
-    /// Limits a stored checkpoint to a log that ends at `end`. The records before `maybe_sent_end` count as possible
-    /// duplicates, because they may have been sent under a later checkpoint that is lost.
+    /// Adapts a stored checkpoint to a log whose records end at the number `end`: clamps the cursor, and closes a round that is
+    /// empty or reaches beyond the log. The waiting records before `maybe_sent_end` are counted as possible duplicates, because
+    /// they may have been sent under a later checkpoint that is lost.
     pub fn reconcile(&mut self, end: u64, maybe_sent_end: u64) {
         self.cursor = self.cursor.min(end);
         if self.round.end > end || self.round.end <= self.cursor {
@@ -132,7 +134,7 @@ impl Checkpoint {
         for lane in lanes {
             write_varints(&[lane.topic.into(), lane.partition.into()], out);
         }
-        // A single lane needs no second attempt, because its own is among the fields above.
+        // With a single lane, `whole_attempt_in_doubt` need not be stored, because the fields above hold that lane's attempt.
         if lanes.len() > 1 && (round.whole_attempt_in_doubt.is_some() || round.refused_probes > 0) {
             let whole = round.whole_attempt_in_doubt.unwrap_or(NO_ATTEMPT);
             write_varints(&[whole.producer_id, whole.epoch.into(), whole.started_at], out);

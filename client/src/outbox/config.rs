@@ -14,8 +14,9 @@ pub struct OutboxConfig<'a> {
     pub producer: ProducerConfig<'a>,
     /// What `send` does when the storage is full. Default: it waits.
     pub when_full: WhenFull,
-    /// The bytes of the producer's `Memory` that are used for reading and writing the storage. A record has to fit, with its topic
-    /// and about 40 bytes more. Default: 516 on microcontrollers, and on hosts 1,152 KiB, of which small records touch 128.
+    /// How many bytes of the producer's `Memory` are used for reading and writing the storage. A record has to fit, together with
+    /// its topic's name and about 40 more bytes. Default: 516 on microcontrollers, and 1,152 KiB on hosts. Small records touch
+    /// only 128 KiB of that.
     pub buffer_len: usize,
 }
 

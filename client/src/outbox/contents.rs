@@ -23,7 +23,8 @@ pub struct Contents<'m, S: Storage> {
 }
 
 impl<'m, S: Storage> Contents<'m, S> {
-    /// Finds the records as an outbox does when it starts. A `buffer` of four bytes more than a sector suits any outbox.
+    /// Finds the records as an outbox does when it starts. A `buffer` that is four bytes longer than a sector is enough for any
+    /// outbox.
     ///
     /// # Errors
     ///
@@ -77,7 +78,7 @@ impl<'m, S: Storage> Contents<'m, S> {
             let Some(found) = result.map_err(|error| self.log.buffer.take_error(error))? else { return Ok(None) };
             self.position = found.end_position();
             self.next_number = found.number + 1;
-            // The borrow checker does not accept a conditional return of the first result.
+            // The record is decoded twice, because the borrow checker does not accept a conditional return of the first result.
             if self.log.stored_record(&found).is_some() {
                 return Ok(self.log.stored_record(&found));
             }

@@ -21,8 +21,9 @@ pub(super) const PADDING: u8 = 0xff;
 /// The bit of the kind byte that stores [`LogEntry::follows_sync`].
 const FOLLOWS_SYNC: u8 = 0x80;
 
-/// The unused part of a file is all zeros, and no entry has the kind 0. At a run of `ZERO_RUN_LEN` zeros, the scanner skips
-/// `ZERO_SKIP_LEN` bytes at once, which leaves room for a frame that begins with zeros.
+/// The unused part of a file is all zeros, which cannot be an entry because no entry has the kind 0. When the scanner sees
+/// `ZERO_RUN_LEN` zeros, it skips `ZERO_SKIP_LEN` bytes at once. It does not skip the whole run, because a frame may begin with
+/// zeros.
 const ZERO_RUN_LEN: usize = 256;
 const ZERO_SKIP_LEN: u8 = 240;
 
@@ -31,10 +32,11 @@ const ZERO_SKIP_LEN: u8 = 240;
 pub(super) enum EntryKind {
     Record = 1,
     Checkpoint = 2,
-    /// An empty entry after a sync, so that the entries of that sync are not the last.
+    /// An empty entry that is written after a sync. It lets recovery tell damage to the synced entries from a torn write at the
+    /// end of the log.
     Mark = 3,
     Note = 4,
-    /// The note that sums up the earlier sectors.
+    /// The handler's note at the start of a sector, which replaces the notes of all earlier sectors.
     Summary = 5,
     /// A kind that a later release has added, and that this release skips. It is never written.
     Unknown = 6,
@@ -46,7 +48,7 @@ pub(super) struct LogEntry {
     pub kind: EntryKind,
     /// On a disk: whether the earlier entries, except for a mark, were synced before this one was written.
     pub follows_sync: bool,
-    /// The number of records before this entry in its sector. A jump shows how many records were damaged.
+    /// The number of records before this entry in its sector. If it skips numbers, that many records are damaged.
     pub records_before: u16,
     /// The number of checkpoints before this entry in its sector. It wraps.
     pub checkpoints_before: u16,
@@ -68,10 +70,10 @@ struct EntryFrame {
     kind_and_len: U32,
 }
 
-/// The bytes, records and checkpoints of a sector, up to and including some entry.
+/// The running totals of a sector's bytes, records and checkpoints, up to and including one of its entries.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SectorTotals {
-    /// The offset at which that entry ends.
+    /// The offset at which the last counted entry ends.
     pub end: u32,
     pub records: u16,
     pub checkpoints: u16,
@@ -83,7 +85,7 @@ pub(super) struct EntryScanner {
     pub offset: u32,
     /// Whether the scanner has skipped bytes that are neither an entry nor padding.
     pub has_garbage: bool,
-    /// The offset after the last byte that the scanner has skipped, not counting zeros.
+    /// The offset after the last nonzero byte that the scanner has skipped.
     nonzero_end: u32,
 }
 
@@ -101,7 +103,8 @@ pub(super) enum ScanOutcome {
     Valid(LogEntry),
     /// The frame at the scanner's offset has to be loaded.
     NeedsFrame,
-    /// The whole entry has to be loaded, or else verified in chunks and passed to [`EntryScanner::skip_verified`].
+    /// The whole entry has to be loaded. If it is too long for the buffer, it has to be checksummed in chunks and passed to
+    /// [`EntryScanner::skip_verified`].
     NeedsBody(UnverifiedEntry),
     End,
 }
@@ -147,13 +150,13 @@ impl EntryScanner {
         EntryScanner { offset, has_garbage: false, nonzero_end: 0 }
     }
 
-    /// Whether the skipped bytes look erased: all `0xff`, or all zeros from an offset on.
+    /// Whether the skipped bytes look erased: either all of them are `0xff`, or the bytes from `offset` on are all zeros.
     pub fn is_blank_from(&self, offset: u32) -> bool {
         !self.has_garbage || self.nonzero_end <= offset
     }
 
-    /// Moves past the next valid entry that starts by `last_start` and ends by `limit`. `bytes` are the loaded bytes from the
-    /// scanner's offset on.
+    /// Finds the next valid entry that starts at or before `last_start` and ends at or before `limit`, and moves past it. `bytes`
+    /// are the loaded bytes from the scanner's offset on.
     pub fn find_next(&mut self, sector: &SectorHeader, last_start: u32, limit: u32, mut bytes: &[u8]) -> ScanOutcome {
         while self.offset <= last_start && self.offset + FRAME_LEN <= limit {
             let Ok((frame, _)) = EntryFrame::ref_from_prefix(bytes) else { return ScanOutcome::NeedsFrame };
@@ -179,8 +182,8 @@ impl EntryScanner {
         ScanOutcome::End
     }
 
-    /// Moves on after all chunks of an entry have been checked: past the entry if it is valid, and otherwise by one byte.
-    /// Returns whether the entry is valid.
+    /// Returns whether a candidate's checksum matches, after all of its chunks have been added. If so, the scanner moves past the
+    /// entry, and otherwise it moves on by one byte.
     pub fn skip_verified(&mut self, candidate: &UnverifiedEntry) -> bool {
         if candidate.crc == candidate.expected_crc {
             self.offset = candidate.entry.end();
@@ -215,7 +218,7 @@ impl EntryFrame {
     }
 }
 
-/// An entry that was written with a larger buffer is verified in chunks.
+/// An entry that was written with a larger buffer may not fit into the present one, and is then verified in chunks.
 impl UnverifiedEntry {
     /// The offset of the next chunk, if there is one.
     pub fn next_chunk_offset(&self) -> Option<u32> {

@@ -15,7 +15,7 @@ pub enum OutboxError<E> {
     Foreign,
     /// A later release has written the storage.
     NewerFormat,
-    /// The outbox in the storage was made for another size, position or kind of sectors.
+    /// The outbox in the storage was created for sectors of another size, number, position or kind.
     OtherGeometry,
     /// There is no room until records have been forwarded.
     Full,
@@ -68,7 +68,8 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
 
 impl<E: fmt::Debug + fmt::Display> core::error::Error for OutboxError<E> {}
 
-/// An [`OutboxError`] without its details, which wait in the `LogBuffer`. That keeps futures and their code small.
+/// An [`OutboxError`] without its details, which the `LogBuffer` keeps until the error is returned to the application. That keeps
+/// futures and their code small.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum LogError {
     Storage,

@@ -28,7 +28,7 @@ pub(super) struct Forwarder<'m> {
     pub checkpoint: Checkpoint,
     is_checkpoint_saved: bool,
     phase: ForwarderPhase,
-    /// The uptime at which the forwarder next needs the storage.
+    /// The uptime at which the forwarder next needs the outbox to read records or to save the checkpoint.
     work_due_at: u64,
     limits: RoundLimits,
     /// The most records in the next piece of a repair.
@@ -40,11 +40,11 @@ pub(super) struct Forwarder<'m> {
     resume_point: Option<RepairResumePoint>,
     /// The application has asked for the next record to be refused with this error.
     requested_refusal: Option<Error>,
-    /// The records before this number are partitioned again if they name a missing partition.
+    /// A record before this number that names a nonexistent partition is forwarded as if it named none.
     repartition_end: u64,
     /// Whether building and sending batches is suspended.
     is_paused: bool,
-    /// Whether new rounds are kept from starting.
+    /// Whether the outbox is settling: it finishes the open round, but starts no new one.
     is_settling: bool,
     /// When to bootstrap again. It is `Some` while the bootstrap list leads to another cluster.
     rebootstrap_at: Option<u64>,
@@ -74,9 +74,10 @@ struct InFlightAttempt {
     /// The number of the first record.
     first_record: u64,
     record_count: usize,
-    /// How many of the records are in batches that were too large, and are certainly not stored.
+    /// How many of the records are in batches that were too large, can be split, and are certainly not stored.
     records_to_split: usize,
-    /// If the attempt is a probe: the end of the original batch, which is restored if the probe is out of order.
+    /// If the attempt is a probe, the record number at which the original batch ends. That batch is restored if the broker
+    /// refuses the probe as out of order.
     probed_batch_end: Option<u64>,
     /// The latest batch that failed.
     last_failure: Option<BatchFailure>,
@@ -93,7 +94,7 @@ enum SendPermission {
     Nothing,
     /// A batch may be sent as long as the broker would recognize a duplicate.
     WithoutDuplicates,
-    /// The round counts as possible duplicates, so a batch may also be repeated to a broker that has forgotten it.
+    /// The round counts as possible duplicates, so a batch may be sent again even if the broker has forgotten the producer.
     WithDuplicates,
 }
 
@@ -158,7 +159,8 @@ impl<'m> Forwarder<'m> {
         self.producer.withdraw_batches(&mut |_| {});
     }
 
-    /// Closes the open round, so that new rounds send its records again, although the cluster may have some of them.
+    /// Closes the open round, so that new rounds send its records again. The cluster may have some of those records, so they are
+    /// counted as possible duplicates.
     fn abandon_round(&mut self) {
         if self.checkpoint.round.is_open() {
             self.checkpoint.count_round_as_duplicates();
@@ -180,7 +182,7 @@ impl<'m> Forwarder<'m> {
         self.work_due_at
     }
 
-    /// Makes the work on the storage due no later than `uptime`.
+    /// Makes the outbox's next work on the storage due no later than `uptime`.
     pub fn schedule_work(&mut self, uptime: u64) {
         self.work_due_at = self.work_due_at.min(uptime);
     }
@@ -224,7 +226,8 @@ impl<'m> Forwarder<'m> {
         let cluster_error = self.producer.cluster.last_error();
         let fatal_cluster_error = cluster_error.filter(|error| !error.is_retriable());
         let error = fatal_cluster_error.or(blocking_error).or(cluster_error)?;
-        // The metadata lacks the partition. The same code in a Produce response shows only that the metadata is out of date.
+        // This error is a fault although it is retriable, because it means that the metadata lacks the partition. The same code
+        // in a Produce response shows only that the metadata is out of date.
         let is_partition_missing = error == OutboxProducer::NO_SUCH_PARTITION;
         if error.is_retriable() && !is_partition_missing {
             Some(Obstacle::Outage(error))

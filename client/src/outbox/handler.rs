@@ -5,8 +5,8 @@ use crate::error::Error;
 
 /// Receives the records that the cluster refuses. A closure with the arguments of [`refused`](Self::refused) is a handler.
 ///
-/// A handler can also keep state in the log, which agrees with the records after any power cut, unless a note is damaged.
-/// The gateway keeps its clients' sequence numbers there. Such state changes only in [`apply`](Self::apply).
+/// A handler can also keep state in the log, as notes. After any power cut, that state agrees with the records, unless a note is
+/// damaged. The gateway keeps its clients' sequence numbers there. Such state changes only in [`apply`](Self::apply).
 pub trait Handler {
     /// Whether the handler keeps state in the log. A quarter of each sector is then reserved for its summary.
     const KEEPS_NOTES: bool = false;
@@ -21,7 +21,7 @@ pub trait Handler {
         let _ = logged;
     }
 
-    /// A note that restores the present state after [`Logged::Start`]. Each new sector begins with it.
+    /// Returns a note from which `apply` can restore the present state after [`Logged::Start`]. Each new sector begins with it.
     ///
     /// It must be no longer than a quarter of a sector, and fit into the outbox's buffer.
     fn summary(&mut self) -> &[u8] {

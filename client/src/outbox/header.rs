@@ -9,11 +9,12 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
 pub(super) const HEADER_LEN: u32 = 64;
 
-/// Every version keeps the magic, the version and the checksum in their places.
+/// The magic, the version and the checksum have the same offsets in every version of the format.
 const MAGIC: [u8; 4] = *b"KVOB";
 const VERSION: u16 = 1;
 
-/// No outbox counts this far, and smaller numbers cannot overflow.
+/// The limit for a header's serial, generation and record number. No outbox reaches it, and arithmetic on smaller numbers cannot
+/// overflow.
 const MAX_NUMBER: u64 = 1 << 62;
 
 /// The fields of a sector's header, except for the geometry.
@@ -21,7 +22,8 @@ const MAX_NUMBER: u64 = 1 << 62;
 pub(super) struct SectorHeader {
     /// Counts the sectors that have been opened. The sector with the highest serial has the latest checkpoint.
     pub serial: u64,
-    /// The sector's order in the log. The next generation is in the next sector of the ring.
+    /// The sector's position in the log's order. The next generation is in the next sector of the ring. Unlike the serial, a
+    /// generation can be reused, when the head of a full log moves back.
     pub generation: u64,
     /// The number of records before this sector.
     pub first_record: u64,
@@ -62,7 +64,8 @@ impl RawSectorHeader {
 }
 
 impl SectorHeader {
-    /// Reads the header at the front of `bytes`, and the geometry that the header was written for.
+    /// Decodes the header at the front of `bytes`, and the geometry that the header was written for. Returns `None` if the bytes
+    /// are not a valid header, and fails if the header's version or medium is unknown.
     pub fn decode(bytes: &[u8]) -> Result<Option<(Self, Geometry)>, LogError> {
         let Ok((fields, _)) = RawSectorHeader::ref_from_prefix(bytes) else { return Ok(None) };
         if fields.magic != MAGIC || fields.crc.get() != fields.checksum() {
@@ -116,7 +119,8 @@ impl SectorHeader {
 
 impl Geometry {
     /// Reads a sector's header at the front of `bytes`, to find an outbox in a file or a flash dump. Returns the outbox's
-    /// geometry and the sector's index, or the version if that is a later one. `None` means that the bytes are not a header.
+    /// geometry and the sector's index, or `Err` with the format version if a later release wrote the header. `None` means that
+    /// the bytes are not a header.
     #[must_use]
     pub fn from_header(bytes: &[u8]) -> Option<Result<(Geometry, u32), u16>> {
         match SectorHeader::decode(bytes) {
@@ -133,14 +137,15 @@ impl Geometry {
 
     /// Whether a storage of this geometry can continue an outbox that was made for `stored`.
     ///
-    /// On flash, the unit depends on the driver. Readers skip any padding, so the unit matters only if it moves the headers.
+    /// On flash, the unit length depends on the driver. Readers skip any padding, so the unit lengths may differ unless that
+    /// changes the space that a header occupies.
     pub(super) fn can_open(&self, stored: Geometry) -> bool {
         let unit_may_differ = self.medium == Medium::Flash && self.unit_len.max(stored.unit_len) <= HEADER_LEN;
         let unit_len = if unit_may_differ && stored.is_valid() { self.unit_len } else { stored.unit_len };
         *self == Geometry { unit_len, ..stored }
     }
 
-    /// The part of a sector between its headers.
+    /// The offsets between a sector's two headers, where its entries are stored.
     pub(super) fn entries(&self) -> Range<u32> {
         let len = self.align_up(HEADER_LEN);
         len..self.sector_len - len

@@ -1,7 +1,7 @@
 //! The ring of sectors. Entries are appended at its *head*, and the oldest record that is still needed is in its *tail*.
 //!
-//! Records leave the last two free sectors to checkpoints. Once those are full, the head moves back and forth between
-//! them. So a checkpoint can always be written, and a full outbox can always start and drain.
+//! The last two free sectors are reserved for checkpoints, and get no records. Once both are full of checkpoints, the head
+//! alternates between them. So a checkpoint can always be written, and a full outbox can always start and drain.
 
 use super::buffer::LogBuffer;
 use super::entry::{EntryKind, EntryScanner, FRAME_LEN, LogEntry, SectorTotals};
@@ -15,7 +15,8 @@ use kafka_view::records::crc32c;
 /// The number of free sectors that are reserved for checkpoints.
 const RESERVED_SECTORS: u32 = 2;
 
-/// The most times that a copy reads the same bytes. A torn unit may return different bytes at every read.
+/// How often `copy_to` reads the same bytes at most, while it waits for two reads to agree. A torn unit may return different
+/// bytes at every read.
 const MAX_COPY_READS: u32 = 8;
 
 /// An append-only log of entries on a ring of sectors.
@@ -24,7 +25,8 @@ pub(super) struct SectorLog<'m, S: Storage> {
     head: HeadSector,
     /// The oldest generation that must not be erased.
     tail: u64,
-    /// The latest sector before the head that has been read, with the number at which its records end.
+    /// The header of the sector that was read most recently, other than the head, and the number of the first record after that
+    /// sector.
     cached_sector: Option<(SectorHeader, u64)>,
     /// The number of records that have been synced.
     synced: u64,
@@ -47,7 +49,8 @@ enum PendingSyncWork {
     /// The entries are synced, and their mark is still to be written.
     Mark,
     Sync,
-    /// On a disk, the mark distinguishes damage from a torn write. After a checkpoint, it reveals damage to the checkpoint.
+    /// The entries have to be synced, and then followed by a mark. On a disk, the mark lets recovery distinguish damage from a
+    /// torn write. After a checkpoint, the mark reveals if that checkpoint is damaged later.
     SyncAndMark,
 }
 
@@ -69,7 +72,7 @@ pub(super) struct LogPosition {
     offset: u32,
 }
 
-/// A record whose bytes are in the buffer, until the next call that reads or writes.
+/// A record whose bytes are in the buffer. They stay there until the next call that reads or writes.
 #[derive(Clone, Copy)]
 pub(super) struct LoadedRecord {
     pub number: u64,
@@ -120,10 +123,11 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         }
     }
 
-    /// Continues at a head that `recovery` has found. On a blank storage, the first sector to be opened is generation 1.
-    /// With `lacks_mark`, the next sync appends a mark.
+    /// Continues the log at the head sector that `recovery` has found. On a blank storage, the first sector to be opened is
+    /// generation 1. If `lacks_mark` is set, the next sync appends a mark.
     pub fn resume(&mut self, head: HeadSector, lacks_mark: bool) {
-        // With an old checkpoint, the tail could otherwise lie so far back that the head moves back from its own records.
+        // If the head has records, keep the reserved sectors free. With an old checkpoint, the ring could otherwise look full,
+        // and the head would move back a generation, away from its own records.
         let reserved = if head.totals.records > 0 { RESERVED_SECTORS } else { 0 };
         let earlier_generations = head.header.earlier_generations.min(self.geometry().sectors - 1 - reserved);
         self.tail = head.header.generation.saturating_sub(earlier_generations.into()).max(1);
@@ -160,7 +164,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         self.end() - self.synced
     }
 
-    /// The number of sectors between the head and the tail that can be erased.
+    /// The number of sectors that are not in use, and so can be erased. It includes the reserved sectors.
     fn free_sectors(&self) -> u32 {
         let used = u32::try_from((self.head.header.generation + 1).saturating_sub(self.tail)).unwrap_or(u32::MAX);
         self.geometry().sectors.saturating_sub(used)
@@ -231,7 +235,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         LogPosition { generation: header.generation, offset }
     }
 
-    /// Makes all entries durable.
+    /// Makes all entries durable, and then appends a mark if one is due.
     pub async fn sync(&mut self) -> Result<(), LogError> {
         if matches!(self.pending, PendingSyncWork::Sync | PendingSyncWork::SyncAndMark) {
             self.buffer.sync().await?;
@@ -247,7 +251,8 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         Ok(())
     }
 
-    /// Moves the head to another sector. After a restart, that sector is the head only if it has a checkpoint.
+    /// Moves the head to the next sector, or back to the previous one if no sector is free, and writes that sector's headers. The
+    /// caller must append a checkpoint next: recovery ignores a sector that is empty or has only a summary.
     pub async fn open_sector(&mut self, salt: u64) -> Result<(), LogError> {
         // Syncing the old head first ensures that only the newest sector can have gaps.
         self.buffer.sync().await?;
@@ -275,8 +280,8 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         Ok(())
     }
 
-    /// Allows erasing the sectors before a position, or with `None` all but the head. The checkpoint that passes those sectors
-    /// must be durable.
+    /// Allows erasing the sectors before `position`, or all sectors except the head if `position` is `None`. A checkpoint whose
+    /// cursor is past those sectors must be durable already.
     pub fn release(&mut self, position: Option<LogPosition>) {
         self.tail = self.tail.max(position.map_or(self.head.header.generation, |position| position.generation));
     }
@@ -303,7 +308,8 @@ impl<'m, S: Storage> SectorLog<'m, S> {
                         continue;
                     }
                     let found = header.first_record + u64::from(entry.records_before);
-                    // The next sector says where this one ends. Any later records were discarded by a recovery.
+                    // The next sector's header says where this sector's records end. A recovery has discarded any later records
+                    // here.
                     if found >= records_end {
                         break;
                     }
@@ -333,12 +339,13 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         RecordBody::decode(self.body(found))?.to_stored_record(found.number)
     }
 
-    /// The offset at which the entries of a generation end, at the latest.
+    /// An upper bound for the offset at which a generation's entries end. It is exact for the head.
     fn entries_end(&self, generation: u64) -> u32 {
         if generation == self.head.header.generation { self.head.totals.end } else { self.geometry().entries().end }
     }
 
-    /// The header of a generation, unless it is damaged, and the number at which the generation's records end.
+    /// Returns a generation's header and the number of the first record after that generation, or `None` if the header is
+    /// damaged.
     async fn read_sector(&mut self, generation: u64) -> Result<Option<(SectorHeader, u64)>, LogError> {
         if generation == self.head.header.generation {
             return Ok(Some((self.head.header, self.end())));
@@ -349,10 +356,10 @@ impl<'m, S: Storage> SectorLog<'m, S> {
                 let index = self.index_of(next);
                 let header = read_header(&mut self.buffer, index).await?.filter(|header| header.generation == next);
                 match (header, &mut self.cached_sector) {
-                    // This is the requested generation.
+                    // These two cases read the header of the requested generation.
                     (None, None) => break,
                     (Some(header), None) => self.cached_sector = Some((header, self.head.header.first_record)),
-                    // The next generation with a valid header says where the records end.
+                    // These two cases look for the next generation with a valid header, which says where the records end.
                     (None, Some(_)) => {}
                     (Some(header), Some((_, records_end))) => {
                         *records_end = header.first_record.min(*records_end);
@@ -378,7 +385,8 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         self.geometry().sectors - self.free_sectors() + RESERVED_SECTORS <= sectors
     }
 
-    /// Copies the sectors in use to a blank storage into which they fit. Entries do not depend on their sector's index.
+    /// Copies the sectors in use to a blank storage that has room for them. Only the headers are rewritten, because entries do
+    /// not depend on their sector's index.
     pub async fn copy_to(&mut self, target: &mut LogBuffer<'_, impl Storage>) -> Result<(), LogError> {
         if !target.accept_geometry(Geometry { sectors: target.geometry().sectors, ..self.buffer.stored_geometry() }) {
             return Err(LogError::OtherGeometry);
@@ -402,7 +410,8 @@ impl<'m, S: Storage> SectorLog<'m, S> {
         target.sync().await
     }
 
-    /// Loads bytes until two reads in a row agree. A wrong read would otherwise become damage in the copy.
+    /// Reads the same bytes until two reads in a row agree, at most `MAX_COPY_READS` times. A wrong read would otherwise become
+    /// damage in the copy.
     async fn load_until_stable(&mut self, sector: u32, offset: u32, limit: u32) -> Result<(), LogError> {
         let mut previous = None;
         for _ in 0..MAX_COPY_READS {

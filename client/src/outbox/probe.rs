@@ -1,9 +1,9 @@
-//! Splits a batch in doubt that the link may not carry.
+//! Splits a batch that the broker may have stored already, and that may be too large for the network link.
 //!
-//! The batch's first piece is a *probe*: a few records, in the same epoch. If the broker accepts the probe, the repair continues
-//! in pieces that fit the send window. If the probe is out of order, the broker probably has the original batch. The original is
-//! then *restored* and sent with more time, so that the broker can confirm it. Only if that keeps failing does the round count as
-//! possible duplicates.
+//! The batch's first piece is a *probe*: its first few records, sent in the batch's epoch. If the broker accepts the probe, the
+//! repair continues in pieces that fit the send window. If the broker refuses the probe as out of order, it probably has the
+//! original batch. The original is then *restored*: it is rebuilt and sent with more time, so that the broker can confirm it.
+//! Only if that keeps failing does the round count as possible duplicates.
 
 use super::checkpoint::Checkpoint;
 use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
@@ -13,9 +13,9 @@ use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
 pub(super) enum RepairPieceKind {
     /// The piece comes from the stored checkpoint, and may be a probe for the rest of its lane.
     Recovered,
-    /// A probe for the records before this number.
+    /// A probe for the original batch, whose records end before this number.
     ProbeFor(u64),
-    /// The batch whose probe was out of order.
+    /// The original batch, which is sent again because its probe was refused as out of order.
     Restored,
     Ordinary,
 }
@@ -26,7 +26,8 @@ impl RepairPieceKind {
         if matches!(self, RepairPieceKind::ProbeFor(_)) { BatchSizing::Probe } else { BatchSizing::Rebuilt }
     }
 
-    /// If the piece may be a probe: the end of the original batch, which is restored if the piece is out of order.
+    /// Returns the record number at which the original batch ends, if the piece may be a probe. That batch is restored if the
+    /// broker refuses the piece as out of order.
     pub fn probed_batch_end(self, checkpoint: &Checkpoint) -> Option<u64> {
         let round = &checkpoint.round;
         let end = match self {

@@ -7,13 +7,15 @@ use super::error::LogError;
 use super::header::{HEADER_LEN, SectorHeader};
 use super::storage::{Medium, Storage};
 
-/// How many searches in a row must agree before bytes count as damaged. Blank bytes need one search fewer.
+/// How many searches in a row must have the same result before the skipped bytes count as damaged. If the scanner has skipped
+/// only padding, one search fewer is enough.
 const AGREEING_SEARCHES: u32 = 3;
 
-/// The most searches for one entry. That leaves room to start over after a wrong read in the last agreeing search.
+/// The most searches for one entry. It allows a second full series of searches, in case a wrong read spoils the last search of
+/// the first series.
 const MAX_SEARCHES: u32 = 2 * AGREEING_SEARCHES;
 
-/// The last entry of a disk's sector is followed by stale bytes. Only this many of them are read again.
+/// On a disk, stale bytes follow a sector's last entry. A repeated search looks for an entry only in this many of those bytes.
 const STALE_RECHECK_LEN: u32 = 4096;
 
 /// Whether bytes look erased or unused.
@@ -21,7 +23,8 @@ pub(super) fn is_blank(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| matches!(*byte, 0 | PADDING))
 }
 
-/// Reads the later of a sector's two headers. They differ only if the sector's opening was interrupted.
+/// Reads both copies of a sector's header, and returns the valid one with the higher serial. The copies differ only if the
+/// sector's opening was interrupted.
 pub(super) async fn read_header(
     buffer: &mut LogBuffer<'_, impl Storage>,
     index: u32,
@@ -95,7 +98,8 @@ pub(super) async fn next_entry(
         if skipped_nothing || agreeing >= needed || searches == MAX_SEARCHES {
             return Ok(found);
         }
-        // Recovery searches the unused rest of the head sector. Reading all of it twice would double the cost of a start.
+        // If nothing was found, repeat only the start of the search where possible. Recovery searches the whole unused rest of
+        // the head sector, and reading all of that twice would double the cost of a start.
         last_start = match found {
             None if scanner.is_blank_from(next_unit) => next_unit,
             None if buffer.geometry().medium == Medium::Disk => next_unit + STALE_RECHECK_LEN,
@@ -111,7 +115,7 @@ pub(super) fn require_body(buffer: &mut LogBuffer<'_, impl Storage>, entry: &Log
     if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.fail_too_small(entry.len)) }
 }
 
-/// The body of the entry that was found last, after [`require_body`].
+/// The body of the entry that was found last. [`require_body`] must have succeeded for the entry.
 pub(super) fn loaded_body<'b>(buffer: &'b LogBuffer<'_, impl Storage>, sector: u32, entry: &LogEntry) -> &'b [u8] {
     buffer.loaded(sector, entry.offset).get(entry.body()).unwrap_or_default()
 }

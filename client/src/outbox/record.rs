@@ -79,7 +79,7 @@ impl<'a> RecordBody<'a> {
     }
 }
 
-/// Writes the body of a record's entry. The partition takes the place of the offset delta.
+/// Writes the body of a record's entry. The record's partition, or -1, is stored in the offset delta field of Kafka's encoding.
 pub(super) fn encode(record: &Record<'_>, accepted_at: i64, out: &mut SliceWriter<'_>) {
     out.varint(record.topic.len() as i64);
     out.bytes(record.topic.as_bytes());

@@ -18,17 +18,19 @@ use super::log::{HeadSector, SectorLog, WriteProgress};
 use super::reader::{is_blank, loaded_body, next_entry, read_header, require_body};
 use super::storage::{Medium, Storage};
 
-/// The sector that is opened first. Only it may hold the remains of a torn write in a storage without any header.
-/// Other users of flash start with the first or the last sector.
+/// The sector that a new outbox opens first. If a storage has no header, only this sector may hold the remains of a torn write.
+/// It is neither the first nor the last sector, because other users of flash start there, and their data has to be noticed.
 const FIRST_SECTOR: u32 = 1;
 
-/// A disk is too large to read whole. Beyond its first sector, this many bytes of each sector have to be blank.
+/// How many bytes at the start of each sector are checked to decide that a disk is blank. A disk is too large to read whole, so
+/// only sector 0 is checked in full.
 const SAMPLE_LEN: u32 = 4096;
 
-/// How many sectors' headers are read while flash may be busy. That takes about 2 seconds on an SPI bus of 80 MHz.
+/// How many times recovery reads a sector's headers while it waits for flash that may be busy. That takes about 2 seconds on an
+/// SPI bus of 80 MHz.
 const BUSY_POLLS: u32 = 1 << 17;
 
-/// What the entries of a sector say, up to some entry.
+/// What recovery has learned from a sector's entries, from the sector's start up to some entry.
 #[derive(Clone, Copy, Default)]
 struct ScannedSector {
     totals: SectorTotals,
@@ -37,7 +39,8 @@ struct ScannedSector {
     ends_with_mark: bool,
     /// The offset of the last valid checkpoint.
     checkpoint_offset: Option<u32>,
-    /// If a later checkpoint is damaged: the most records that can precede the damaged one.
+    /// Set if a checkpoint after the last valid one is damaged. At most this many of the sector's records precede the damaged
+    /// checkpoint.
     records_before_lost_checkpoint: Option<u16>,
     /// The number of records that are discarded because they follow a gap.
     discarded: u16,
@@ -74,7 +77,8 @@ pub(super) async fn recover(
     buffer.sync().await?;
     check_is_outbox_or_blank(buffer, durable).await?;
 
-    // Visit the sectors from the newest to the oldest. The first used one is the head, and the first checkpoint ends the search.
+    // Visit the sectors from the newest to the oldest. The first used sector is the head, and the first valid checkpoint ends the
+    // search.
     let mut head: Option<HeadSector> = None;
     let mut last_serial = 0;
     let mut previous_serial = u64::MAX;
@@ -91,7 +95,8 @@ pub(super) async fn recover(
             if !sector.is_used {
                 continue;
             }
-            // A torn entry in a later sector could become readable, and make that sector the head.
+            // Append only to the newest sector. A torn entry in a newer sector could become readable later, which would make that
+            // sector the head and hide the appended entries.
             let is_newest = header.serial == last_serial;
             let has_torn_unit = is_flash && buffer.is_torn();
             let is_open = sector.can_append && is_newest && !has_torn_unit;
@@ -107,19 +112,20 @@ pub(super) async fn recover(
                 require_body(buffer, &entry)?;
                 let is_valid = checkpoint.decode(loaded_body(buffer, header.index, &entry));
                 if is_valid {
-                    // A checkpoint cannot refer to later records, such as the ones that will follow this recovery.
+                    // A checkpoint can only refer to records that precede it, and not to those that are appended after this
+                    // recovery.
                     checkpoint.reconcile(header.first_record + u64::from(entry.records_before), 0);
                     break;
                 }
             }
             maybe_sent_end = u64::MAX;
         }
-        // The records before the oldest sector have been forwarded.
+        // If no sector has a valid checkpoint, start at the oldest sector. The records before that sector have been forwarded.
         checkpoint.cursor = header.first_record;
     }
 
     let mut head = head.unwrap_or(HeadSector { last_serial, ..HeadSector::default() });
-    // A driver with a larger unit has padded the last write to that unit.
+    // If the outbox was created by a driver with a larger unit, the last write may have been padded to that unit.
     if buffer.stored_geometry().unit_len > buffer.geometry().unit_len {
         head.totals.end = buffer.stored_geometry().align_up(head.totals.end);
     }
@@ -134,7 +140,8 @@ pub(super) async fn recover(
     Ok(discarded)
 }
 
-/// Fails unless the storage has a header, or is blank and nothing is known to be `durable` in it.
+/// Succeeds if the storage has a sector header. A blank storage is accepted too, unless `durable` shows that entries were synced
+/// to it earlier.
 async fn check_is_outbox_or_blank(
     buffer: &mut LogBuffer<'_, impl Storage>,
     durable: WriteProgress,
@@ -152,7 +159,7 @@ async fn check_is_outbox_or_blank(
     if is_storage_blank(buffer).await? || has_header(buffer, 0).await? { Ok(()) } else { Err(LogError::Foreign) }
 }
 
-/// Passes the head's summary, notes and records to a handler, which restores the handler's state.
+/// Replays the head sector's summary, notes and records to a handler, so that the handler can restore its state.
 pub(super) async fn replay_head_sector(
     log: &mut SectorLog<'_, impl Storage>,
     handler: &mut impl Handler,
@@ -175,7 +182,8 @@ pub(super) async fn replay_head_sector(
     Ok(())
 }
 
-/// Whether any sector has a header. It tries every sector once, and continues around the ring until it has tried `polls` sectors.
+/// Whether any sector has a header. It reads every sector's headers once, and then keeps going around the ring until it has made
+/// `polls` tries in total.
 async fn has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
     let sectors = buffer.geometry().sectors;
     for poll in 0..polls.max(sectors) {
@@ -204,7 +212,8 @@ async fn newest_header_before(
     Ok(newest)
 }
 
-/// Reads all entries of a sector, and returns what they say up to the last one that counts.
+/// Reads all entries of a sector, and returns their totals. On a disk, the entries after a gap are left out, unless one of them
+/// was written after a sync.
 async fn scan_sector(
     buffer: &mut LogBuffer<'_, impl Storage>,
     header: &SectorHeader,
@@ -226,7 +235,8 @@ async fn scan_sector(
                 if is_flash { scanner.is_blank_from(geometry.align_up(all.totals.end)) } else { !has_gap };
             return Ok(counted);
         };
-        // The padding itself may be missing, if a write has failed after its last entry.
+        // Bytes up to the next unit boundary are never a gap. The padding before that boundary may be missing, if a write has
+        // failed after its last entry.
         let follows_gap =
             entry.offset > geometry.align_up(all.totals.end) || entry.records_before != all.totals.records;
         all.add(&entry);
@@ -237,7 +247,8 @@ async fn scan_sector(
     }
 }
 
-/// Whether all sectors but [`FIRST_SECTOR`] are blank. Other bytes are read a second time before they count.
+/// Whether all sectors but [`FIRST_SECTOR`] are blank. Bytes that are not blank are read a second time, in case the read was
+/// wrong.
 async fn is_storage_blank(buffer: &mut LogBuffer<'_, impl Storage>) -> Result<bool, LogError> {
     let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {

@@ -1,22 +1,26 @@
 //! The rules of forwarding.
 //!
-//! A *round* is the next records of the log, with one batch for each of their partitions. Those partitions are the round's
-//! *lanes*. Every *attempt* at a round has a producer epoch of its own, in which each batch has the sequence number 0. A
-//! checkpoint with the round and the attempt is durable before anything is sent. After a restart, the same batches are built
-//! again, and brokers recognize the batches that they already have.
+//! A *round* is a range of the log's oldest waiting records, which are sent with one batch for each of their partitions. Those
+//! partitions are the round's *lanes*. Every *attempt* at a round has a producer epoch of its own, in which each batch has the
+//! sequence number 0. A checkpoint with the round and the attempt is durable before anything is sent. After a restart, the same
+//! batches are built again, and brokers recognize the batches that they already have.
 //!
-//! A broker confirms a batch with a known producer ID, epoch and sequence range without looking at its records. So a record's lane
-//! depends only on the record and the round's [`RoundTopicLayout`]s: if a record is damaged, no other record takes its place.
+//! A broker confirms a batch with a known producer ID, epoch and sequence range without looking at its records. A rebuilt batch
+//! must therefore not contain a new record, even if one of its records has been damaged. So a record's lane depends only on the
+//! record and the round's [`RoundTopicLayout`]s.
 //!
-//! A lane whose batch is refused is *repaired* after the other lanes are stored: its records are sent in *pieces*, which halve
-//! until the bad record is alone. If a round has several lanes, all are refused and none is in doubt, the round is halved instead.
+//! A lane whose batch is refused is *repaired* after the other lanes are stored. The repair sends the lane's records in smaller
+//! batches, called *pieces*, and halves each refused piece until the bad record is alone. If a round has several lanes, and all
+//! of its batches are too large and certainly not stored, the round is halved instead.
 //!
-//! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
-//! A broker that remembers the producer accepts only one batch with the sequence number 0 in this epoch. So if the broker accepts
-//! the piece, it has not stored the original batch, and will refuse the original if that arrives late. Any other outcome of the
-//! piece proves nothing, and the round is *counted* as possible duplicates, unless the piece is a [probe](super::probe). The
-//! pieces of an epoch all start with the same record, so an equal count means the same records. Dropped or damaged records
-//! would break that rule, so they end the epoch.
+//! A batch is *in doubt* if the broker may have stored it already. The first piece of such a batch keeps the batch's epoch, and
+//! so does each smaller piece that replaces the first. A broker that remembers the producer accepts only one batch with the
+//! sequence number 0 in this epoch. So if the broker accepts the piece, it has not stored the original batch, and will refuse the
+//! original if that arrives late. Any other outcome of the piece proves nothing, and the round is *counted* as possible
+//! duplicates, unless the piece is a [probe](super::probe).
+//!
+//! All pieces of one epoch start with the same record, so two pieces with the same record count have the same records. Dropping
+//! or losing records would break that rule, so the repair then continues in a new epoch.
 
 use crate::platform::IS_HOST;
 use crate::producer::ProducerFields;
@@ -44,15 +48,16 @@ pub(super) struct Round {
     pub end: u64,
     /// How many of the round's records could not be read.
     pub missing: u64,
-    /// How many records before the cursor are still in the batches, because they were dropped in flight. It is not stored.
+    /// How many records before the cursor are still in the batches, because a full outbox dropped them while they were in flight.
+    /// The count is not stored in the checkpoint.
     pub dropped_in_flight: u64,
     /// Whether the round's records have been counted as possible duplicates.
     pub is_counted: bool,
     /// The attempt that may have been sent, and has no outcome yet.
     pub attempt: Option<RoundAttempt>,
-    /// The attempt at the whole round, if it may have stored lanes that wait for their repair.
+    /// The attempt at the whole round, if a lane that waits for its repair may have been stored by that attempt.
     pub whole_attempt_in_doubt: Option<RoundAttempt>,
-    /// How often a probe for the attempt's piece was out of order.
+    /// How many probes for the attempt's piece the broker has refused as out of order.
     pub refused_probes: u8,
     pub topics: Vec<RoundTopicLayout, { RoundLimits::LARGE.topics }>,
     /// The lanes to repair. The last one is repaired first.
@@ -66,7 +71,8 @@ pub(super) enum RoundStage {
     Closed,
     /// The attempt has a batch for each lane.
     Whole,
-    /// The attempt, if any, has the last lane's records in this range. The lane's earlier records are stored or refused.
+    /// The last lane is being repaired, and the current piece consists of that lane's records in this range of record numbers.
+    /// The lane's earlier records are stored or refused.
     Repair(Range<u64>),
 }
 
@@ -89,9 +95,11 @@ pub(super) struct RoundTopicLayout {
     pub partition_count: i32,
     /// The partition for records without a key.
     pub keyless_partition: i32,
-    /// The producer's slot for the topic, once a record has supplied the name. It is not stored.
+    /// The producer's slot for the topic. A checkpoint has only the name's hash, so the slot is unknown until one of the topic's
+    /// records has been read. It is not stored.
     pub slot: Option<TopicSlot>,
-    /// The highest partition that the outbox has chosen for a record of the attempt, or -1. It is not stored.
+    /// The highest partition that the outbox, rather than the application, has chosen for a record of the attempt, or -1. It is
+    /// not stored.
     pub highest_chosen: i32,
 }
 
@@ -141,7 +149,8 @@ impl Round {
         self.lanes.clear();
     }
 
-    /// The number of the first record after the current attempt, or the limit for the next attempt.
+    /// The number of the first record after the current attempt. If there is no attempt, the next one must end at or before this
+    /// number.
     pub fn attempt_end(&self) -> u64 {
         match &self.stage {
             RoundStage::Closed | RoundStage::Whole => self.end,
@@ -157,7 +166,7 @@ impl Round {
         }
     }
 
-    /// Adds the lane of a batch that has failed in the attempt at the whole round.
+    /// Schedules the repair of a lane whose batch has failed in the attempt at the whole round.
     pub fn add_lane_to_repair(&mut self, slot: TopicSlot, partition: i32) {
         let index = self.topics.iter().position(|topic| topic.slot == Some(slot));
         let is_added = match index.map(u8::try_from) {

@@ -36,7 +36,8 @@ use kafka_view::Str;
 /// outbox on the same storage continues with the confirmed records.
 pub struct Outbox<'m, S: Storage, H = ()> {
     when_full: WhenFull,
-    /// How far the log was read for the latest attempt. It is at or before the first record after the round.
+    /// How far the log was read for the latest attempt. This position is at or before the first record after the round, so the
+    /// next round can start reading here.
     read_position: LogPosition,
     /// The number of records that were refused since the last report, and the latest reason.
     unreported_refusals: Option<(u64, Error)>,
@@ -173,7 +174,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     }
 
     /// Stops forwarding, or resumes it. A paused outbox sends no records, not even those of an open round, and its status shows
-    /// [`Obstacle::Paused`]. A request that is already on its way is not taken back.
+    /// [`Obstacle::Paused`]. A request that is already in flight is not canceled.
     pub fn set_paused(&mut self, is_paused: bool) {
         self.forwarder.set_paused(is_paused);
     }
@@ -235,11 +236,12 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.is_usable() && self.forwarder.refuse_next()
     }
 
-    /// Frees a backlog that is held by a missing partition. Each waiting record that names a partition which its topic lacks
-    /// is forwarded as if it named none: by its key, as in Java, or else to any partition. Other records keep their partitions.
+    /// Unblocks a backlog that waits for a missing partition. If a waiting record names a partition that its topic lacks, the
+    /// record is forwarded as if it named none: by its key, as in Java, or else to any partition. Other records keep their
+    /// partitions.
     ///
-    /// It applies to the records that [`status`](Self::status) counts at this call, and is not stored. If the open round waits
-    /// for a missing partition, that round is sent again, and counts as possible duplicates.
+    /// The call applies to the records that [`status`](Self::status) counts at that moment, and its effect is not stored. If the
+    /// open round waits for a missing partition, that round is sent again, and counts as possible duplicates.
     pub fn repartition(&mut self) {
         self.forwarder.repartition_before(self.writer.log.end());
     }
@@ -278,7 +280,8 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         if !self.writer.log.fits_into(geometry.sectors) {
             return Err(OutboxError::Full);
         }
-        // The target may be on the same chip, which a canceled or failed write leaves busy.
+        // The target may be on the same chip, which a canceled or failed write leaves busy. The outbox then has to read its own
+        // storage again.
         if geometry.medium == Medium::Flash {
             self.writer.state = StorageState::Busy;
         }

@@ -31,7 +31,7 @@ pub struct Status {
     /// - Their topic had fewer partitions than before, so they were partitioned again.
     /// - The storage is damaged where it may have said what was sent.
     pub possible_duplicates: u64,
-    /// The records that the cluster would never accept.
+    /// The records that have left the outbox because the cluster would never accept them.
     pub refused: u64,
     /// The records that [`WhenFull::DropOldest`](super::WhenFull::DropOldest) has discarded. The cluster may have any that
     /// were in flight.

@@ -1,14 +1,14 @@
 //! What an outbox needs from its medium.
 
-/// Equal sectors that keep their bytes without power. [`adapters`](crate::adapters) has `Flash`, `BlockingFlash` and
-/// `FileStorage`.
+/// A medium that is divided into sectors of equal size, and keeps its bytes without power. [`adapters`](crate::adapters) has
+/// `Flash`, `BlockingFlash` and `FileStorage`.
 ///
-/// Offsets and lengths are multiples of [`Geometry::unit_len`] within one sector, and buffers are aligned to 4 bytes. A
-/// power cut may leave anything in the units that were written since the last sync, or in the sector that was being
-/// erased, but must not change others.
+/// Each access stays within one sector, its offset and length are multiples of [`Geometry::unit_len`], and its buffer is aligned
+/// to 4 bytes. A power cut may leave arbitrary bytes in the units that were written since the last sync, or in the sector that
+/// was being erased. It must not change any other bytes.
 ///
-/// After a canceled or failed write or erase, flash may stay busy for a while. It may then read as all `0xff` or all zeros,
-/// and ignore one erase, which must not return before the flash is idle.
+/// After a canceled or failed write or erase, flash may stay busy for a while. Busy flash may read as all `0xff` or all zeros,
+/// and may ignore one erase. The ignored `erase` call must not return before the flash is idle.
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete storage can be")]
 pub trait Storage {
     /// Why an operation failed.
@@ -40,8 +40,8 @@ pub trait Storage {
 
     /// Returns once all writes would survive a power cut.
     ///
-    /// A cache may keep bytes that a failed write or sync has not stored, even for another process. So the first sync, and
-    /// the first after a failure, must also make sure that reads return only what the medium has.
+    /// After a failed write or sync, a cache may still return bytes that never reached the medium, even to another process. So
+    /// the first sync, and the first sync after a failure, must also make sure that reads return only what is on the medium.
     ///
     /// # Errors
     ///
@@ -56,11 +56,11 @@ pub trait Storage {
 pub struct Geometry {
     /// How the storage behaves.
     pub medium: Medium,
-    /// The number of sectors: at least 4. Two of them are a reserve, which takes no records.
+    /// The number of sectors: at least 4. Two of them are reserved, and hold no records.
     pub sectors: u32,
-    /// The bytes of a sector: from 1 KiB to 16 MiB. A record has to fit into one.
+    /// The size of a sector in bytes: from 1 KiB to 16 MiB. A record has to fit into one sector.
     pub sector_len: u32,
-    /// The bytes of the smallest read or write: a power of two, up to an eighth of a sector.
+    /// The size of the smallest read or write in bytes: a power of two, up to an eighth of a sector.
     pub unit_len: u32,
 }
 
@@ -77,7 +77,7 @@ pub enum Medium {
 }
 
 impl Geometry {
-    /// A geometry, which the outbox checks when it starts.
+    /// Creates a geometry. The outbox validates it when it starts.
     #[must_use]
     pub const fn new(medium: Medium, sectors: u32, sector_len: u32, unit_len: u32) -> Self {
         Geometry { medium, sectors, sector_len, unit_len }

@@ -1,7 +1,7 @@
 //! Appends records and checkpoints to the log, for both `Outbox` and `Appender`.
 //!
-//! The writer checks that an entry can fit, opens new sectors, and frees those that a durable checkpoint has passed. It
-//! also tracks whether an operation was interrupted, in which case the storage has to be read again. The checkpoint itself
+//! The writer checks that an entry can fit, opens new sectors, and frees the sectors before the cursor of a durable checkpoint.
+//! It also tracks whether an operation was interrupted, in which case the storage has to be read again. The checkpoint itself
 //! belongs to the caller.
 
 use super::buffer::LogBuffer;
@@ -99,7 +99,8 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         Status::of(&self.log, checkpoint, self.oldest_position, self.discarded)
     }
 
-    /// Ends an operation on the storage. After a failure other than a full log, the next one reads the storage again.
+    /// Ends an operation on the storage, and converts its error to the public one. After any failure other than a full log, the
+    /// next operation reads the storage again.
     pub fn finish_operation(&mut self, result: Result<(), LogError>) -> Result<(), OutboxError<S::Error>> {
         if matches!(result, Ok(()) | Err(LogError::Full)) {
             self.state = StorageState::Consistent;
@@ -107,7 +108,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         result.map_err(|error| self.log.buffer.take_error(error))
     }
 
-    /// Fails once after a failure that has left records unsynced.
+    /// Returns `OutboxError::Unconfirmed` if an earlier failure has left records unsynced. Those records are reported only once.
     pub fn report_unconfirmed(&mut self) -> Result<(), OutboxError<S::Error>> {
         match core::mem::take(&mut self.unconfirmed) {
             0 => Ok(()),
@@ -161,7 +162,8 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         }
     }
 
-    /// Appends the checkpoint and syncs. It first opens a new sector if `target` says so, or if the checkpoint does not fit.
+    /// Appends the checkpoint, syncs, and frees the sectors that are no longer needed. If `target` is `NextSector` or the
+    /// checkpoint does not fit, it first opens a new sector, which starts with the handler's summary if the handler keeps notes.
     pub async fn save_checkpoint<H: Handler>(
         &mut self,
         checkpoint: &Checkpoint,
@@ -198,7 +200,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         Ok(len)
     }
 
-    /// Frees the sectors that a durable checkpoint has passed.
+    /// Frees the sectors before the oldest waiting record. The checkpoint must be durable.
     fn release_sectors(&mut self, checkpoint: &Checkpoint) {
         let has_backlog = checkpoint.cursor < self.log.end();
         self.log.release(has_backlog.then_some(self.oldest_position));
@@ -206,7 +208,8 @@ impl<'m, S: Storage> LogWriter<'m, S> {
 
     // Reading
 
-    /// Reads the end of the log, the checkpoint and the handler's notes from the storage.
+    /// Restores the end of the log, the checkpoint and the handler's notes from the storage. If a format is pending, it erases
+    /// the storage first.
     pub async fn open<H: Handler>(&mut self, checkpoint: &mut Checkpoint, handler: &mut H) -> Result<(), LogError> {
         match self.state {
             StorageState::Formatting => self.log.wipe().await?,
@@ -224,7 +227,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         Ok(())
     }
 
-    /// Finds the oldest waiting record after the checkpoint's cursor has moved.
+    /// Updates `oldest_position` and `oldest_accepted_at` after the checkpoint's cursor has moved.
     pub async fn find_oldest(&mut self, checkpoint: &Checkpoint) -> Result<(), LogError> {
         if let Some(found) = self.log.find(self.oldest_position, checkpoint.cursor).await? {
             self.oldest_position = found.position();

@@ -1,6 +1,6 @@
-//! Decides when a pipeline flushes its producer, and commits its consumer.
+//! Decides when a pipeline flushes its producer, and when it commits its consumer's offsets.
 //!
-//! The consumer's commits are manual. Each commit follows a flush, and the pipeline returns no input until the commit has ended.
+//! The consumer's auto-commit is off. Each commit follows a flush, and the pipeline returns no input until the commit has ended.
 
 use crate::adapters::{GroupConsumer, Network, Producer};
 use crate::error::Error;
@@ -14,8 +14,8 @@ use core::fmt;
 pub enum PipelineError {
     /// The consumer failed. The pipeline stays usable.
     Consume(ConsumeError),
-    /// The producer failed. After [`ProduceError::Undelivered`] the pipeline commits nothing more, and repeats the error.
-    /// Close it; the next owner of its partitions gets the inputs again.
+    /// The producer failed. After [`ProduceError::Undelivered`], the pipeline commits nothing more, and keeps returning that
+    /// error. Close the pipeline then. The next owner of its partitions gets the uncommitted inputs again.
     Produce(ProduceError),
 }
 
@@ -56,13 +56,15 @@ impl CommitSchedule {
         CommitSchedule { interval_ms: interval_ms.into(), due_at: 0, undelivered: None }
     }
 
-    /// Whether an input or an error can be returned without a commit, a step or a rebalance first.
+    /// Whether the consumer has an input or an error that can be returned at once. This is not the case if a commit or a step
+    /// of the consumer is due, or if a partition event has to be handled first.
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
-        // After a revocation, a poll would give the partition up.
+        // A partition event is left to `wait_for_input`: polling would give up a revoked partition before it is committed.
         !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_partition_event()
     }
 
-    /// Waits until an input or an error is ready, and commits when that is due. Returns `false` if the wait or a commit times out.
+    /// Waits until an input or an error is ready, and commits whenever a commit is due. Returns `false` if the wait or a commit
+    /// times out.
     pub async fn wait_for_input<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
@@ -97,14 +99,14 @@ impl CommitSchedule {
             if !consumer.machine.has_partition_event() {
                 return Ok(true);
             }
-            // A revoked partition is committed before the next poll gives it up.
+            // Make a commit due now, because the next poll gives up the revoked partition.
             if let Ok(Event::Revoked { .. }) = consumer.machine.take_event() {
                 self.due_at = 0;
             }
         }
     }
 
-    /// Commits all inputs that the application has received, once their outputs are stored.
+    /// Marks the latest input as finished, waits until all outputs are stored, and commits.
     pub async fn commit<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
@@ -115,7 +117,7 @@ impl CommitSchedule {
         self.commit_finished(consumer, producer).await
     }
 
-    /// Leaves the group, even if the last flush or commit fails.
+    /// Flushes, commits the finished inputs, and leaves the group. It leaves even if the flush or the commit fails.
     pub async fn close<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
@@ -140,12 +142,13 @@ impl CommitSchedule {
     ) -> Result<(), PipelineError> {
         self.flush(producer).await?;
         let result = consumer.commit_finished().await;
-        // A refused commit, such as one for a deleted topic, must not hold up the other inputs.
+        // The next commit is scheduled even if this one was refused, for example for a deleted topic. Retrying at once would hold
+        // up the other inputs.
         if !consumer.machine.is_committing() {
             self.due_at = consumer.machine.context().now().saturating_add(self.interval_ms);
         }
         match result {
-            // The next owner of the partitions repeats the inputs.
+            // Losing the partitions is not an error, because their next owner processes the inputs again.
             Ok(()) | Err(Error::PartitionsLost) => Ok(()),
             Err(error) => Err(ConsumeError::from(error).into()),
         }

@@ -1,4 +1,6 @@
-//! Copies of what a configuration borrows. An owned client keeps them, and a configuration that borrows from them instead.
+//! Owned copies of the strings and credentials that a configuration borrows.
+//!
+//! An owned client stores these copies, together with a new configuration that borrows from them.
 
 use crate::config::Config;
 use crate::consumer::ConsumerConfig;
@@ -30,7 +32,7 @@ impl ConfigStrings {
         })
     }
 
-    /// The settings of `config`, but borrowing from these copies.
+    /// Returns a copy of `config` whose strings and credentials borrow from `self`.
     pub fn client(&self, config: &Config<'_>) -> Config<'_> {
         let sasl = self.sasl.as_ref().map(OwnedSasl::borrow);
         Config { bootstrap: &self.bootstrap, client_id: &self.client_id, sasl, ..*config }

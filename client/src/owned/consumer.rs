@@ -7,7 +7,9 @@ use crate::error::Error;
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 
-/// A consumer of assigned partitions that owns its memory and configuration. It works only during its calls.
+/// A consumer of assigned partitions that owns its memory and configuration.
+///
+/// It has no background task, so it makes progress only during calls of its methods.
 pub struct Consumer<N: 'static> {
     cell: ConsumerCell<N>,
 }

@@ -7,7 +7,8 @@ use {alloc::boxed::Box, core::pin::Pin};
 
 /// Boxes a future that borrows the client in a cell.
 ///
-/// The future's own type names the lifetime of the memory, which cannot leave the cell.
+/// The future's concrete type contains the lifetime of the client's memory, which must not escape the cell. Boxing erases that
+/// type.
 #[cfg(feature = "tokio")]
 pub(super) fn box_future<'a, T>(
     future: impl Future<Output = T> + Send + 'a,
@@ -15,10 +16,11 @@ pub(super) fn box_future<'a, T>(
     Box::pin(future)
 }
 
-/// Forwards each `fn` for every network, and each `async fn` in two forms: blocking, and async for tokio.
+/// Generates the methods of an owned client, which forward to the wrapped client. Each listed `fn` is generated for every
+/// network. Each listed `async fn` is generated twice: as a blocking method, and as an async method for tokio.
 ///
-/// `=> FUNCTION` converts a result whose type would name the lifetime of the memory. For a member of a group,
-/// `member.FIELD` names the field that holds its `LeaveOnDrop`.
+/// `=> FUNCTION` after a signature converts a result whose type would contain the lifetime of the client's memory. For a member
+/// of a group, `member.FIELD` names the field that holds its `LeaveOnDrop`.
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {
@@ -28,7 +30,7 @@ macro_rules! forward {
         }
     ) => {
         impl<N: Network $(, $H: $handler)?> $client<N $(, $H)?> {
-            /// Lends the wrapped client to `call`.
+            /// Runs `call` with mutable access to the wrapped client.
             pub fn with<'a, T>(
                 &'a mut self,
                 call: impl for<'m> FnOnce(&'a mut adapters::$client<'m, N $(, $H)?>) -> T,
@@ -36,7 +38,7 @@ macro_rules! forward {
                 self.cell.with_client_mut(|client| call(client))
             }
 
-            /// Lends the wrapped client for reading, for example to ask its `machine`.
+            /// Runs `call` with shared access to the wrapped client, for example to query its `machine`.
             pub fn with_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::$client<'m, N $(, $H)?>) -> T) -> T {
                 self.cell.with_client(|client| call(client))
             }
@@ -54,7 +56,7 @@ macro_rules! forward {
                 self.cell.with_client(|client| client.machine().last_error())
             }
 
-            /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+            /// Details of a failed login: the broker's reason, the mechanisms that it supports, or a hint at what it expects.
             #[must_use]
             pub fn login_failure(&self) -> Option<crate::connection::LoginFailure<'_>> {
                 self.cell.with_client(|client| client.machine().login_failure())
@@ -68,7 +70,7 @@ macro_rules! forward {
         }
 
         impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
-            /// Notes that the application accepts calls that block.
+            /// Notes that the application uses blocking calls, so that dropping a group member may block too.
             pub(super) fn allow_blocking(&mut self) {
                 $(self.$departure.allow_blocking();)?
             }

@@ -11,7 +11,8 @@ use kafka_view::Str;
 
 /// A member of a consumer group that owns its memory and configuration.
 ///
-/// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
+/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
+/// `close` it before you drop it.
 ///
 /// Dropping it commits nothing, but asks to leave the group. If you have used its blocking methods, the drop blocks for up to a
 /// second. Otherwise it only writes the request to the open connection, without waiting.
@@ -39,7 +40,8 @@ struct GroupConsumerCell<N: 'static> {
 }
 
 impl<N: Network> GroupConsumer<N> {
-    /// Creates a member with `memory_len` bytes, which joins during the first call. See [`adapters::GroupConsumer::new`].
+    /// Creates a member with `memory_len` bytes of memory. The member joins its group during the first call. See
+    /// [`adapters::GroupConsumer::new`].
     pub fn new(network: N, config: &GroupConfig<'_>, memory_len: usize) -> Result<Self, Error> {
         let mut strings = ConfigStrings::new(&config.consumer.client, config.consumer.group, config.topics)?;
         strings.assignor = config.assignor.map(Into::into);

@@ -11,13 +11,14 @@ use core::task::{Context, Poll, Waker};
 /// How long a drop may block.
 const BLOCKING_DROP_TIMEOUT_MS: u64 = 1000;
 
-/// The most steps of a drop that must not block.
+/// The maximum number of I/O steps that a non-blocking drop runs.
 const MAX_STEPS_WITHOUT_BLOCKING: usize = 4;
 
-/// What dropping an owned member does with its cell `C`.
+/// Makes an owned consumer leave its group when it is dropped. `C` is the self-referencing cell that contains the consumer.
 ///
-/// A `Drop` impl cannot have stricter bounds than its type. So the constructor supplies `leave`, and each blocking method
-/// records that the drop may block too.
+/// A `Drop` impl cannot have stricter bounds than its type, so it can neither use the `Network` trait nor tell whether the
+/// network is `Blocking`. The consumer's constructor therefore supplies the function that leaves, and each blocking method
+/// records here that the drop may block too.
 pub(super) struct LeaveOnDrop<C> {
     leave: fn(&mut C, DropMode),
     mode: DropMode,
@@ -27,7 +28,7 @@ pub(super) struct LeaveOnDrop<C> {
 #[derive(Clone, Copy)]
 pub(super) enum DropMode {
     Block,
-    /// The drop only writes the request. Spawning a task would not help, because it would not run at the end of `main`.
+    /// The drop only writes the request. A spawned task could not finish the job, because it would not run once `main` has ended.
     NoWait,
 }
 
@@ -45,7 +46,8 @@ impl<C> LeaveOnDrop<C> {
     }
 }
 
-/// Drives a member that has started to leave, until it `is_closed` or the limit of the `mode` is reached.
+/// Drives a member that has started to leave its group, until `is_closed` returns `true`. A blocking drop gives up after a
+/// timeout, and a non-blocking drop after a few steps.
 pub(super) fn finish_leaving<'m, M: Machine<'m>>(
     network: &mut impl Network,
     member: &mut M,
@@ -73,8 +75,8 @@ pub(super) fn finish_leaving<'m, M: Machine<'m>>(
 
 /// Runs one step of I/O, on only the connections that are logged in.
 ///
-/// This cannot use [`drive`]. Even with a deadline of 0, `drive` starts connects, and polls the sockets that are still
-/// connecting. Both need tokio's timers, which panic if the runtime is gone, as it may be during a drop.
+/// This cannot use [`drive`]. Even with a deadline of 0, `drive` opens new connections, and polls the sockets that are still
+/// connecting. Both need tokio's timers, which panic if the runtime has shut down, and a drop can happen after that.
 async fn step_without_connecting<'m>(network: &mut impl Network, member: &mut impl Machine<'m>) {
     for index in 0.. {
         let Some(mut socket) = member.socket(index) else { break };
@@ -102,7 +104,7 @@ async fn step_without_connecting<'m>(network: &mut impl Network, member: &mut im
 /// Polls a future often enough to get past a network's voluntary yields, and drops it if it is still pending.
 fn poll_briefly(future: impl Future<Output = ()>) {
     const POLLS: usize = 16;
-    // The task may have used up its budget for I/O.
+    // The current task may have used up tokio's cooperative scheduling budget, which would make all I/O return `Pending`.
     #[cfg(feature = "tokio")]
     let future = tokio::task::unconstrained(future);
     let mut future = pin!(future);

@@ -5,7 +5,8 @@ use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
 
-/// A network whose `wait` only records its deadline, and stays pending. The caller then drops the future, and waits itself.
+/// A network whose `wait` only records its deadline, and never completes. The caller drops the pending future, releases its lock,
+/// and then waits on the inner network.
 pub(super) struct NonWaitingNetwork<'a, N> {
     pub inner: &'a mut N,
     /// The deadline of `wait`, or 0 if `wait` has not been called.
@@ -17,7 +18,7 @@ impl<'a, N> NonWaitingNetwork<'a, N> {
         NonWaitingNetwork { inner, wake_at: 0 }
     }
 
-    /// Whether the client has done all that it can. Otherwise a yield has interrupted it.
+    /// Whether the I/O loop has run out of work and called `wait`. If not, the loop has yielded with work left to do.
     pub fn has_waited(&self) -> bool {
         self.wake_at > 0
     }

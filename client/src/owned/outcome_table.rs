@@ -1,8 +1,8 @@
 //! Passes the outcomes of a shared producer's records to the tasks that await them.
 //!
-//! Each record has a cell in a page, and its ID names that cell. The producer's task fills the cell, and the record's
-//! [`Queued`] future reads it. Consecutive records share a page, so a record needs no allocation of its own. Reading a known
-//! outcome needs no lock.
+//! Each record has a write-once cell for its outcome, and the record's ID identifies that cell. The background task fills the
+//! cell, and the record's [`Queued`] future reads it. The cells of consecutive records are allocated together as a page, so a
+//! record needs no allocation of its own. Reading an outcome that has already arrived needs no lock.
 
 use crate::error::Error;
 use crate::producer::{Delivery, Outcome, ProduceError};
@@ -31,7 +31,7 @@ pub struct Stored {
     pub offset: Option<i64>,
 }
 
-/// Why a record was not confirmed: its other [outcomes](Outcome).
+/// Why a record was not confirmed as stored. The variants match the other [outcomes](Outcome).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeliveryError {
     /// The partition does not have the record.
@@ -75,7 +75,7 @@ impl fmt::Display for DeliveryError {
 
 impl core::error::Error for DeliveryError {}
 
-/// The outcomes of consecutive records. The table and the records' futures share it.
+/// One page of cells for the outcomes of consecutive records. The table and the records' futures share the page.
 struct OutcomePage {
     outcomes: [OnceLock<Result<Stored, DeliveryError>>; PAGE_LEN],
     /// The wakers of pending futures, each with the index of its record.
@@ -91,13 +91,13 @@ impl OutcomePage {
         self.outcomes.get(index)?.get().copied()
     }
 
-    /// Returns `false` if the record already has an outcome.
+    /// Stores a record's outcome. Returns `false` if the record already has one.
     fn set_outcome(&self, index: usize, outcome: Result<Stored, DeliveryError>) -> bool {
         let Some(cell) = self.outcomes.get(index) else { return false };
         cell.set(outcome).is_ok()
     }
 
-    /// Wakes and removes the wakers of the records that have an outcome.
+    /// Wakes the futures whose records have an outcome, and removes their wakers.
     fn wake_finished(&self) {
         lock(&self.waiting).retain(|(index, waker)| {
             let is_finished = self.outcome(*index).is_some();
@@ -109,7 +109,7 @@ impl OutcomePage {
     }
 }
 
-/// Counts the records that were not confirmed, since the producer's start.
+/// Counts the records that have failed since the producer started, and keeps the cause of the latest failure.
 #[derive(Clone, Copy, Default)]
 pub(super) struct DeliveryFailureCounts {
     refused: usize,
@@ -144,7 +144,7 @@ pub(super) struct OutcomeTable {
     pages: Slab<OutcomePageEntry>,
     /// The key of the page that gets the next record.
     open_page: Option<usize>,
-    /// The keys of the pages that have got outcomes since their tasks were last woken.
+    /// The keys of the pages that have received outcomes since their waiting tasks were last woken.
     changed_pages: Vec<usize>,
     failures: DeliveryFailureCounts,
 }
@@ -230,7 +230,7 @@ impl OutcomeTable {
         self.failures
     }
 
-    /// The page's key, the page, and the index of each record that has no outcome yet.
+    /// Iterates over the records that have no outcome yet. Each item is the page's key, the page, and the record's index in it.
     fn pending_cells(&self) -> impl Iterator<Item = (usize, &Arc<OutcomePage>, usize)> {
         self.pages
             .iter()
@@ -261,7 +261,8 @@ impl OutcomeTable {
 
 /// Locks a mutex, even a poisoned one.
 ///
-/// Only a waker or a token source can panic under a lock, and the waiting tasks must still get their outcomes.
+/// Only a waker or a token source can panic while a lock is held. The waiting tasks must get their outcomes even after such a
+/// panic.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -34,15 +34,16 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// An input is finished when you ask for the next, with any number of outputs. The pipeline flushes whenever it runs out of
-/// inputs. It flushes and commits every [`auto_commit_ms`](GroupConfig::auto_commit_ms), and before it gives up a partition.
-/// No commit is early, so `None` does not turn commits off, but selects the default.
-/// After a crash, the inputs since the last commit come again, so their outputs can be stored twice.
+/// An input can have any number of outputs, and counts as finished when you ask for the next input. The pipeline flushes its
+/// producer whenever it runs out of inputs. It flushes and commits every [`auto_commit_ms`](GroupConfig::auto_commit_ms), and
+/// before it gives up a partition. Since these commits never include an unfinished input, `auto_commit_ms: None` does not turn
+/// them off, but selects the default interval. After a crash, the inputs since the last commit are delivered again, so their
+/// outputs can be stored twice.
 ///
-/// The consumer sends no heartbeats while the producer waits. If that outlasts the group's session timeout, the member loses
-/// its partitions and joins again.
+/// The consumer sends no heartbeats while the producer waits. If such a wait outlasts the group's session timeout, the member
+/// loses its partitions and joins again.
 ///
-/// On tokio, every call can be canceled. If the last call of an input's [`Output`] is canceled, that input comes again.
+/// On tokio, every call can be canceled. If the last call on an input's [`Output`] is canceled, the input is delivered again.
 pub struct Pipeline<N: 'static> {
     consumer: GroupConsumer<N>,
     output: Output<N>,
@@ -52,15 +53,15 @@ pub struct Pipeline<N: 'static> {
 /// Accepts the outputs for one input of a [`Pipeline`].
 pub struct Output<N: 'static> {
     producer: Producer<N>,
-    /// Whether a call has started and not returned. Between calls, this means that the last one was canceled.
+    /// Whether a send has started and not returned. If this is set between calls, the last send was canceled.
     is_interrupted: bool,
 }
 
 /// An input record, and where to send its outputs.
 type InputAndOutput<'a, N> = (Fetched<'a>, &'a mut Output<N>);
 
-/// Calls an async method of `CommitSchedule` with both clients. `block_on` waits for the result, and `box_future` returns a
-/// future.
+/// Calls an async method of `CommitSchedule`, and passes it both clients. The second argument selects the form: with `block_on`
+/// the macro blocks and yields the result, and with `box_future` it yields a future.
 macro_rules! run_schedule {
     ($pipeline:ident, block_on, $($call:tt)+) => {{
         $pipeline.consumer.allow_blocking();
@@ -77,7 +78,7 @@ macro_rules! run_schedule {
 }
 
 impl<N: Network> Pipeline<N> {
-    /// Creates both clients, each with `memory_len` bytes. They can be for different clusters.
+    /// Creates the consumer and the producer, each with `memory_len` bytes of memory. They can use different clusters.
     ///
     /// # Errors
     ///
@@ -93,7 +94,8 @@ impl<N: Network> Pipeline<N> {
         if interval_ms == 0 {
             return Err(Invalid::Timeout.into());
         }
-        // With a handler, only `flush` reports lost records, so `Output::send` cannot consume that error.
+        // With a delivery handler, only `flush` reports lost records. Without one, `Output::send` could return that error
+        // instead, and the commit schedule would never see it.
         let ignore: fn(&mut Delivery<'_, '_>) = |_| ();
         Ok(Pipeline {
             consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, memory_len)?,
@@ -105,24 +107,25 @@ impl<N: Network> Pipeline<N> {
         })
     }
 
-    /// Gives up the inputs of a [`ConsumeError::Unreadable`], and continues after them.
+    /// Skips the inputs that a [`ConsumeError::Unreadable`] reports, and continues after them.
     pub fn skip(&mut self, error: &ConsumeError) {
         self.consumer.skip(error);
     }
 
-    /// The consumer, which has the details of its errors.
+    /// The consumer, for example to ask for the details of an error.
     #[must_use]
     pub fn consumer(&self) -> &GroupConsumer<N> {
         &self.consumer
     }
 
-    /// The producer, which has the details of its errors.
+    /// The producer, for example to ask for the details of an error.
     #[must_use]
     pub fn producer(&self) -> &Producer<N> {
         &self.output.producer
     }
 
-    /// Keeps an input whose output was canceled from counting as finished.
+    /// If the last send was canceled, rewinds the consumer, so that the current input is delivered again and not marked as
+    /// finished.
     fn repeat_interrupted(&mut self) {
         if self.output.is_interrupted {
             self.output.is_interrupted = false;
@@ -145,7 +148,7 @@ impl<N: Network> Pipeline<N> {
 macro_rules! waiting_methods {
     (impl<$parameter:ident: $bound:path $(, $more:path)*> for $network:ty, $run:ident $(, $async:ident . $await:ident)?) => {
         impl<$parameter: $bound $(+ $more)*> Pipeline<$network> {
-            /// Finishes the previous input, and waits for the next, through any outage or rebalance.
+            /// Marks the previous input as finished, and waits for the next. It keeps waiting during outages and rebalances.
             pub $($async)? fn recv(&mut self) -> Result<InputAndOutput<'_, $network>, PipelineError> {
                 loop {
                     let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(NEVER))$(.$await)??;
@@ -155,18 +158,18 @@ macro_rules! waiting_methods {
                 }
             }
 
-            /// Same as `recv`, but returns `None` if there is no input for a time. A flush or commit can take longer.
+            /// Same as `recv`, but returns `None` if no input arrives within `timeout`. A flush or commit can exceed the timeout.
             pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<InputAndOutput<'_, $network>>, PipelineError> {
                 let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(millis(timeout)))$(.$await)??;
                 if has_input { self.take_input().map(Some) } else { Ok(None) }
             }
 
-            /// Finishes the latest input, waits until all outputs are stored, and commits.
+            /// Marks the latest input as finished, waits until all outputs are stored, and commits.
             pub $($async)? fn commit(&mut self) -> Result<(), PipelineError> {
                 run_schedule!(self, $run, commit())$(.$await)?
             }
 
-            /// Flushes, commits the finished inputs, and leaves the group. If the latest input is done too, `commit` first.
+            /// Flushes, commits the finished inputs, and leaves the group. To commit the latest input too, call `commit` first.
             pub $($async)? fn close(&mut self) -> Result<(), PipelineError> {
                 run_schedule!(self, $run, close())$(.$await)?
             }
@@ -180,7 +183,8 @@ macro_rules! waiting_methods {
                 self.send_record(&record)$(.$await)?
             }
 
-            /// Queues a record. After an error, repeat it or `close`: asking for the next input gives this output up.
+            /// Queues a record. After an error, repeat the call or `close` the pipeline. If you ask for the next input instead,
+            /// the current input counts as finished without this output.
             pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
                 self.is_interrupted = true;
                 let result = self.producer.send_record(record)$(.$await)?;

@@ -10,7 +10,8 @@ use kafka_view::records::RecordBatch;
 
 /// A producer that owns its memory and configuration.
 ///
-/// It works only during its calls. Wait with `run_for` instead of sleeping, and `flush` before you drop it.
+/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
+/// `flush` before you drop it.
 pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
     cell: ProducerCell<N, H>,
 }

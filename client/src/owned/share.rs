@@ -11,7 +11,8 @@ use kafka_view::Str;
 
 /// A member of a share group that owns its memory and configuration.
 ///
-/// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
+/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
+/// `close` it before you drop it.
 ///
 /// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. If you have
 /// used its blocking methods, the drop blocks for up to a second. Otherwise it only writes to the open connections.
@@ -79,7 +80,7 @@ fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: DropMode
     cell.with_client_mut(|client| {
         client.machine.abandon();
         leave_on_drop::finish_leaving(&mut client.network, &mut client.machine, mode, |member| {
-            // The handler is not called, because its panic may be the cause of this drop.
+            // Discard the results without calling the handler, because a panic in the handler may have caused this drop.
             while member.acknowledged().is_some() {}
             member.is_closed()
         });

@@ -28,11 +28,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// # Ok(()) }
 /// ```
 ///
-/// Dropping the last handle starts to [`close`](Self::close) it. If the runtime shuts down first, the remaining outcomes
-/// are unknown.
+/// When the last handle is dropped, the producer closes in the background, as with [`close`](Self::close). If the runtime shuts
+/// down before that has finished, the records that are still pending fail with an unknown outcome.
 pub struct SharedProducer {
     state_owner: Arc<CloseOnDrop>,
-    /// The counts when this handle was cloned or last flushed. Its next flush reports only later failures.
+    /// The producer's failure counts when this handle was cloned or last flushed. The next flush reports only newer failures.
     reported: Mutex<DeliveryFailureCounts>,
 }
 
@@ -40,7 +40,7 @@ pub struct SharedProducer {
 struct CloseOnDrop(Arc<Mutex<SharedProducerState>>);
 
 impl SharedProducer {
-    /// Starts a producer with `memory_len` bytes, once a broker has answered it.
+    /// Starts a producer with `memory_len` bytes of memory, and waits until a broker has answered its Metadata request.
     ///
     /// # Errors
     ///
@@ -57,7 +57,7 @@ impl SharedProducer {
         Ok(Self::spawn(state, network))
     }
 
-    /// Starts a producer with `memory_len` bytes, which accepts records at once and connects when it has some.
+    /// Starts a producer with `memory_len` bytes of memory. It accepts records at once, and connects when it has records to send.
     ///
     /// # Errors
     ///
@@ -65,7 +65,7 @@ impl SharedProducer {
     ///
     /// # Panics
     ///
-    /// Outside of a tokio runtime.
+    /// Panics if it is called outside of a tokio runtime.
     pub fn new<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         mut network: TokioNetwork<S>,
         config: &ProducerConfig<'_>,
@@ -95,12 +95,15 @@ impl SharedProducer {
         self.send_record(&record).await
     }
 
-    /// Waits while the memory is full, queues a record, and returns the future of its outcome. It ignores the record's ID.
+    /// Queues a record, and returns a future for its outcome. If the producer's memory is full, it first waits for room.
+    ///
+    /// An ID that was set with `Record::id` is ignored, because the returned future already identifies the record.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
-    /// The senders that wait for a partition are served in order, and do not block those of other partitions. A record of
-    /// more than a 64th of the memory does hold back all later senders, while requests in flight keep making room for it.
+    /// Calls that wait for room are served in the order of their arrival within each partition, and do not delay calls for other
+    /// partitions. The exception is a record that is larger than 1/64 of the memory. While such a record waits, later calls for
+    /// all partitions wait too, for as long as the requests in flight keep freeing memory.
     ///
     /// # Errors
     ///
@@ -115,14 +118,18 @@ impl SharedProducer {
         }
     }
 
-    /// Waits until every record that any handle has queued so far has its outcome. Later records do not delay it.
+    /// Waits for the outcomes of all records that were queued before this call, through any handle. It does not wait for records
+    /// that are queued later.
     ///
     /// # Errors
     ///
-    /// Records of any handle were not confirmed since this handle was cloned or last flushed. The cause is the latest failure's.
-    /// So give each task that flushes a clone of its own. To tell whose records failed, await their outcomes.
+    /// At least one record has failed since this handle was cloned or last flushed, no matter which handle sent the record. The
+    /// error contains the cause of the latest failure.
+    ///
+    /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
+    /// await their outcomes.
     pub async fn flush(&self) -> Result<(), ProduceError> {
-        let reported = *lock(&self.reported);
+        let earlier_failures = *lock(&self.reported);
         let pending = {
             let mut state = lock(&self.state_owner.0);
             state.flush();
@@ -133,12 +140,13 @@ impl SharedProducer {
         }
         let failures = lock(&self.state_owner.0).outcomes.failures();
         *lock(&self.reported) = failures;
-        failures.check_since(reported)
+        failures.check_since(earlier_failures)
     }
 
-    /// Refuses further records from all handles, and flushes. The task then ends, and closes its connections.
+    /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
     ///
-    /// Without a delivery timeout, it gives up at an error that retrying is unlikely to fix, such as a wrong password.
+    /// A producer without a delivery timeout normally retries forever. Once it is closed, it stops at the first error that
+    /// retrying is unlikely to fix, such as a wrong password. Its pending records then fail with an unknown outcome.
     ///
     /// # Errors
     ///
@@ -148,7 +156,7 @@ impl SharedProducer {
         self.flush().await
     }
 
-    /// The latest error of a connection. It is cleared when a broker answers again after a failure.
+    /// The latest connection error. It is cleared when a broker answers again after a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<ConnectError> {
         lock(&self.state_owner.0).last_error()
@@ -174,7 +182,8 @@ impl fmt::Debug for SharedProducer {
     }
 }
 
-/// Waits until a broker has answered a Metadata request.
+/// Requests metadata, and drives the producer until a broker has answered. Fails at the `deadline`, or at an error that retrying
+/// is unlikely to fix.
 async fn await_metadata<S: AsyncRead + AsyncWrite + Unpin>(
     network: &mut TokioNetwork<S>,
     machine: &mut Producer<'_>,

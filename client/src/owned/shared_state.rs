@@ -1,7 +1,7 @@
-//! The state that the handles of a shared producer and its background task share, behind one lock.
+//! The state of a shared producer. Its handles and its background task access this state through one lock.
 //!
-//! A sender writes its record straight into the sans-IO producer, or joins the [`WaitQueue`] if the memory is full. The task
-//! holds the same lock for I/O that needs no waiting, and waits without the lock.
+//! A sender is one call of `send`. It writes its record straight into the sans-IO producer, or joins the [`WaitQueue`] if the
+//! memory is full. The background task holds the lock during non-blocking I/O, and releases the lock before it waits.
 
 use super::config_strings::ConfigStrings;
 use super::connect_error::ConnectError;
@@ -22,11 +22,11 @@ use std::sync::Mutex;
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A record is large if it needs more than this fraction of the memory. A smaller one fits into what the producer keeps
-/// free for partitions without a batch.
+/// A record counts as large if its size exceeds the memory's size divided by this number. A smaller record fits into the reserve
+/// that the producer keeps free for partitions without a batch.
 const LARGE_RECORD_DIVISOR: usize = 64;
 
-/// How long a large record loses its priority if no request is in flight, so that waiting cannot free memory.
+/// How long a large record loses its priority when no request is in flight. Holding back other senders cannot free memory then.
 const IDLE_SUSPENSION_MS: u64 = 100;
 
 /// How long a large record loses its priority once the requests in flight have freed nothing for `SEND_RETRY_MS`. A silent
@@ -40,14 +40,14 @@ pub(super) struct SharedProducerState {
     clock: HostClock,
     last_error: Option<ConnectError>,
     is_closed: bool,
-    /// Whether records were queued since the task last ran.
+    /// Whether records were queued since the background task last ran.
     has_new_records: bool,
     task: BackgroundTaskStatus,
-    /// Whether the latest call of `send` has started with a yield.
+    /// Whether the latest call of `send` yielded to the runtime before it tried to queue its record.
     has_yielded: bool,
     memory_len: usize,
     wait_queue: WaitQueue,
-    /// When the waiting senders try again at the latest.
+    /// The uptime at which the waiting senders are woken to try again, even if no memory has been freed.
     retry_at: u64,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct SharedProducerState {
 enum BackgroundTaskStatus {
     /// The task runs again at this uptime, unless it is woken earlier.
     Sleeping { waker: Waker, until: u64 },
-    /// The task has been due to run since this uptime.
+    /// The task was woken at this uptime, and has not run yet.
     Woken { since: u64 },
 }
 
@@ -74,7 +74,7 @@ pub(super) struct SharedProducerCell {
     pub client: Producer<'this>,
 }
 
-/// What the background task has found while it did the producer's I/O.
+/// The result of one round of the background task's non-blocking I/O.
 struct BackgroundIoReport {
     /// Whether a batch has left its queue, which may have made room for a record.
     has_freed_memory: bool,
@@ -116,16 +116,19 @@ impl SharedProducerState {
         })
     }
 
-    /// Decides whether a new call of `send` yields first, because the task is overdue and may need the sender's thread.
+    /// Decides whether a new call of `send` yields to the runtime first. It does so if the background task was woken in an
+    /// earlier millisecond and has not run yet, because that task may be waiting for the sender's thread.
     ///
-    /// A `select!` drops a call that yields if another branch is ready. So no two calls in a row yield.
+    /// Two calls in a row never yield. A `select!` drops a call that yields if another branch is ready, so a `send` that always
+    /// yielded might never complete.
     fn decide_to_yield(&mut self, now: Time) -> bool {
         let is_overdue = matches!(self.task, BackgroundTaskStatus::Woken { since } if since < now.uptime());
         self.has_yielded = is_overdue && !self.has_yielded;
         self.has_yielded
     }
 
-    /// Queues a record, or leaves its sender in the wait queue under the ID in `waiter`.
+    /// Queues a record if it is the sender's turn and there is room. Otherwise keeps the sender in the wait queue, and stores the
+    /// sender's ID in `waiter`.
     fn poll_send(
         &mut self,
         record: &Record<'_>,
@@ -187,7 +190,7 @@ impl SharedProducerState {
         BuildHasherDefault::<DefaultHasher>::default().hash_one((record.topic, partition))
     }
 
-    /// Offers a record to the producer, and wakes the task if that has to act before its timer.
+    /// Offers a record to the producer. Wakes the background task if there is work to do before the task's timer expires.
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_step_due) = self.producer.with_client_mut(|machine| {
             let result = self.outcomes.queue(|id| machine.send(&record.id(id), now));
@@ -204,13 +207,14 @@ impl SharedProducerState {
         result
     }
 
-    /// Makes the queued batches leave without lingering.
+    /// Tells the producer to send its queued batches without lingering, and wakes the background task.
     pub fn flush(&mut self) {
         self.producer.with_client_mut(|machine| machine.flush());
         self.wake_task();
     }
 
-    /// Refuses further records. The task ends once the queued records have their outcomes.
+    /// Refuses further records, wakes the waiting senders so that they fail, and flushes. The background task ends once the
+    /// queued records have their outcomes.
     pub fn close(&mut self) {
         self.is_closed = true;
         self.wait_queue.wake_all();
@@ -231,9 +235,10 @@ impl SharedProducerState {
 
 /// The work of the background task.
 impl SharedProducerState {
-    /// Does the I/O that needs no waiting, and wakes the tasks that have an outcome or may have room.
+    /// Does the producer's non-blocking I/O. Then wakes the tasks whose outcomes have arrived, and the senders that may now find
+    /// room.
     ///
-    /// Returns when to call this again, or `None` if the background task is to end.
+    /// Returns the uptime at which to call this again, or `None` if the background task should end.
     pub fn do_background_work<S: AsyncRead + AsyncWrite + Unpin>(
         &mut self,
         network: &mut TokioNetwork<S>,
@@ -243,7 +248,7 @@ impl SharedProducerState {
         let report = self.drive_producer(&mut network, context);
 
         if let Some(cause) = report.lasting_error {
-            // The producer retries until the delivery timeout. Without one, nothing else would end the task.
+            // The producer retries until the delivery timeout. Without such a timeout, a closed producer's task would never end.
             let retries_forever = self.producer.with_config(|config| config.delivery_timeout_ms.is_none());
             if cause == Error::Internal || (self.is_closed && retries_forever) {
                 self.outcomes.fail_pending(cause);
@@ -267,7 +272,7 @@ impl SharedProducerState {
 
         let next_liveness_check_at = self.wait_queue.remove_unresponsive(now);
         let mut wake_at = network.wake_at.min(self.retry_at).min(next_liveness_check_at);
-        // While records keep coming, the task runs every millisecond, so that they need not wake it one by one.
+        // While records keep coming, the task runs every millisecond, so that senders need not wake it for each record.
         if self.has_new_records {
             self.has_new_records = false;
             wake_at = wake_at.min(now + 1);
@@ -311,7 +316,8 @@ impl SharedProducerState {
     }
 }
 
-/// Whether a connection has requests in flight or is throttled. Otherwise the remaining batches are stuck.
+/// Whether any connection has requests in flight or is throttled, so that waiting may free memory. Otherwise the remaining
+/// batches are stuck.
 fn is_draining(machine: &mut Producer<'_>) -> bool {
     machine.brokers().sockets.iter().any(|pooled| {
         let connection = &pooled.connection;
@@ -339,7 +345,7 @@ impl<'a> SendCall<'a> {
         SendCall { state, waiter: None, is_first_poll: true }
     }
 
-    /// Queues a record. It is pending while the memory is full, or while other senders come first.
+    /// Queues a record. Returns `Pending` while the memory is full, or while it is another sender's turn.
     pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<SendPoll> {
         let mut state = lock(self.state);
         let now = state.clock.now();

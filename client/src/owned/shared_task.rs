@@ -11,12 +11,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Runs the producer until it is closed and every record has its outcome.
 ///
-/// Senders can wake the task because the `wait` of a `TokioNetwork` ends at any wake-up.
+/// The `wait` of a `TokioNetwork` returns whenever the task is woken, so a sender can interrupt the wait with the task's waker.
 pub(super) fn producer_task<S: AsyncRead + AsyncWrite + Unpin>(
     state: Arc<Mutex<SharedProducerState>>,
     mut network: TokioNetwork<S>,
 ) -> impl Future<Output = ()> {
-    // The guard is created outside the future, so that it also acts if the task is dropped before its first poll.
+    // The guard is created outside the future, so that its `Drop` runs even if the task is dropped before its first poll.
     let guard = FailPendingOnDrop(state);
     async move {
         loop {

@@ -1,23 +1,25 @@
 //! The queue of senders that wait for memory in a shared producer.
 //!
-//! Senders wait per partition, and only the first of a partition may try to send. So a stuck partition holds up no other.
+//! A sender is a pending call of `send`. Each partition has its own queue, and only the first sender in that queue may try to
+//! send. So a stuck partition does not delay the other partitions.
 //!
-//! A large record needs the memory of many batches, which other partitions would take as soon as it is free. So the oldest
-//! large record gets priority: it holds back the later senders of all partitions, for as long as waiting can free more memory.
+//! A large record needs the memory of many batches, but other partitions would take each batch's memory as soon as it is free. So
+//! the oldest large record gets priority: later senders of all partitions have to wait, for as long as waiting can free more
+//! memory.
 
 use crate::time::NEVER;
 use core::task::Waker;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::vec::Vec;
 
-/// How long a woken sender has to be polled before it counts as unresponsive.
+/// The interval between liveness checks. A sender that one check wakes is unresponsive if it is not polled before the next check.
 const LIVENESS_CHECK_MS: u64 = 250;
 
 /// Decides which waiting senders may try to send, and wakes them.
 #[derive(Default)]
 pub(super) struct WaitQueue {
     partitions: HashMap<PartitionHash, PartitionWaiters>,
-    /// Senders are numbered in the order of their arrival, across all partitions.
+    /// The arrival number for the next sender. Senders are numbered in the order of their arrival, across all partitions.
     next_arrival: u64,
     /// The arrival numbers of the large records that are first in their partition, and have found the memory full.
     large_records: BTreeSet<u64>,
@@ -39,10 +41,10 @@ pub(super) struct WaiterId {
 #[derive(Default)]
 struct PartitionWaiters {
     by_arrival: BTreeMap<u64, WaitingSender>,
-    /// A new sender cannot overtake the arrival numbers below this one, which have waited for memory.
+    /// A new sender must not overtake senders whose arrival numbers are below this value, because they have waited for memory.
     ///
-    /// Later senders have only waited for their turn. If they could not be overtaken either, busy senders would keep each
-    /// other in the queue forever, at one task switch per record.
+    /// Senders with higher numbers have only waited for their turn, and may be overtaken. Otherwise a steady stream of senders
+    /// would keep the queue from ever emptying, and each record would cost a task switch.
     no_overtaking_below: u64,
 }
 
@@ -56,11 +58,11 @@ struct WaitingSender {
 /// Whether the oldest large record holds back the later senders.
 #[derive(Clone, Copy, PartialEq)]
 enum LargeRecordPriority {
-    /// The record holds back no sender, and will not before this uptime.
+    /// No record has priority, and no record can get it before this uptime.
     Off { until: u64 },
-    /// The record has found the memory full since the senders were last woken.
+    /// The record has priority. Its latest attempt found the memory full, and its sender has not been woken to retry since.
     AwaitingMemory,
-    /// The record's sender has been woken, and has yet to try again.
+    /// The record has priority. Its sender has been woken, but has not tried again yet.
     Retrying,
 }
 
@@ -81,7 +83,8 @@ impl WaitQueue {
             && self.partitions.get(&partition).is_none_or(PartitionWaiters::can_be_overtaken)
     }
 
-    /// Whether a waiting sender may try to send.
+    /// Whether a waiting sender may try to send. It must be first in its partition. If an earlier record has priority, the
+    /// sender's own record must also be large.
     pub fn can_try(&self, id: WaiterId) -> bool {
         let is_held_back = self.prioritized_record().is_some_and(|arrival| id.arrival > arrival);
         self.is_first(id) && (!is_held_back || self.large_records.contains(&id.arrival))
@@ -101,10 +104,10 @@ impl WaitQueue {
         self.partitions.entry(id.partition).or_default().by_arrival.insert(id.arrival, sender);
     }
 
-    /// Removes the senders whose futures are no longer polled, and returns when to check again.
+    /// Removes the senders whose futures are no longer polled, and returns the uptime of the next check.
     ///
-    /// The task of such a sender may be awaiting another `send`, which would otherwise wait for it forever. One check wakes a
-    /// sender, and the next removes it unless it has been polled.
+    /// A task may stop polling one `send` while it awaits a second one, which would then wait in the queue forever. To detect
+    /// this, one check wakes a sender, and the next check removes the sender unless it has been polled in between.
     pub fn remove_unresponsive(&mut self, now: u64) -> u64 {
         if self.is_empty() {
             return NEVER;
@@ -115,7 +118,7 @@ impl WaitQueue {
         self.next_liveness_check_at = now + LIVENESS_CHECK_MS;
         let mut unresponsive = Vec::new();
         for (partition, waiters) in &mut self.partitions {
-            // While the first sender responds, the others hold up no one, and need no check.
+            // Only the first sender can block the queue, so the others are checked only if the first is unresponsive.
             let is_stalled = waiters.by_arrival.first_key_value().is_some_and(|(_, first)| first.has_unanswered_wake);
             let count = if is_stalled { usize::MAX } else { 1 };
             for (arrival, sender) in waiters.by_arrival.iter_mut().take(count) {
@@ -133,7 +136,8 @@ impl WaitQueue {
         self.next_liveness_check_at
     }
 
-    /// Records that a waiting sender has tried to send, and has found the memory full.
+    /// Notes that a waiting sender has found the memory full. New senders may then no longer overtake it. If its record is the
+    /// oldest large one, the record gets priority, unless priority is suspended.
     pub fn on_memory_full(&mut self, id: WaiterId, size: RecordSizeClass, now: u64) {
         if let Some(waiters) = self.partitions.get_mut(&id.partition) {
             waiters.no_overtaking_below = u64::MAX;
@@ -190,7 +194,7 @@ impl WaitQueue {
         self.priority == LargeRecordPriority::AwaitingMemory
     }
 
-    /// Lets the senders of other partitions overtake the large records until an uptime.
+    /// Lets the senders of other partitions overtake the large records until the uptime `until`, and wakes those senders.
     pub fn suspend_priority(&mut self, until: u64) {
         self.priority = LargeRecordPriority::Off { until };
         self.wake_first_senders();

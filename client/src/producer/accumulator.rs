@@ -36,7 +36,8 @@ pub(super) struct RecordAccumulator<'m> {
     pub sequencers: Table<'m, PartitionSlot, Sequencer>,
     pub ready: ReadyPartitions<'m>,
     pub window: SendWindow,
-    /// Whether the batches belong to an outbox. It has to store each split, so it fits its batches to the window itself.
+    /// Whether batches are sent whole even if they exceed the send window. An outbox sets this, because it has to record each
+    /// split in its storage, and therefore sizes its batches for the window itself.
     keeps_batches_whole: bool,
     /// The uptime at which the next step is due.
     next_step_at: u64,
@@ -48,7 +49,7 @@ pub(super) struct ProducePartitionResult {
     pub slot: Option<PartitionSlot>,
     pub code: ErrorCode,
     pub base_offset: i64,
-    /// It is -1 before Produce 5.
+    /// The partition's log start offset, or -1 before Produce 5.
     pub log_start_offset: i64,
     /// Whether the topic keeps the producer's timestamps instead of setting `LogAppendTime`.
     pub has_create_time: bool,
@@ -108,7 +109,7 @@ impl<'m> RecordAccumulator<'m> {
     /// Appends a batch to a partition's queue.
     pub fn enqueue(&mut self, slot: PartitionSlot, batch: BatchSlot) {
         let queue = &mut self.sequencers[slot].queue;
-        // An earlier batch that has not been sent is due now.
+        // If the previous batch is still unsent, it stops lingering now, because new records join the new batch.
         let follows_unsent = queue.last().is_some_and(|last| self.pool[last].is_queued());
         self.pool.push(queue, batch);
         let linger_ms = if self.pool[batch].is_lingering() && !follows_unsent { self.config.linger_ms } else { 0 };
@@ -157,6 +158,8 @@ impl RecordAccumulator<'_> {
         );
     }
 
+    /// The full scan. It checks every partition, marks those with batches as changed, and removes partitions from the leaders'
+    /// queues if they no longer have a batch to send to that leader.
     fn check_all_partitions(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -192,7 +195,7 @@ impl RecordAccumulator<'_> {
         }
     }
 
-    /// Whether `ready` knows everything about a partition that a full scan would find.
+    /// For debug assertions: whether `ready` already tracks everything that a full scan would find for a partition.
     fn is_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) -> bool {
         let sequencer = &self.sequencers[slot];
         let is_lost = |request: SentRequest| {
@@ -207,7 +210,8 @@ impl RecordAccumulator<'_> {
             && (!waits_to_send || self.ready.will_visit(slot, sequencer.backoff.until()))
     }
 
-    /// When a partition's next batch is due, if it may be sent. Until then, the batch lingers or the partition backs off.
+    /// The uptime at which a partition's next batch has finished lingering and its backoff has ended. It is `None` if the
+    /// partition has no batch that may be sent.
     pub fn due_at(&self, slot: PartitionSlot, clock: &ExpiryClock) -> Option<u64> {
         let sequencer = &self.sequencers[slot];
         let next = sequencer.next_sendable(&self.pool, self.config.max_in_flight, clock)?;
@@ -226,7 +230,7 @@ impl RecordAccumulator<'_> {
         self.ready.next_due_leader(brokers, previous, |slot| self.due_at(slot, clock))
     }
 
-    /// Whether the next batch for a leader is known to be open and shorter than `len`.
+    /// Whether the next batch for a leader is known to be open and shorter than `len` bytes.
     pub fn is_next_batch_open_below(&self, leader: DueLeader, len: usize) -> bool {
         let Some(slot) = self.ready.longest_waiting(leader) else { return false };
         let mut batches = self.pool.iter(self.sequencers[slot].queue.first());
@@ -254,7 +258,8 @@ impl RecordAccumulator<'_> {
         }
         self.ready.on_batch_answered(request, slot, brokers.context.now());
         if result.code.is_ok() {
-            // An error response is quicker than a write, so counting it would make all other responses look slow.
+            // Only successes count. A broker returns an error faster than it writes a batch, so counting errors would make all
+            // other responses look slow.
             if let Some(snapshot) = batch.send_snapshot() {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
             }
@@ -275,7 +280,9 @@ impl RecordAccumulator<'_> {
         sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(broker_error), self.config.acks);
     }
 
-    /// Handles a partition's lost requests, and then gives up its head or prepares the head for sending.
+    /// Requeues the batches of a partition's lost requests, and then looks at its head, the oldest unconfirmed batch. The head is
+    /// given up if it has timed out or cannot be resent safely. Otherwise, if nothing is in flight, the head is prepared for
+    /// sending: it gets a backoff, a probe or a new epoch as needed.
     pub fn check_partition(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -365,8 +372,8 @@ impl RecordAccumulator<'_> {
         latest.map_or(NEVER, |queued_at| self.deadline_after(queued_at, u32::MAX))
     }
 
-    /// The end of a delivery timeout that starts at `queued_at` and lasts at most `limit_ms`. Without a configured
-    /// timeout, there is no end.
+    /// The end of a delivery timeout that starts at `queued_at` and lasts at most `limit_ms`. Returns `NEVER` if no delivery
+    /// timeout is configured, whatever the limit.
     pub fn deadline_after(&self, queued_at: u64, limit_ms: u32) -> u64 {
         self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| queued_at + u64::from(timeout_ms.min(limit_ms)))
     }

@@ -19,7 +19,7 @@ pub(super) const AVOIDS_MOVES: bool = crate::platform::IS_HOST;
 /// Up to this many bytes in use, compaction costs too little to avoid it.
 const CHEAP_COMPACTION_LEN: usize = 64 << 10;
 
-/// In a larger arena, compaction has to gain at least one free byte for this many bytes that it moves.
+/// With more bytes in use, the arena is compacted only if it has at least one free byte for this many used bytes.
 const MOVES_PER_BYTE: usize = 16;
 
 /// An allocator whose regions each have a slot and a value of type `T`.
@@ -30,7 +30,7 @@ pub(super) struct Arena<'m, T> {
     first: Option<BatchSlot>,
     /// Where the next search starts.
     search_start: ArenaGap,
-    /// The first of the rows that have been freed. They are linked by `after`.
+    /// The head of the list of freed rows, which are linked by their `after` fields.
     vacant: Option<BatchSlot>,
     count: usize,
     used_len: usize,
@@ -43,7 +43,7 @@ pub(super) struct RegionRow<T> {
     start: usize,
     /// Zero in a vacant row.
     len: usize,
-    /// How many of those bytes are the tail.
+    /// How many of the `len` bytes belong to the tail.
     tail_len: usize,
     before: Option<BatchSlot>,
     after: Option<BatchSlot>,
@@ -64,7 +64,7 @@ struct ArenaGap(Option<BatchSlot>);
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Compaction {
     Allow,
-    /// Only if that is cheap, because regions are about to be freed anyway.
+    /// Regions are moved only if that is cheap, because some are about to be freed anyway.
     Avoid,
 }
 
@@ -137,13 +137,13 @@ impl<'m, T> Arena<'m, T> {
         slot.map_or(self.first, |slot| self.rows[slot].after)
     }
 
-    /// Returns whether regions have moved since the last call, other than by growing themselves.
+    /// Returns whether regions have moved since the last call. A region that `grow` relocates to a larger gap does not count.
     pub fn take_has_moved(&mut self) -> bool {
         core::mem::take(&mut self.has_moved)
     }
 
-    /// Adds a region, unless that needs a compaction that does not pay. The caller has checked that a row and `len` bytes
-    /// are free, and assigns the region's value.
+    /// Adds a region of `len` bytes. Returns `None` if no gap is large enough and compaction is too expensive. The caller has
+    /// checked that a row and `len` bytes are free, and assigns the region's value.
     pub fn insert(&mut self, len: usize, compaction: Compaction) -> Option<BatchSlot> {
         debug_assert!(self.count < self.capacity() && (1..=self.free_len()).contains(&len));
         let gap = match self.find_gap(len) {
@@ -168,8 +168,8 @@ impl<'m, T> Arena<'m, T> {
         self.count -= 1;
     }
 
-    /// Extends a region to `len` bytes, or only to `min_len` or more if that avoids a move. The caller has checked that
-    /// enough bytes are free. Returns whether the region has grown.
+    /// Extends a region to `len` bytes. If at least `min_len` bytes fit where the region is, it takes what fits instead of
+    /// moving. The caller has checked that enough bytes are free. Returns whether the region has grown.
     pub fn grow(&mut self, slot: BatchSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
         let old = self.range_with_tail(slot);
         let own = ArenaGap(Some(slot));
@@ -187,7 +187,8 @@ impl<'m, T> Arena<'m, T> {
         true
     }
 
-    /// Like `grow`, but for the tail. It counts as a move, because the region's bytes may be in use by a request.
+    /// Like `grow`, but extends the tail. This always counts as a move, because a request that is being written may refer to the
+    /// region's bytes.
     pub fn grow_tail(&mut self, slot: BatchSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
         let front_len = self.range(slot).len();
         let has_grown = self.grow(slot, front_len + min_len, front_len + len, compaction);
@@ -233,7 +234,8 @@ impl<'m, T> Arena<'m, T> {
 
     /// The next gap of at least `len` bytes.
     fn find_gap(&self, len: usize) -> Option<ArenaGap> {
-        // Cycling through all bytes would make all pages resident, however few bytes are in use.
+        // The search restarts at the lowest address once it is far ahead of the bytes in use. Cycling through the whole arena
+        // would make all its pages resident, however few bytes are in use.
         let is_far_ahead = AVOIDS_MOVES && self.gap(self.search_start).start / 4 > self.used_len + CHEAP_COMPACTION_LEN;
         let mut gap = if is_far_ahead { ArenaGap(None) } else { self.search_start };
         for _ in 0..=self.count {
@@ -245,14 +247,15 @@ impl<'m, T> Arena<'m, T> {
         None
     }
 
-    /// Moves the regions towards both ends, so that all free bytes are in `gap`. Returns `None` if that does not pay.
+    /// Moves the regions towards both ends, so that all free bytes are in `gap`. Returns `None` if that is too expensive.
     fn compact(&mut self, gap: ArenaGap, compaction: Compaction) -> Option<ArenaGap> {
         if !self.is_cheap_to_compact()
             && (compaction == Compaction::Avoid || self.free_len() < self.used_len / MOVES_PER_BYTE)
         {
             return None;
         }
-        // The walk up moves the regions before the gap, and the walk down the others.
+        // The first loop moves the regions before the gap to the start. The second moves the others to the end, last region
+        // first.
         let mut at = None;
         let mut edge = 0;
         let mut is_before = gap.0.is_some();

@@ -37,15 +37,15 @@ pub struct ProducerConfig<'a> {
     /// tighter limit, and so does a small `max_request_size`. Default: 1,000,000.
     pub batch_size: usize,
     /// The most bytes in a Produce request of several records, with all framing and before compression. If it is set, `send`
-    /// refuses a record that exceeds it together with a batch header, as in Java. Default: `None`, which limits such requests
-    /// to 1,000,000 bytes, and sends a larger record alone, as well as the batches of a larger `batch_size`.
+    /// refuses a record that exceeds it together with a batch header, as in Java. Default: `None`, which limits such requests to
+    /// 1,000,000 bytes. A larger record is then sent alone, and so is a larger batch if `batch_size` allows one.
     pub max_request_size: Option<usize>,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,
     /// How to compress batches. Default: none.
     pub compression: Option<Compression>,
-    /// When a batch gets its outcome at the latest, even in flight, counted from its first record. `None` keeps
-    /// records through any outage. Default: 2 minutes.
+    /// The longest time from a batch's first record until its outcome, even if the batch is in flight. `None` keeps records
+    /// through any outage. Default: 2 minutes.
     pub delivery_timeout_ms: Option<u32>,
     /// The brokers' `producer.id.expiration.ms`. A higher value than theirs can cause duplicates. Default: 24 hours.
     pub producer_expiry_ms: u32,
@@ -128,7 +128,7 @@ pub enum Acks {
     Leader = 1,
 }
 
-/// A codec with its compressor. A program links only those that it names.
+/// A codec with its compressor. A program links only the compressors that it names.
 #[derive(Clone, Copy)]
 pub struct Compression {
     pub(super) codec: Codec,

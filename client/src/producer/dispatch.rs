@@ -1,7 +1,8 @@
 //! Builds and sends Produce requests.
 //!
-//! For each leader that is due, the dispatcher seals one batch per partition until the request is full. The batches are not
-//! copied into the request: the connection writes them from the pool, or their compressed copies from the scratch.
+//! For each leader that has a batch due, the dispatcher seals one batch per partition until the request is full. Sealing writes a
+//! batch's header and checksum. The batches are not copied into the request. Instead, a *splice* tells the connection where each
+//! batch lies: in the pool, or as a compressed copy in the *scratch* buffer.
 
 use super::accumulator::RecordAccumulator;
 use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, ProducerConfig, TOPIC_OVERHEAD};
@@ -24,10 +25,11 @@ use kafka_view::records::HEADER_LEN;
 /// The most batches in one request. Each is for another partition.
 pub(super) const BATCHES_PER_REQUEST: usize = SIZES.partitions_per_request;
 
-/// While requests are queueing, this many in flight keep the broker or the link busy.
+/// While slow responses show that requests are queueing, this many requests in flight are enough to keep the broker or link busy.
 const BUSY_IN_FLIGHT: usize = 2;
 
-/// An open batch below this size then waits for more records, because each batch costs a header and work in the broker.
+/// While the broker or link is kept busy, an open batch below this size waits for more records, because each batch costs a header
+/// and work in the broker.
 const SMALL_BATCH_LEN: usize = 32 << 10;
 
 /// Sends the batches that are due, and tells each socket where the batches of its request lie.
@@ -63,7 +65,7 @@ struct ProduceRequestBuilder {
     leader: DueLeader,
     /// The request's share of the send window.
     max_len: usize,
-    /// The batches of one topic are adjacent.
+    /// The batches added so far. Those of one topic are adjacent.
     batches: heapless::Vec<SealedBatch, BATCHES_PER_REQUEST>,
     /// An upper bound for the bytes of the request without its batches.
     framing_len: usize,
@@ -75,7 +77,7 @@ struct ProduceRequestBuilder {
     last_compressed_len: usize,
 }
 
-/// A batch whose header and checksum are written, and where the bytes to send lie.
+/// A batch whose header and checksum are written, together with the location of the bytes to send.
 #[derive(Clone, Copy)]
 struct SealedBatch {
     partition: PartitionSlot,
@@ -160,8 +162,8 @@ impl<'m> ProduceDispatcher<'m> {
         RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::PRODUCE, 3..=newest)
     }
 
-    /// Claims a region of the scratch for a socket's next request. If all regions are in use, one becomes free once a
-    /// request has been written. Without compression, the region is never used.
+    /// Claims a region of the scratch for a socket's next request. Returns `None` if all regions are in use, which lasts until
+    /// another request has been written. Without compression, the region is empty.
     fn claim_scratch(
         &mut self,
         brokers: &Brokers<'_>,
@@ -203,7 +205,8 @@ impl<'m> ProduceDispatcher<'m> {
         }
     }
 
-    /// Seals a partition's next batch and adds it, if it belongs into the request. Breaks if the batch does not fit.
+    /// Seals a partition's next batch and adds it to the request, if it may be sent in this request. Returns `Break` if the
+    /// request has no room for the batch.
     fn add_batch(
         &mut self,
         brokers: &Brokers<'_>,
@@ -250,7 +253,8 @@ impl<'m> ProduceDispatcher<'m> {
         ControlFlow::Continue(())
     }
 
-    /// Points a batch's splice at a compressed copy, if that is shorter. Breaks if the batch has to wait for an empty scratch.
+    /// Compresses a batch, and points its splice at the copy if the copy is shorter. Returns `Break` if too little of the scratch
+    /// region is left, so that the batch has to wait for the next request.
     fn compress_batch(
         &mut self,
         pool: &mut BatchPool<'_>,
@@ -406,7 +410,8 @@ impl ProduceRequestBuilder {
         Some(next)
     }
 
-    /// Whether the batch that was counted last has to wait for another request. The first batch is always accepted.
+    /// Whether the request exceeds a limit, now that `framing_len` and `batches_len` include one more batch. That batch then has
+    /// to wait for another request. The first batch is always accepted.
     fn is_overfull(&self, config: &ProducerConfig<'_>) -> bool {
         let exceeds_buffer = self.framing_len > config.client.request_buffer_len;
         let exceeds_limit = self.framing_len + self.batches_len > config.request_limit().min(self.max_len);

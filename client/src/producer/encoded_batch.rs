@@ -3,7 +3,8 @@
 //! A batch's memory starts with the header and the records, and ends with the records' IDs in reverse order. A batch that is
 //! too large is split into its *front*, which is sent, and the records after it, which are *held back*.
 //!
-//! The library's builder is not used, because it needs a second buffer to remove records, and a full producer has none.
+//! The batch builder of `kafka_view` is not used, because it needs a second buffer to remove records, and a producer whose memory
+//! is full has no such buffer.
 
 use crate::bytes::copy_within;
 use core::ops::Range;
@@ -60,7 +61,8 @@ pub(super) struct EncodedBatch {
     pub front: BatchFront,
     /// The number of records after the front.
     pub held_back: usize,
-    /// The codec, if the application has encoded the batch. Such a batch has one ID, and its records are never read.
+    /// The codec of a *finished* batch, which is one that the application has encoded. Such a batch has one ID for all records,
+    /// and its records are never read.
     pub finished_codec: Option<Codec>,
     pub base_timestamp: i64,
 }
@@ -88,7 +90,7 @@ impl BatchedRecord {
     }
 }
 
-/// Visits all records of a batch, and builds a batch of the records to keep in the same memory.
+/// Iterates over the records of a batch, and rebuilds the batch in the same memory from the records that the caller keeps.
 pub(super) struct RecordFilter {
     kept: EncodedBatch,
     position: usize,
@@ -162,7 +164,8 @@ impl EncodedBatch {
         (self.memory_len() + ID_LEN).saturating_add(prefix_len.unwrap_or(usize::MAX)).saturating_add(record.content_len)
     }
 
-    /// Like `memory_len_with`, unless the result exceeds `max_len`, or the batch would exceed `limit` on the wire.
+    /// The memory that the batch needs with one more record. Returns `None` if that exceeds `max_len`, or if the batch's size on
+    /// the wire, which leaves out the IDs, would exceed `limit`.
     pub fn memory_len_within(&self, record: &RecordInfo, max_len: usize, limit: usize) -> Option<usize> {
         let len = self.memory_len_with(record);
         let wire_len = len - (self.front.count + 1) * ID_LEN;
@@ -185,7 +188,8 @@ impl EncodedBatch {
         self.finished_codec.is_none() && self.front.count > 1
     }
 
-    /// Adds a record if the batch stays within `limit`, and returns the place for its content.
+    /// Adds a record if it fits into `memory` and the batch stays within `limit` bytes. Returns the bytes into which the caller
+    /// has to write the record's content.
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn push<'b>(&mut self, memory: &'b mut [u8], limit: usize, record: &RecordInfo) -> Option<&'b mut [u8]> {
         let BatchFront { len, count, .. } = self.front;

@@ -7,10 +7,10 @@ use super::config::ProducerConfig;
 use super::producer_batch::ProducerBatch;
 use crate::time::Time;
 
-/// A wall clock that shows an earlier time (September 2001) has not been set.
+/// A wall clock that shows a time before this one (September 2001) has not been set.
 pub(super) const MIN_UNIX_MS: i64 = 1_000_000_000_000;
 
-/// The current time, on the scale by which brokers expire producers.
+/// Compares the timestamps of batches with the current time, to tell whether a broker may have forgotten the producer.
 #[derive(Clone, Copy)]
 pub(super) struct ExpiryClock {
     /// The uptime, if brokers set the timestamps.
@@ -21,7 +21,8 @@ pub(super) struct ExpiryClock {
 
 impl ExpiryClock {
     pub fn new(config: &ProducerConfig<'_>, now: Time) -> Self {
-        // This is a setting, because the first batch may be in doubt before any response shows the kind of topic.
+        // `log_append_time` has to be a setting, because the first batch may be in doubt before any response has shown the
+        // topic's timestamp type.
         let append_time = config.log_append_time.then_some(now.uptime() as i64);
         let time = append_time.or(now.unix_ms.filter(|time| *time >= MIN_UNIX_MS)).filter(|_| config.idempotent);
         // The margins are for a clock that lags, and for the time until a request arrives.
@@ -37,7 +38,8 @@ impl ExpiryClock {
         batch.broker_timestamp().is_some_and(|timestamp| self.is_expired(timestamp))
     }
 
-    /// The append time of a batch that was first sent `age_ms` ago, or long ago if its age is unknown.
+    /// The append time of a batch that was first sent `age_ms` ago, if brokers set the timestamps. A batch of unknown age counts
+    /// as very old.
     pub fn earlier_append_time(&self, age_ms: Option<i64>) -> Option<i64> {
         self.append_time.map(|now| age_ms.map_or(i64::MIN + 1, |age_ms| now - age_ms))
     }

@@ -52,8 +52,8 @@ const MAX_SCRATCH_LEN: usize = 1 << 20;
 /// | a batch of several records grows to | a quarter of the rest, or one block if that is more | one block |
 /// | a larger record takes | its size | twice its size, for the compressed copy |
 ///
-/// One block always stays free of a large record. If its copy then fits neither beside it nor into one block, it is sent
-/// uncompressed.
+/// A large record always leaves one block free. If its compressed copy then fits neither beside the record nor into one block,
+/// the record is sent uncompressed.
 ///
 /// ```
 /// use kafka_view_client::producer::Memory;
@@ -113,8 +113,9 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     /// Memory on the heap: tables for a host, and `len` bytes for batches, of which there can be any number.
     ///
-    /// The sockets' buffers come on top, unless you raise their size. So does, with compression, the room for the 16
-    /// requests that can be written at a time. Each has a quarter of `len`, up to 1 MiB, which is then also the limit for a batch.
+    /// The sockets' buffers are allocated in addition to `len`, unless you raise their size. With compression, so is the room for
+    /// the compressed batches of the 16 requests that can be written at a time. Each request gets a quarter of `len`, up to 1
+    /// MiB, which is then also the limit for a batch.
     ///
     #[doc = on_heap_limits!()]
     #[must_use]
@@ -123,7 +124,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
         let for_sockets = if crate::platform::IS_HOST { ProducerConfig::new("").memory_len(16, 0, 0) } else { 0 };
         let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len.saturating_add(for_sockets)]));
         memory.cluster.reserve();
-        // No batch is as short as its header.
+        // Every batch is longer than its header, so `len` bytes can never hold more batches than this.
         memory.batches.reserve(len / kafka_view::records::HEADER_LEN, || VACANT_BATCH_ROW);
         memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
         memory.topics.reserve(limits::TOPICS, || TopicPartitioning::NEW);

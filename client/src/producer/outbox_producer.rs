@@ -1,8 +1,8 @@
 //! The producer as an outbox uses it. The outbox chooses each record's partition, and stores the producer ID and epoch.
 //!
 //! The outbox fills at most one batch per partition, and seals those batches together as a *round*. A sealed batch is never
-//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`BatchFailure`] that the
-//! outbox can only overcome by building other batches.
+//! split, renumbered or given up for its age. It is resent until it is stored, or until it ends in a [`BatchFailure`]. After a
+//! failure, the outbox has to build different batches from the records.
 
 // `fill` adds the records and `seal` numbers the batches. This file sends the batches, and frees those that have ended.
 mod fill;
@@ -34,23 +34,23 @@ pub(crate) struct OutboxProducer<'m> {
     producer_ids: ProducerIdManager,
     pub cluster: Cluster<'m>,
     responses: ProduceResponseReader<'m>,
-    /// The latest epoch that a round has used.
+    /// The latest producer ID and epoch that a round has used, from which the next round's epoch follows.
     sequence_state: SequenceState,
     /// The producer ID and epoch of the sealed batches.
     sealed_with: ProducerFields,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     has_unknown_leaders: bool,
-    /// The bytes of the records that have been added since there were last no batches.
+    /// The bytes of the records that have been added since the producer was last empty.
     added_len: usize,
 }
 
 /// Which limits apply when a record is added to a batch.
 #[derive(Clone, Copy)]
 pub(crate) enum BatchSizing {
-    /// The batches are new. The memory, the settings, the brokers and the link limit their size, and the value limits their
-    /// number.
+    /// The batches are new. Their size is limited by the memory, the settings, the topic's limit and the send window. The value
+    /// is the maximum number of batches.
     New(usize),
-    /// The batches have been sent before and must be built alike, so only the memory limits them.
+    /// The batches have been sent before and must be rebuilt exactly as they were, so only the memory limits their size.
     Rebuilt,
     /// The batch is limited to the size of a probe, which any link carries.
     Probe,
@@ -142,7 +142,7 @@ impl<'m> OutboxProducer<'m> {
 
 /// Freeing the batches.
 impl OutboxProducer<'_> {
-    /// Drops all batches, and reports each to `failed`.
+    /// Drops all batches, and calls `failed` for each. A connection that has one of the batches in flight is closed.
     pub fn withdraw_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
         self.withdraw_batches_except(None, failed);
     }
@@ -185,7 +185,8 @@ impl OutboxProducer<'_> {
 
 /// The parts of each step, in their order.
 impl OutboxProducer<'_> {
-    /// Reads the responses. Returns whether a metadata refresh has ended, or a new producer ID has arrived.
+    /// Begins a step: evicts idle topics, and reads the responses. Returns whether a metadata refresh has ended, or a new
+    /// producer ID has arrived.
     pub fn begin_step(&mut self, now: Time) -> bool {
         // No sequence state is lost with a topic, because all partitions share each round's epoch.
         self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
@@ -208,8 +209,9 @@ impl OutboxProducer<'_> {
         has_new_producer_id || has_refreshed
     }
 
-    /// Frees the batches that are stored or have failed, and queues the others again. Returns an error that holds one of the
-    /// remaining batches up. A corrupt client frees no batch.
+    /// Frees the batches that are stored or have failed, calls `failed` for each failure, and queues the other batches again.
+    /// Returns an error that is holding up one of the remaining batches. If the client's tables are corrupt, it frees no batch
+    /// and returns `Error::Internal`.
     pub fn free_finished_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) -> Option<Error> {
         let mut cause: Option<Error> = None;
         for slot in self.cluster.brokers.topics.partition_slots() {
@@ -239,7 +241,7 @@ impl OutboxProducer<'_> {
                 self.accumulator.pool[batch].requeue_unchanged();
                 self.accumulator.ready.mark_changed(slot);
             }
-            // An error that needs an operator matters most.
+            // Prefer an error that retrying cannot fix, because an operator has to act on it.
             if cause.is_none_or(|cause| cause.is_retriable()) {
                 cause = self.blocking_error(slot).or(cause);
             }
@@ -305,7 +307,8 @@ impl OutboxProducer<'_> {
         missing.any(|(slot, _)| sequencers[slot].idle_head(pool).is_some())
     }
 
-    /// Whether a queued batch may be stored already, in a broker that may have forgotten its producer.
+    /// Whether resending could duplicate records, because a queued batch is in doubt and its broker may have forgotten the
+    /// producer.
     pub fn may_duplicate(&self, now: Time) -> bool {
         let clock = ExpiryClock::new(self.config(), now);
         self.accumulator

@@ -5,9 +5,10 @@ use core::fmt;
 
 /// What became of a record.
 ///
-/// The guarantee holds if the cluster keeps what it has acknowledged, the topic is not recreated, and the producer can
-/// tell when a broker may have forgotten it: [`producer_expiry_ms`](super::ProducerConfig::producer_expiry_ms) is not
-/// above the brokers' setting, and the wall clock, if there is one, lags theirs by less than a sixteenth of that.
+/// The guarantee holds if the cluster keeps what it has acknowledged, the topic is not recreated, and the producer can tell when
+/// a broker may have forgotten it. For the last condition, [`producer_expiry_ms`](super::ProducerConfig::producer_expiry_ms) must
+/// not be above the brokers' setting. The wall clock, if there is one, must also lag the brokers' clocks by less than a sixteenth
+/// of that expiry time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Outcome {
@@ -41,14 +42,14 @@ impl fmt::Display for Outcome {
 pub enum ProduceError {
     /// The record is invalid, or the client cannot work. Records accepted earlier stay queued.
     Client(Error),
-    /// Records accepted earlier were not stored, or may not have been. A client or handle counts each in one error.
+    /// Records accepted earlier were not stored, or may not have been. A client or handle counts each such record in one error.
     #[non_exhaustive]
     Undelivered {
         /// The number of [refused](Outcome::Refused) records.
         refused: usize,
         /// The number of records whose outcome is [unknown](Outcome::Unknown).
         unknown: usize,
-        /// The error of the first of them, or with a shared producer of the last.
+        /// The error of the first of these records. With a shared producer, it is the error of the last.
         cause: Error,
     },
 }

@@ -10,7 +10,7 @@ use kafka_view::records::HEADER_LEN;
 
 const DESCRIPTION_WORDS: usize = 6;
 
-// An overflow batch is described in the room for its header, which is unused until the batch is sealed.
+// An overflow batch's description is stored in the bytes for its batch header, which are unused until the batch is sealed.
 const _: () = assert!(DESCRIPTION_WORDS * size_of::<u64>() <= HEADER_LEN);
 
 /// A copy of the description that is stored at the start of an overflow batch's memory.

@@ -25,7 +25,8 @@ pub(super) struct Partitioner<'m> {
     topics: Table<'m, TopicSlot, TopicPartitioning>,
     /// Whether any topic may have unassigned batches, or may be an unknown topic that has to be retired.
     may_have_unassigned: bool,
-    /// Whether a partition's sequence numbers have been forgotten, and the `ProducerIdManager` does not know yet.
+    /// Whether a partition has been evicted together with its sequence numbers, and the `ProducerIdManager` has yet to learn of
+    /// it.
     has_evicted_partition: bool,
 }
 
@@ -93,7 +94,7 @@ impl<'m> Partitioner<'m> {
         self.resolve_slot(brokers, accumulator, to)
     }
 
-    /// Uses the given partition, or else the key's, or else the sticky one. The result has no slot yet.
+    /// Chooses the explicit partition, or else the one for the key's hash, or else the sticky one. The result has no slot yet.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     #[cfg_attr(target_os = "none", inline(never))]
     fn choose_partition(
@@ -238,7 +239,7 @@ impl<'m> Partitioner<'m> {
 
 /// Evicting idle topics.
 impl<'m> Partitioner<'m> {
-    /// What the table of topics consults before it evicts a topic.
+    /// The view of the producer's queues that the topic cache needs to find idle topics and to evict them.
     pub fn queues<'a, 'p>(&'a mut self, accumulator: &'a mut RecordAccumulator<'p>) -> ProducerQueues<'a, 'm, 'p> {
         ProducerQueues { partitioner: self, accumulator }
     }
@@ -249,8 +250,8 @@ impl<'m> Partitioner<'m> {
         brokers.topics.evict_idle_topics(now, max_idle_ms, &mut self.queues(accumulator));
     }
 
-    /// Keeps an evicted partition that comes back from reusing its sequence numbers. Call it before any partition starts an
-    /// epoch.
+    /// After an eviction, makes new partitions start in an unused epoch, so that an evicted partition that comes back does not
+    /// reuse its sequence numbers. Call it before any partition starts an epoch.
     pub fn skip_epochs_of_evicted_partitions(&mut self, producer_ids: &mut ProducerIdManager) {
         if self.has_evicted_partition {
             self.has_evicted_partition = false;

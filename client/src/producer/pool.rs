@@ -97,7 +97,8 @@ impl<'m> BatchPool<'m> {
         self.max_batch_len
     }
 
-    /// The most memory for any batch. Some bytes stay free, so that the limit does not depend on whether metadata has arrived.
+    /// The most memory for any batch, even one with a single large record. One fair share always stays free, so that the limit is
+    /// the same before and after the topic's metadata has arrived.
     pub fn max_allocation_len(&self) -> usize {
         self.bytes().len() - self.fair_share()
     }
@@ -107,8 +108,8 @@ impl<'m> BatchPool<'m> {
         self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
     }
 
-    /// The bytes that stay free for `reserved_batches`: a fair share for each, up to a quarter of the pool. The reserve is
-    /// never less than one share, or than an eighth of the pool.
+    /// The bytes that stay free for `reserved_batches` batches: a fair share for each, up to a quarter of the pool, but at least
+    /// one share and at least an eighth of the pool. The result is 0 if `reserved_batches` is 0 or the pool is empty.
     pub fn reserved_len(&self, reserved_batches: usize) -> usize {
         if reserved_batches == 0 || self.is_empty() {
             return 0;
@@ -118,8 +119,8 @@ impl<'m> BatchPool<'m> {
         reserved_batches.saturating_mul(share).min(len / 4).max(share).max(len / 8)
     }
 
-    /// The size up to which a partition's only batch may grow into the reserve. A full reserve has that much room for half
-    /// of the batches.
+    /// The size up to which a partition's only batch may grow into the reserved memory. It is half a fair share, so that the
+    /// largest reserve holds such a batch for half of the pool's slots, but at least 1/64 of the pool.
     pub fn guaranteed_batch_len(&self) -> usize {
         (self.fair_share() / 2).max(self.bytes().len() / 64)
     }
@@ -139,7 +140,7 @@ impl<'m> BatchPool<'m> {
         self.arena.bytes_mut()
     }
 
-    /// Where a batch lies in the [bytes](Self::bytes), until the next allocation.
+    /// Where a batch lies in the pool's [bytes](Self::bytes). The range is valid until the next allocation.
     pub fn range(&self, slot: BatchSlot) -> Range<usize> {
         self.arena.range(slot)
     }
@@ -204,7 +205,8 @@ impl<'m> BatchPool<'m> {
         }
         let old_len = self.range(slot).len();
         let left = self.check_available(len - old_len, policy)?;
-        // A generous slack avoids moves. Without it, a batch takes only the slack that it may always keep.
+        // On a host, a batch gets its share of the free bytes as slack, so that it seldom moves. Otherwise it gets only the
+        // fraction that it may always keep.
         let generous_slack = if AVOIDS_MOVES { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
         let wanted_slack = generous_slack.min(len).max(len / SLACK_DIVISOR);
         let possible_slack = wanted_slack.min(left).min(max_len.saturating_sub(len));
@@ -219,7 +221,8 @@ impl<'m> BatchPool<'m> {
         Ok(())
     }
 
-    /// Checks that the policy allows allocating `len` bytes, and returns how many more it would allow.
+    /// Checks that `len` bytes are free beyond the policy's reserve, and returns how many more are. If bytes are short, it may
+    /// first reclaim the slack of open batches.
     fn check_available(&mut self, len: usize, policy: AllocationPolicy) -> Result<usize, Error> {
         let needed = len + self.reserved_len(policy.reserved_batches);
         if AVOIDS_MOVES && self.arena.free_len() < needed && policy.compaction == Compaction::Allow {
@@ -244,7 +247,7 @@ impl<'m> BatchPool<'m> {
         }
     }
 
-    /// Gives back the bytes of an unsent batch beyond its records and some `slack`.
+    /// Shrinks an unsent batch's memory to what its records need, plus at most `slack` bytes.
     pub fn shrink(&mut self, slot: BatchSlot, slack: usize) {
         let (batch, memory) = self.with_memory(slot);
         let len = memory.len().min(batch.encoded.memory_len() + slack);
@@ -392,7 +395,7 @@ impl BatchPool<'_> {
         OverflowBatch::last(self.overflow(slot))
     }
 
-    /// A batch that has no memory yet, at the end of the overflow of `slot`.
+    /// Describes a new batch at the end of the overflow of `slot`. The batch has no memory until `grow_overflow_batch` is called.
     pub fn new_overflow_batch(&self, slot: BatchSlot, encoded: EncodedBatch, queued_at: u64) -> OverflowBatch {
         OverflowBatch { encoded, queued_at, start: self.overflow(slot).len(), len: 0 }
     }

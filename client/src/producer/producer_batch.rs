@@ -1,7 +1,8 @@
 //! The state of one batch on its way from the application to its outcome.
 //!
-//! A batch is *open* while it accepts records, *queued* until it is sent, then in flight, and finally done. It is *in doubt*
-//! if an attempt may have stored it. The sequencer decides on the transitions, and states the rules for them.
+//! A batch is *open* while it accepts records, *queued* until it is sent, then in flight, and finally done. It is *in doubt* if
+//! an attempt may have stored it. The sequencer decides on the transitions, and states the rules for them. Splitting a batch
+//! divides its records into the *front*, which is sent next, and the *held-back* records after it.
 
 use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
 use super::outcome::Outcome;
@@ -19,7 +20,8 @@ pub(super) struct ProducerBatch {
     /// The batch after this one in its queue. Only the pool changes it.
     pub next: Option<BatchSlot>,
     partition: Option<NonNegativeI32>,
-    /// The first sequence number in the partition's current epoch. Held-back records continue after the front.
+    /// The sequence number of the first record, in the partition's current epoch. The numbers of the held-back records follow
+    /// those of the front.
     sequence: Option<NonNegativeI32>,
     doubt: DoubtScope,
     probe: ProbeState,
@@ -38,7 +40,8 @@ pub(super) struct ProducerBatch {
 /// The `append_time` of a batch whose topic keeps the producer's timestamps.
 const CREATE_TIME: i64 = i64::MIN;
 
-/// After this many refused probes, a batch ends as unknown, because the link cannot carry it for the broker to confirm.
+/// After this many refused probes, a batch ends as unknown. The broker can only confirm the whole batch, and the link is
+/// evidently unable to carry it.
 pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 
 /// A *probe* consists of the first records of a batch in doubt that may be too large for the link. See rule 7 of the sequencer.
@@ -59,7 +62,7 @@ enum DoubtScope {
     Front,
     /// The batch was split while it was in doubt, so held-back records may be stored too.
     All,
-    /// No records, even if a response is lost, because the batch's sequence numbers follow a gap.
+    /// No record can be stored, even if a response is lost. The batch's sequence numbers follow a gap, so the broker refuses it.
     Impossible,
 }
 
@@ -111,8 +114,8 @@ impl ProducerBatch {
         }
     }
 
-    /// Adopts the delivery timeout of the batch that this batch's records come from. This batch does not linger, because the
-    /// other batch may be waiting for memory.
+    /// Adopts the delivery timeout of `other`, the batch that this batch's records come from. Also ends this batch's lingering,
+    /// because the records that remain in `other` may be waiting for memory.
     pub fn continue_from(&mut self, other: &ProducerBatch) {
         self.state = ProducerBatchState::Flushed;
         self.queued_at = other.queued_at;
@@ -182,7 +185,7 @@ impl ProducerBatch {
 
     // Sequence numbers
 
-    /// The first sequence number in the partition's current epoch.
+    /// The sequence number of the first record, in the partition's current epoch.
     pub fn sequence(&self) -> Option<i32> {
         self.sequence.map(NonNegativeI32::get)
     }
@@ -195,6 +198,7 @@ impl ProducerBatch {
         self.sequence.map(|_| broker_timestamp)
     }
 
+    /// Numbers the batch. `append_time` is the uptime of its first attempt if brokers set the timestamps, and otherwise `None`.
     pub fn set_sequence(&mut self, sequence: i32, append_time: Option<i64>) {
         debug_assert!(self.sequence.is_none() && !self.is_in_doubt(), "renumbering could duplicate the batch");
         self.sequence = Some(NonNegativeI32::new(sequence));
@@ -229,7 +233,8 @@ impl ProducerBatch {
         self.sequence.is_some() && self.may_be_stored()
     }
 
-    /// Notes a gap before the batch's sequence numbers. A gap says nothing about a doubt from an earlier epoch.
+    /// Notes that the batch's sequence numbers follow a gap, so that no attempt with these numbers can store it. A batch that is
+    /// in doubt from an earlier epoch stays in doubt.
     pub fn on_gap_before(&mut self) {
         if self.has_unresolved_attempt() {
             self.doubt = DoubtScope::Impossible;
@@ -266,7 +271,7 @@ impl ProducerBatch {
         }
     }
 
-    /// Restores the original front after the broker has refused a probe. Returns `false` if the front is no probe, or if too
+    /// Restores the original front after the broker has refused a probe. Returns `false` if the front is not a probe, or if too
     /// many probes have been refused.
     pub fn restore_after_probe(&mut self, memory: &[u8]) -> bool {
         let ProbeState::For(len) = self.probe else { return false };
@@ -319,7 +324,8 @@ impl ProducerBatch {
 
     // Awaiting a successor
 
-    /// Whether `next` continues this batch's sequence numbers, and the broker may have stored both, each as a whole.
+    /// Whether an acknowledgement of `next` would prove that this batch is stored too. For that, this batch must be in doubt and
+    /// unsplit, and `next` must continue its sequence numbers and be either stored, or queued and in doubt.
     pub fn can_be_confirmed_by(&self, next: &ProducerBatch) -> bool {
         let is_whole = self.doubt == DoubtScope::Front && self.encoded.held_back == 0;
         let next_sequence = self.sequence().map(|first| sequence_after(first, self.encoded.record_count()));
@@ -327,7 +333,7 @@ impl ProducerBatch {
         is_whole && is_consecutive && (next.is_stored() || next.is_queued() && next.is_in_doubt())
     }
 
-    /// Stops repeating the batch. The next one is repeated in its place, within this batch's delivery timeout.
+    /// Stops resending the batch. Its successor is resent instead, within this batch's delivery timeout.
     pub fn await_successor(&mut self) {
         debug_assert!(self.is_queued() && self.is_in_doubt());
         self.state = ProducerBatchState::AwaitingSuccessor;
@@ -390,8 +396,9 @@ impl ProducerBatch {
 
     /// Drops the front, which has its outcome, and queues the held-back records.
     ///
-    /// After a stored front, they keep their sequence numbers and are no longer in doubt. The broker would have refused the
-    /// front if it had stored a longer attempt, and it refuses such an attempt from now on.
+    /// If the front was stored, the held-back records keep their sequence numbers and are no longer in doubt. Had the broker
+    /// stored an earlier attempt that included them, it would have refused the front. If such an attempt still arrives, the
+    /// broker refuses it.
     pub fn queue_held_back(&mut self, memory: &mut [u8]) {
         let is_stored = matches!(self.outcome(), Some(Outcome::Stored { .. }));
         let next = self.sequence().filter(|_| is_stored).map(|first| sequence_after(first, self.encoded.front.count));
@@ -400,7 +407,8 @@ impl ProducerBatch {
         self.encoded.drop_front(memory);
     }
 
-    /// Queues the batch again after its outcome. It keeps its sequence numbers, and stays in doubt if it was.
+    /// Queues the batch again although it has an outcome, and requires a backoff first. The batch keeps its sequence numbers, and
+    /// stays in doubt if it was in doubt.
     pub fn requeue_unchanged(&mut self) {
         debug_assert!(self.sequence.is_some() && self.sent_request().is_none());
         self.state = ProducerBatchState::Closed;

@@ -15,7 +15,8 @@ const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 pub(super) struct ProducerIdManager {
     state: ProducerIdState,
     request: RetryingRequest,
-    /// The first epoch that no partition has used with the current ID. `None` means that an evicted partition needs a new ID.
+    /// The first epoch that no partition has used with the current ID. It is `None` if no epoch is safe for a partition that
+    /// comes back after an eviction, so that an eviction requires a new ID.
     first_unused_epoch: Option<i16>,
 }
 
@@ -72,15 +73,15 @@ impl ProducerIdManager {
     /// Notes which epoch a batch has used, and whether the batch's partition has repeated a batch in doubt.
     pub fn on_batch_sent(&mut self, fields: &ProducerFields, has_repeated: bool) {
         if self.current().is_some_and(|current| current.id == fields.producer_id) {
-            // The first attempt of a repeated batch may still arrive, and only its partition's `SequenceState` guards against
-            // that.
+            // The first attempt of a resent batch may still arrive. Only the partition's `SequenceState` remembers that, and an
+            // eviction would lose it, so no later epoch is safe.
             let next = fields.epoch.checked_add(1).filter(|_| !has_repeated);
             self.first_unused_epoch = self.first_unused_epoch.zip(next).map(|(unused, next)| unused.max(next));
         }
     }
 
-    /// Makes new partitions start in an epoch that has never been used. A new partition may be one that was evicted, and its
-    /// broker would drop records with used sequence numbers as duplicates.
+    /// Makes new partitions start in an epoch that has never been used, or discards the ID if no such epoch is safe. A new
+    /// partition may be one that was evicted, and its broker would drop records with used sequence numbers as duplicates.
     pub fn skip_used_epochs(&mut self) {
         match (&mut self.state, self.first_unused_epoch) {
             (ProducerIdState::Known(id), Some(epoch)) => id.first_epoch = epoch,

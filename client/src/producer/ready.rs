@@ -55,7 +55,8 @@ impl<'m> ReadyPartitions<'m> {
         self.queues.get().map_or(NEVER, ReadyQueues::next_full_scan_at)
     }
 
-    /// Returns whether this step is a full scan. If so, the scan has to request all later scans again.
+    /// Returns whether this step has to check every partition. If so, all requests for scans are cleared, and the caller has to
+    /// request again each later scan that it still needs.
     pub fn take_full_scan(&mut self, brokers: &Brokers<'_>) -> bool {
         self.queues.get_mut().is_none_or(|queues| queues.take_full_scan(&brokers.sockets, brokers.context.now()))
     }
@@ -81,7 +82,7 @@ impl<'m> ReadyPartitions<'m> {
         }
     }
 
-    /// A partition that `has_outcome`. It counts as changed, because the caller is going to take the outcome.
+    /// A partition for which `has_outcome` is true. It is marked as changed, because the caller is going to take the outcome.
     pub fn next_deliverable(
         &mut self,
         brokers: &Brokers<'_>,
@@ -102,7 +103,8 @@ impl<'m> ReadyPartitions<'m> {
         }
     }
 
-    /// Marks the partitions as changed that no longer wait for the leader for which they were enqueued.
+    /// Removes each partition from its leader's queue unless `waits_for` is true for the partition and that leader. The removed
+    /// partitions are marked as changed.
     pub fn retain_for_leaders(&mut self, waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
         if let Some(queues) = self.queues.get_mut() {
             queues.retain_for_leaders(waits_for);
@@ -116,7 +118,8 @@ impl<'m> ReadyPartitions<'m> {
         }
     }
 
-    /// The next leader after `previous` for which a request is due. It asks for a step for each leader that is due later.
+    /// The next leader after `previous` for which a request is due. For each leader that it skips because the request is due
+    /// later, it schedules a wake-up.
     ///
     /// `due_at` says when a partition's next batch is due, if it may be sent.
     pub fn next_due_leader(
@@ -148,8 +151,8 @@ impl<'m> ReadyPartitions<'m> {
         self.queues.get()?.first_for_leader(leader.position)
     }
 
-    /// Starts a walk through a leader's partitions. No partition starves if a request cannot hold all of them, because a
-    /// queue keeps their order, and a scan starts at a random slot.
+    /// Starts a walk through a leader's partitions. No partition starves if a request cannot hold all of them: a host's queue
+    /// visits the longest waiting partition first, and a microcontroller's scan starts at a random slot.
     pub fn partitions_for(&self, brokers: &mut Brokers<'_>, leader: DueLeader) -> LeaderPartitions {
         let slot_count = brokers.topics.partition_slot_count();
         let start = match self.queues.get() {
@@ -168,7 +171,7 @@ impl<'m> ReadyPartitions<'m> {
         Some(PartitionSlot::at(index.checked_sub(walk.slot_count).unwrap_or(index)))
     }
 
-    /// Moves on from the current partition of a walk, which stops waiting for its leader.
+    /// Moves a walk to its next partition. On a host, this removes the current partition from its leader's queue.
     pub fn advance(&mut self, walk: &mut LeaderPartitions) {
         match self.queues.get_mut() {
             Some(queues) => queues.pop_for_leader(walk.leader.position),
@@ -176,7 +179,8 @@ impl<'m> ReadyPartitions<'m> {
         }
     }
 
-    /// Notes that a partition of a walk has nothing to send. If it was enqueued, it has changed, and needs another step.
+    /// Notes that a partition of a walk has nothing to send. On a host, the partition was enqueued with a batch, so it must have
+    /// changed since, and another step is requested to check it.
     pub fn on_nothing_to_send(&mut self, slot: PartitionSlot, context: &mut Context<'_>) {
         if let Some(queues) = self.queues.get_mut() {
             queues.changed.insert(slot);

@@ -20,7 +20,8 @@ pub(super) struct ReadyQueues<'m> {
     pub changed: ReadySet<'m>,
     /// The partitions whose oldest batch may have its outcome.
     pub deliverable: ReadySet<'m>,
-    /// There is room for one queue per partition, so every leader gets a queue, even an unknown one such as -1.
+    /// One queue per leader. The list has room for as many queues as there are partitions, so every leader gets a queue, even an
+    /// unknown leader such as -1.
     leaders: List<'m, LeaderQueue>,
     /// The links of all queues in `leaders`.
     leader_links: Table<'m, PartitionSlot, ReadyLink>,
@@ -107,7 +108,8 @@ impl<'m> ReadyQueues<'m> {
         self.full_scan_at
     }
 
-    /// Returns whether this step is a full scan. If so, the scan has to request all later scans again.
+    /// Forgets the requests that have ended, and returns whether this step has to check every partition. If so, all requests for
+    /// scans are cleared, and the caller has to request again each later scan that it still needs.
     pub fn take_full_scan(&mut self, sockets: &SocketPool<'_>, now: u64) -> bool {
         self.remove_ended_requests(sockets);
         let is_due = self.full_scan_at <= now;
@@ -119,7 +121,8 @@ impl<'m> ReadyQueues<'m> {
 
     // Outcomes
 
-    /// Rotates through the deliverable partitions, and drops those without an outcome.
+    /// The next partition for which `has_outcome` is true, in round-robin order. It is marked as changed, because the caller is
+    /// going to take the outcome. Partitions without an outcome are removed from `deliverable` on the way.
     pub fn next_deliverable(&mut self, has_outcome: impl Fn(PartitionSlot) -> bool) -> Option<PartitionSlot> {
         loop {
             let slot = self.deliverable.pop()?;

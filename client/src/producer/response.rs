@@ -1,7 +1,7 @@
 //! Reads Produce responses, and passes the result for each partition to the accumulator.
 //!
-//! Up to version 7, a response fits into the connection's window and is decoded whole. From version 8, it can have an error
-//! for each record, and so any size. A host reads such a response in chunks.
+//! Up to version 7, a response fits into the connection's receive window and is decoded whole. From version 8, a response can
+//! have an error for each record, so its size is unbounded. A host reads such a response in chunks.
 
 use super::accumulator::{ProducePartitionResult, RecordAccumulator};
 use super::config::ProducerConfig;
@@ -50,7 +50,8 @@ pub(super) struct PartialProduceResponse {
 }
 
 impl<'m> ProduceResponseReader<'m> {
-    /// Without the table, responses are only read whole.
+    /// Creates a reader. `responses` holds each socket's progress through a chunked response. Without it, responses are read
+    /// whole.
     pub fn new(responses: Option<PartialProduceResponses<'m>>) -> Self {
         let chunked = || Some(ChunkedProduceReader { responses: responses?, error_message: heapless::Vec::new() });
         ProduceResponseReader { chunked: HostOnly::from_option(chunked) }
@@ -69,7 +70,8 @@ impl<'m> ProduceResponseReader<'m> {
         (!message.is_empty()).then(|| message.as_slice().into())
     }
 
-    /// Reads what has arrived on a socket. A batch that a response leaves out counts as lost afterwards.
+    /// Reads the Produce responses that have arrived on a socket. If a response has no result for one of the request's batches,
+    /// that batch later counts as lost.
     #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, socket: SocketSlot) {
         while let Some((request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {

@@ -5,7 +5,7 @@
 use super::encoded_batch::{ProducerFields, sequence_after};
 use super::producer_id::ProducerIdManager;
 
-/// What the next new batch of a partition is numbered with.
+/// The producer ID, epoch and sequence number for a partition's next new batch.
 #[derive(Clone, Copy)]
 pub(super) struct SequenceState {
     producer_id: i64,
@@ -58,7 +58,8 @@ impl SequenceState {
         self.epoch = -1;
     }
 
-    /// Starts the required new epoch, and returns whether it did. If that needs another producer ID, it discards the current one.
+    /// Starts a new epoch if a reset is pending, and returns whether it did. If the reset needs another producer ID, this
+    /// discards the current ID and returns `false`, so the caller has to try again once the new ID has arrived.
     pub fn try_reset(&mut self, producer_ids: &mut ProducerIdManager) -> bool {
         let Some(reset) = self.pending_reset else { return false };
         let Some(current) = producer_ids.current() else { return false };

@@ -34,8 +34,8 @@ use crate::error::Error;
 use crate::slot::{BatchSlot, SocketSlot};
 use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
-/// Each stored batch raises a lowered batch size by this fraction, because the topic's limit may have been raised. If it
-/// has not, one batch in about 45 is refused and split.
+/// After a broker has refused a batch as too large, each stored batch raises the partition's size limit by this fraction, because
+/// the topic's limit may have been raised. If the topic's limit is unchanged, one batch in about 45 is refused and split.
 const GROWTH_DIVISOR: usize = 64;
 
 /// Why an attempt to store a batch has failed.
@@ -47,21 +47,24 @@ pub(super) enum AttemptFailure {
     Lost(Error),
 }
 
-/// The queue of one partition, and what decides which of its batches may be sent with which sequence numbers.
+/// The batch queue of one partition, and the state that decides which batch may be sent next, and with which sequence numbers.
 #[derive(Clone, Copy)]
 pub(super) struct Sequencer {
     pub queue: BatchQueue,
-    /// The size to which batches are split, after the broker has found one too large. It grows back.
+    /// The size to which batches are split. It drops when the broker refuses a batch as too large, and grows with each stored
+    /// batch.
     max_batch_len: usize,
     pub backoff: Backoff,
     /// Why the latest attempt failed.
     last_error: Option<Error>,
     sequence_state: SequenceState,
-    /// A lower bound for the timestamp of the broker's last batch, unless that batch is the head or a later one.
+    /// A lower bound for the timestamp of the last batch that the broker has stored, from which the broker counts the producer's
+    /// expiry. It does not cover the head and later batches, whose timestamps are checked separately.
     last_batch_timestamp: i64,
-    /// The offset of the last acknowledged head, or `NOT_IN_LOG` unless every later response has shown that the log contains it.
+    /// The base offset of the last acknowledged head. It becomes `NOT_IN_LOG` as soon as an acknowledgement's log start offset
+    /// fails to show that the log still contains that batch.
     last_head_offset: i64,
-    /// Whether a head has been stored in this epoch, and no attempt has failed since.
+    /// Whether a head has been stored in this epoch, and no attempt has failed since. Batches are pipelined only then.
     is_confirmed: bool,
 }
 
@@ -120,7 +123,8 @@ impl Sequencer {
             .map(SentRequest::socket)
     }
 
-    /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
+    /// Whether the broker is sure to remember the producer, no matter which of the numbered batches from `first` on it stored
+    /// last.
     fn is_remembered(pool: &BatchPool<'_>, first: BatchSlot, clock: &ExpiryClock) -> bool {
         find_sent(pool, Some(first), &|batch| clock.has_expired(batch)).is_none()
     }
@@ -131,13 +135,14 @@ impl Sequencer {
         if pool[head].is_in_doubt() {
             is_numbered && Self::is_remembered(pool, head, clock)
         } else {
-            // Only a broker that forgot the producer too early lets a later batch pass.
+            // If a later batch is already stored, sending the head would reorder them. That happens only if the broker forgot the
+            // producer too early.
             !(is_numbered && find_sent(pool, Some(head), &ProducerBatch::is_stored).is_some())
         }
     }
 
-    /// Shortens the idle head to a probe if it is in doubt and exceeds `limit`, unless the probe's own timestamps are too old
-    /// to repeat it.
+    /// Shortens the idle head to a probe if the head is in doubt and exceeds `limit`. The head stays whole if the probe's records
+    /// are so old that a broker would forget the producer after storing them.
     pub fn probe_if_above(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, limit: usize, clock: &ExpiryClock) {
         let (batch, memory) = pool.with_memory(head);
         if !batch.needs_probe(limit) {
@@ -151,13 +156,15 @@ impl Sequencer {
         }
     }
 
-    /// Notes records that may be the broker's last batch, although they may no longer be the head when that matters.
+    /// Lowers `last_batch_timestamp` to cover a batch that the broker may have stored last. The batch may no longer be the head
+    /// when the producer's expiry is checked.
     fn note_possibly_stored(&mut self, batch: &ProducerBatch) {
         self.last_batch_timestamp = self.last_batch_timestamp.min(batch.broker_timestamp().unwrap_or(i64::MIN));
     }
 
-    /// Gives up the batches that await the idle head, once the broker may have forgotten the producer and would accept the
-    /// head after a gap. Returns whether there were any.
+    /// Gives up the batches that await the idle head's acknowledgement, if the broker may have forgotten the producer. Such a
+    /// broker would accept the head even after a gap, so its acknowledgement would prove nothing. Returns whether any batch was
+    /// given up.
     pub fn expire_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, clock: &ExpiryClock) -> bool {
         if !clock.is_expired(self.last_batch_timestamp) {
             return false;
@@ -181,7 +188,8 @@ impl Sequencer {
         earlier.find(|(_, batch)| batch.awaits_successor()).map(|(slot, _)| slot)
     }
 
-    /// Starts a new epoch if one is needed and the idle head is not in doubt.
+    /// Starts a new epoch if one is needed, and clears the old sequence numbers of the batches. It first checks whether the
+    /// head's timestamps are so old that rule 5 requires a new producer ID. Does nothing while the idle head is in doubt.
     pub fn reset_sequence_if_needed(
         &mut self,
         pool: &mut BatchPool<'_>,
@@ -215,11 +223,12 @@ impl Sequencer {
         }
     }
 
-    /// Clears the doubts about later batches if the head leaves a gap for certain. A broker refuses every batch after a gap.
+    /// If the head is certainly not stored, marks the later batches as not stored either. The head's sequence numbers are then a
+    /// gap, and a broker refuses every batch after a gap.
     fn clear_doubts_after_gap(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) {
         let batch = &pool[head];
         let is_gap = batch.sequence().is_some() && batch.is_queued() && !batch.is_in_doubt();
-        // A broker that forgot the producer too early lets a later batch pass, and then expects other numbers.
+        // A broker that forgot the producer too early accepts a later batch despite the gap, and then refuses the head's numbers.
         let may_be_overtaken = find_sent(pool, Some(head), &ProducerBatch::is_stored).is_some()
             || self.last_error.is_some_and(is_sequence_mismatch);
         if is_gap && !may_be_overtaken && find_sent(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
@@ -303,7 +312,8 @@ impl Sequencer {
         self.sequence_state.producer_fields(sequence)
     }
 
-    /// Handles an acknowledgement. An offset that the response does not tell is -1.
+    /// Marks an acknowledged batch as stored. If it is the head, this also gives an outcome to the batches that await it. Either
+    /// offset is -1 if the response does not include it.
     pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: i64, log_start_offset: i64) {
         let is_head = self.head(pool) == Some(slot);
         pool[slot].on_stored((base_offset >= 0).then_some(base_offset));
@@ -321,7 +331,8 @@ impl Sequencer {
         self.last_head_offset = base_offset.max(NOT_IN_LOG);
     }
 
-    /// Handles an acknowledgement that covers all earlier batches.
+    /// Confirms the batches that await the acknowledged batch `stored`. Unless a new epoch is pending, this also ends the backoff
+    /// and allows pipelining.
     fn confirm_up_to(&mut self, pool: &mut BatchPool<'_>, stored: BatchSlot) {
         while let Some(slot) = self.oldest_awaiting(pool, stored) {
             pool[slot].confirm();
@@ -337,7 +348,8 @@ impl Sequencer {
         self.clear_failure();
     }
 
-    /// Lets the next batch decide the outcome of a head that the broker does not recognize. Returns whether that is possible.
+    /// Makes a head that the broker does not recognize await its successor, as rule 8 describes. Returns `false` if the successor
+    /// cannot confirm the head.
     fn defer_to_successor(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) -> bool {
         let batch = pool[head];
         let Some(next) = pool.next(head).filter(|next| batch.can_be_confirmed_by(&pool[*next])) else { return false };
@@ -387,7 +399,8 @@ impl Sequencer {
         }
     }
 
-    /// Splits, renumbers or gives up a head that the broker would refuse again as it is.
+    /// Handles an error that the broker would return again for the same head. Depending on the error, the head is split,
+    /// renumbered, restored after its probe, left to await its successor, or given up.
     fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, broker_error: BrokerError) {
         let error = broker_error.error();
         let (batch, memory) = pool.with_memory(head);
@@ -431,7 +444,8 @@ impl Sequencer {
     }
 }
 
-/// Searches only the batches from `head` on that can have been sent, because a queue may hold thousands more.
+/// Finds a matching batch among the `MAX_IN_FLIGHT` batches from `head` on. Only those can have been sent, and a queue may hold
+/// thousands more.
 #[cfg_attr(not(target_os = "none"), inline(always))]
 fn find_sent<'p>(
     pool: &'p BatchPool<'_>,
@@ -441,7 +455,7 @@ fn find_sent<'p>(
     pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, batch)| batch).find(|batch| matches(batch))
 }
 
-/// Changes the batches from `head` on that can have been sent.
+/// Calls `change` for the `MAX_IN_FLIGHT` batches from `head` on, which are the only ones that can have been sent.
 fn for_each_sent(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dyn Fn(&mut ProducerBatch)) {
     let mut next = Some(head);
     for _ in 0..MAX_IN_FLIGHT {
@@ -468,7 +482,7 @@ fn is_sequence_mismatch(error: Error) -> bool {
 ///
 /// `KAFKA_STORAGE_ERROR` can interrupt an append.
 fn is_returned_before_append(code: ErrorCode, acks: Acks) -> bool {
-    // These also end a request that has been appended and waits for the replicas.
+    // With `acks=all`, a broker also returns these errors after appending, while the request waits for the replicas.
     if matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
         return acks == Acks::Leader;
     }

@@ -26,7 +26,8 @@ use kafka_view::records::RecordBatch;
 
 /// A sans-IO producer. Drive it as a [`Machine`], and take each [`delivery`](Self::delivery).
 pub struct Producer<'m> {
-    /// Whether a `flush` is waiting. A late step is then caused by the network, and not by the application.
+    /// Whether the application is waiting in a `flush`. If a step comes late during a flush, the network has delayed it and not
+    /// the application, so the delivery timeouts are not restarted.
     is_awaited: bool,
     accumulator: RecordAccumulator<'m>,
     partitioner: Partitioner<'m>,
@@ -67,13 +68,14 @@ impl<'m> Producer<'m> {
         }
         let Producer { cluster, accumulator, partitioner, .. } = self;
         let brokers = &mut cluster.brokers;
-        // In an outage, the queued batches may have left no slot for records that wait for metadata.
+        // Expiring a partition count makes new records wait for metadata, in a batch of their own. In an outage, the queued
+        // batches may have left no slot for such a batch, so the counts stay valid while batches are queued and a refresh runs.
         if accumulator.pool.is_empty() || !brokers.is_refreshing_metadata() {
             brokers.expire_partition_counts(now.uptime());
         }
         let to = partitioner.destination(brokers, accumulator, record.topic, record.partition, record.key)?;
         let info = RecordInfo { id: record.id, timestamp, content_len: record.content_len() };
-        // The usual case skips the checks for memory.
+        // Usually the record fits into an open batch, and no memory has to be allocated.
         if let Some((batch, limit)) = partitioner.open_batch(accumulator, to) {
             let is_appended = try_append(&mut accumulator.pool, batch, limit, &info, record);
             if is_appended {
@@ -94,8 +96,8 @@ impl<'m> Producer<'m> {
         Ok(())
     }
 
-    /// Accepts a finished batch, which may be compressed. The producer replaces its base offset and producer fields.
-    /// It is never split, and its delivery has the one `id`.
+    /// Accepts a finished batch, which is one that the application has encoded and perhaps compressed. The producer replaces its
+    /// base offset and producer fields. The batch is never split, and its delivery reports the single `id` for all records.
     ///
     /// # Errors
     ///
@@ -125,9 +127,10 @@ impl<'m> Producer<'m> {
         self.accumulator.flush();
     }
 
-    /// The next outcome. Those of a partition come in the order of its records.
+    /// The next outcome. A partition's outcomes come in the order of its records.
     ///
-    /// Records keep their memory until it is taken. After a failure or a split, their partition also waits for that.
+    /// Records keep their memory until their delivery is taken. After a batch has failed or has been split, its partition also
+    /// sends nothing more until the delivery is taken.
     pub fn delivery(&mut self) -> Option<Delivery<'_, 'm>> {
         let Producer { cluster, accumulator, partitioner, .. } = self;
         let brokers = &mut cluster.brokers;
@@ -187,7 +190,7 @@ impl<'m> Producer<'m> {
         now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now()
     }
 
-    /// Says whether a `flush` is waiting. A late step is then caused by the network, and not by the application.
+    /// Sets whether the application is waiting in a `flush`. During a flush, a late step does not restart the delivery timeouts.
     pub(crate) fn set_flush_waiting(&mut self, is_awaited: bool) {
         self.is_awaited = is_awaited;
     }
@@ -204,7 +207,8 @@ impl<'m> Producer<'m> {
 }
 
 impl Producer<'_> {
-    /// Restarts each batch's delivery timeout, once, if the application has not driven the producer for half of that time.
+    /// Restarts the delivery timeouts if the application is more than half a timeout late in driving the producer. Each batch's
+    /// timeout is restarted at most once.
     fn restart_delivery_timeouts(&mut self, now: u64) {
         let half_timeout = u64::from(self.accumulator.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
         if !self.is_awaited
@@ -216,7 +220,7 @@ impl Producer<'_> {
     }
 }
 
-/// The number of records in a batch from the application, unless a producer must not send that batch.
+/// The number of records in a batch that the application has encoded, or `None` if a producer must not send the batch.
 fn count_records(batch: &RecordBatch<'_>) -> Option<usize> {
     let is_plain = !batch.is_transactional() && !batch.is_control() && !matches!(batch.codec(), Codec::Unknown(_));
     let count = batch.records_count()?;

@@ -1,7 +1,7 @@
 //! Chooses the partition for records without a key.
 //!
-//! Records stick to one partition until its batch is closed, or until the partition becomes unhealthy. The batches of a slow
-//! leader stay open longest, so switching only when a batch closes would give that leader the most records (KIP-794).
+//! Records stick to one partition until its batch is closed, or until the partition becomes unhealthy. The second condition is
+//! needed because the batches of a slow leader stay open longest, which would give that leader the most records (KIP-794).
 
 use super::accumulator::RecordAccumulator;
 use crate::cluster::{Brokers, ConnectionKind};
@@ -10,7 +10,8 @@ use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
 
-/// In a larger topic, only this many partitions are compared, starting with the next one, unless none of them is acceptable.
+/// In a topic with more partitions than this, only a sample of this many is compared, starting at the partition whose turn is
+/// next. All partitions are compared if none in the sample is acceptable.
 const SAMPLE_LEN: usize = 16;
 
 /// The most batches of one partition that count towards its load.
@@ -23,7 +24,8 @@ pub(super) struct StickyPartitioner {
     index: i32,
     /// The low bits of the uptime at which the partition's health was last checked.
     checked_at: u16,
-    /// Whether the partition was chosen in place of an unhealthy one. Starting its first batch must not skip its turn.
+    /// Whether the partition was chosen in place of an unhealthy one. Starting a batch causes another switch, which then begins
+    /// its search at this partition, so that the partition does not lose its turn.
     is_substitute: bool,
 }
 
@@ -59,7 +61,7 @@ struct PartitionLoad {
     needs_new_batch: bool,
 }
 
-/// What all candidates of one choice are judged by.
+/// Compares a topic's partitions for one switch of the sticky partition.
 struct PartitionRanking<'a, 'b, 'm> {
     brokers: &'a Brokers<'b>,
     accumulator: &'a RecordAccumulator<'m>,
@@ -91,7 +93,7 @@ impl StickyPartitioner {
         Some(self.index)
     }
 
-    /// Moves to the next of the topic's best partitions.
+    /// Switches to the partition with the lowest cost, and returns it. Partitions of equal cost take turns.
     pub fn switch_partition(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -107,7 +109,7 @@ impl StickyPartitioner {
         };
         self.is_substitute = false;
         let first_candidate = next.checked_rem(count)?;
-        // If no partition of the topic has a slot, this one gets a slot.
+        // This choice remains if none of the topic's partitions has a slot, so that none can be ranked. It then gets a slot.
         self.index = first_candidate.try_into().ok()?;
 
         let pool = &accumulator.pool;
@@ -115,7 +117,8 @@ impl StickyPartitioner {
             brokers,
             accumulator,
             first_candidate,
-            // The first choice ignores the connection, or a whole fleet would stay with its bootstrap broker.
+            // The first choice ignores which broker is connected. Otherwise all devices of a fleet would send to their bootstrap
+            // broker.
             avoids_reconnects: brokers.sockets.len() == 1 && previous.is_some(),
             are_batch_slots_scarce: count >= pool.capacity() && pool.len() >= pool.capacity() / 2,
         };
@@ -125,7 +128,8 @@ impl StickyPartitioner {
         Some(self.index)
     }
 
-    /// Leaves the partition if a healthier one exists. An unhealthy partition cannot send its batch, so it would not close.
+    /// Switches to a healthier partition, if there is one. An unhealthy partition cannot send its batch, so the batch would stay
+    /// open and keep attracting records.
     #[inline(never)]
     fn switch_if_unhealthy(
         &mut self,
@@ -194,7 +198,8 @@ impl PartitionRanking<'_, '_, '_> {
         let partition = &brokers.topics[slot];
         let is_pool_full = accumulator.pool.len() >= accumulator.pool.capacity();
         let health = PartitionHealth::of(brokers, accumulator, slot);
-        // A silent leader must not get a scarce batch slot for each of its partitions, so they share their load.
+        // An unresponsive leader must not get a scarce batch slot for each of its partitions. So each partition counts the closed
+        // batches of all partitions with the same leader.
         let load = if self.are_batch_slots_scarce && health == PartitionHealth::Good {
             let siblings = brokers.topics.partitions_led_by(partition.leader);
             let closed_batches = siblings.map(|(slot, _)| PartitionLoad::of(accumulator, slot).closed_batches).sum();

@@ -1,7 +1,7 @@
 //! Limits the size of Produce requests to what the network link has proven to carry.
 //!
 //! A modem or tunnel accepts a request at once and sends it slowly, so only a response shows what the link carries. A request
-//! that takes longer than the timeout, or than the time between two breaks, would never arrive.
+//! never arrives if its transfer takes longer than the timeout, or than the time between two *breaks* of the connection.
 //!
 //! The window limits the size of a request. It starts small, and grows to what the link carries in the *target time*, which is
 //! a fraction of the request timeout and of the time between two breaks. It shrinks when a request is lost, or when the link
@@ -12,13 +12,15 @@ use crate::error::Error;
 /// The first window. A link of 64 kbit/s carries it in four seconds.
 const INITIAL_LEN: u32 = 32 << 10;
 
-/// The largest window after a timeout. Slow responses never shrink it below this, because the broker may be the cause.
+/// After a timeout, the window is at most this large. Slow responses alone never shrink the window below this size, because the
+/// broker and not the link may be slow.
 const RESTART_LEN: u32 = 16 << 10;
 
 /// The smallest window, and the size of a probe.
 pub(super) const MIN_LEN: usize = 1 << 10;
 
-/// The window grows to at most this multiple of what has been answered, because a link may let a short burst pass quickly.
+/// A response grows the window to at most this multiple of the bytes that were acknowledged while its request was in flight. A
+/// link may let a short burst pass quickly, so a small request proves little about a large one.
 const GROWTH: u32 = 64;
 const GROWTH_AFTER_LOSS: u32 = 4;
 
@@ -27,7 +29,7 @@ const TARGETS_PER_TIMEOUT: u32 = 4;
 const TARGETS_PER_BREAK: u32 = 5;
 const MIN_TARGET_MS: u32 = 1000;
 
-/// A response that takes this multiple of the fastest has waited behind other requests.
+/// A request whose response takes this many times as long as the fastest response has waited in a queue.
 const QUEUEING_FACTOR: u32 = 3;
 
 /// The adaptive limit for the size of a request. Sizes count the bytes of batches before compression.
@@ -85,7 +87,8 @@ impl SendWindow {
         self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_LEN)
     }
 
-    /// The extra timeout for a request that exceeds the window. It is at most 1 ms per byte, which suits a link of 8 kbit/s.
+    /// The extra timeout for a request that exceeds the window, once the link has been slow. It is at most 1 ms per byte, which
+    /// suits a link of 8 kbit/s.
     pub fn extra_time_ms(&self, request_len: usize) -> u32 {
         if !self.has_been_slow || request_len <= self.len() {
             return 0;
@@ -122,7 +125,8 @@ impl SendWindow {
         let was_alone = carried_len <= self.len.max(saturate(MIN_LEN as u64));
         let is_near_fastest = response_ms - self.fastest_response_ms <= response_ms / 4;
         if was_alone && is_near_fastest {
-            // No smaller request has been much faster, so the time may be the broker's. A larger request will tell.
+            // No smaller request has been much faster, so the broker and not the link may account for the response time. Grow the
+            // window by half, so that a larger request shows which of them it is.
             self.len = self.len.max(carried_len.saturating_add(carried_len / 2));
         } else if response_ms / 2 > target_ms {
             self.len = self.len.min(RESTART_LEN);
@@ -170,7 +174,7 @@ impl SendSnapshot {
     }
 }
 
-/// About `value * numerator / denominator`, without the division of 64 bits that a microcontroller lacks.
+/// About `value * numerator / denominator`. It avoids 64-bit division, for which a microcontroller has no instruction.
 fn scale(value: u32, numerator: u32, denominator: u32) -> u32 {
     let sixty_fourths = numerator.saturating_mul(64).checked_div(denominator).unwrap_or(u32::MAX);
     (value / 8).saturating_mul(sixty_fourths) / 8

@@ -7,11 +7,12 @@ use std::format;
 use std::string::String;
 use std::vec::Vec;
 
-/// Only librdkafka has these keys, and its files have no escapes.
+/// The keys in whose values a backslash is an ordinary character. Only librdkafka has these keys, and its files have no escapes.
 const KEYS_WITHOUT_ESCAPES: [keys::PropertyKey; 5] =
     [keys::USERNAME, keys::PASSWORD, keys::CA_FILE, keys::CERTIFICATE_FILE, keys::KEY_FILE];
 
-/// Reads UTF-16 with a byte order mark, UTF-8, or else Latin-1, which is Java's default.
+/// Decodes a file as UTF-16 if it starts with a UTF-16 byte order mark. Otherwise tries UTF-8, and falls back to Latin-1, which
+/// is Java's default.
 pub(super) fn decode(bytes: &[u8]) -> String {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         String::from_utf16_lossy(&Vec::from_iter(bytes.chunks(2).filter_map(|pair| pair.try_into().ok()).map(unit)))
@@ -50,7 +51,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
                 return Err(PropertyError::without_key(format!("line {number} {problem}")));
             }
             Err(error) => {
-                // The parser also looks for escapes in comments, unlike Java.
+                // Unlike Java, the parser also rejects invalid escapes in comments. Such errors are ignored.
                 let number = error.line_number().unwrap_or(1);
                 let line = lines.get(number.saturating_sub(1));
                 let is_comment = line.is_some_and(|line| line.trim_start().starts_with(['#', '!']));
@@ -65,7 +66,8 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
 
 /// Whether a line looks like a property.
 ///
-/// Any other line may be the rest of a password or of a PEM key, which must not be reported as an unsupported key.
+/// A line that does not may be the continuation of a password or a PEM key. Treating it as an unsupported key would leak that
+/// secret into warnings and errors.
 fn is_property(key: &str, value: &str) -> bool {
     let is_name = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');

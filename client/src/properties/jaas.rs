@@ -53,7 +53,7 @@ impl JaasConfig {
     }
 }
 
-/// Returns `None` if a quoted string does not end.
+/// Splits a JAAS configuration into tokens. Returns `None` if a quoted string has no closing quote.
 fn tokenize(text: &str) -> Option<Vec<JaasToken>> {
     let mut chars = text.chars().peekable();
     let mut tokens = Vec::new();

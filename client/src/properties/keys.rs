@@ -1,6 +1,6 @@
 //! The supported keys, each with its names in the Java client and in librdkafka.
 
-/// The names of one setting. Java's comes first, if it has one.
+/// All names of one setting. If the Java client has the setting, its name comes first.
 pub(super) type PropertyKey = &'static [&'static str];
 
 /// Declares a constant for each key, and one for the list of them all.
@@ -83,7 +83,7 @@ pub(super) fn find(name: &str) -> Option<PropertyKey> {
 pub(super) const NAMES_AND_PATHS: [PropertyKey; 10] =
     [CLIENT_ID, GROUP, TRANSACTIONAL_ID, ASSIGNOR, USERNAME, CA_FILE, TRUSTSTORE, CERTIFICATE_FILE, KEY_FILE, KEYSTORE];
 
-/// Whether `#` can be part of a key's value, and so starts no comment.
+/// Whether `#` can be part of this property's value, so that it does not start a comment.
 pub(super) fn is_free_text(name: &str) -> bool {
     let secrets_and_pem = [JAAS, PASSWORD, CA_PEM, CERTIFICATE_PEM, KEY_PEM];
     name.ends_with(".password") || NAMES_AND_PATHS.iter().chain(&secrets_and_pem).any(|key| key.contains(&name))
@@ -94,12 +94,12 @@ pub(super) fn is_about_security(name: &str, value: &str) -> bool {
     const WORDS: [&str; 9] =
         ["security", "sasl", "ssl", "tls", "jaas", "username", "password", "keystore", "truststore"];
     let name = name.to_ascii_lowercase();
-    // Consoles add the settings for a schema registry to the same file.
+    // The web consoles of Kafka providers put the settings for a schema registry into the same file.
     if name.starts_with("schema.registry.") {
         return false;
     }
     let has_security_word = name.split(['.', '_', '-']).any(|word| WORDS.contains(&word));
-    // Such a value reveals a misspelled `security.protocol`.
+    // A protocol name as the value suggests that the key is a misspelled `security.protocol`.
     let has_protocol_value =
         ["SSL", "SASL_SSL", "SASL_PLAINTEXT"].iter().any(|protocol| value.eq_ignore_ascii_case(protocol));
     has_security_word || name.starts_with("config.providers") || has_protocol_value

@@ -1,4 +1,4 @@
-//! The list of keys and values, with lookup under any name of a key, and parsers for the types of values.
+//! Stores the properties, looks a setting up under any of its names, and parses values such as numbers and booleans.
 
 use super::error::PropertyError;
 use super::keys::{self, PropertyKey};
@@ -45,7 +45,7 @@ impl PropertyPairs {
         self.iter().filter(|pair| key.contains(&pair.name))
     }
 
-    /// The last value, unless it is empty.
+    /// The last pair that has any name of this key. Returns `None` if there is no such pair, or if its value is empty.
     pub fn get(&self, key: PropertyKey) -> Option<PropertyPair<'_>> {
         self.all(key).last().filter(|pair| !pair.value.is_empty())
     }
@@ -67,7 +67,7 @@ impl PropertyPairs {
         Ok(())
     }
 
-    /// If the key has a value, checks it. This is for keys that change no setting.
+    /// If the key has a value, passes the pair to `check`. This is for keys that are only validated, and change no setting.
     pub fn validate<'a>(
         &'a self,
         key: PropertyKey,
@@ -86,7 +86,7 @@ impl PropertyPair<'_> {
         }
     }
 
-    /// What to tell the author of this verbatim pair, if its value seems to end in a comment.
+    /// Returns a warning if the value seems to end in a comment. Call it on a pair whose comment has not been removed.
     pub fn comment_warning(self) -> Option<&'static str> {
         let key = keys::find(self.name)?;
         let has_word_with_hash = self.value.split_whitespace().any(|word| word.starts_with('#'));
@@ -111,7 +111,7 @@ impl PropertyPair<'_> {
         self.number().ok().filter(|number| *number > 0).ok_or_else(|| self.error("must be a positive whole number"))
     }
 
-    /// Parses a time, or `None` if it is turned off: with -1 in Java, and with 0 or -1 in librdkafka.
+    /// Parses a time limit. Returns `None` for the values that turn a limit off: -1 in Java, and 0 or -1 in librdkafka.
     pub fn optional_limit(self) -> Result<Option<u32>, PropertyError> {
         if matches!(self.value, "-1" | "0") { Ok(None) } else { self.number().map(Some) }
     }

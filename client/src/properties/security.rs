@@ -36,7 +36,7 @@ const ONLY_PEM: &str = "only PEM files without a password are supported; convert
 /// Creates a [`Sasl`] from a user name and a password.
 type PasswordSaslConstructor = for<'a> fn(&'a str, &'a str) -> Sasl<'a>;
 
-/// What a value of `sasl.mechanism` stands for.
+/// Describes one supported value of `sasl.mechanism`.
 #[derive(Clone, Copy)]
 struct SaslMechanismInfo {
     /// The class that `sasl.jaas.config` has to name.
@@ -51,7 +51,7 @@ impl SaslMechanismInfo {
     }
 }
 
-/// What a value of `security.protocol` stands for.
+/// Describes one value of `security.protocol`.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct SecurityProtocol {
     has_tls: bool,
@@ -101,7 +101,8 @@ impl SecuritySettings {
         }
     }
 
-    /// Reads the certificates and the key.
+    /// Builds the TLS settings from the CA certificates and, for mTLS, the client's certificate and key. Returns `None` if the
+    /// protocol does not use TLS.
     pub fn tls(&self, pairs: &PropertyPairs) -> Result<Option<Tls>, PropertyError> {
         if !self.has_tls {
             return Ok(None);
@@ -129,7 +130,7 @@ impl SecuritySettings {
     }
 }
 
-/// Fails if any of `unused` has a value, although the protocol is not the `needed` one.
+/// Fails if any key in `unused` has a value. `needed` names the protocols that would use these keys, for the error message.
 fn refuse_unused(pairs: &PropertyPairs, unused: &[PropertyKey], needed: &str) -> Result<(), PropertyError> {
     match unused.iter().find_map(|key| pairs.get(key)) {
         Some(pair) => Err(pair.error(format!("has no effect unless security.protocol is {needed}"))),
@@ -166,7 +167,7 @@ fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     if let Some(pair) = pairs.get(keys::VERIFICATION).filter(|pair| pair.boolean() != Ok(true)) {
         return Err(pair.error(message));
     }
-    // Each of these lets Java fall back to TLS 1.2, as this client does.
+    // With each of these values, the Java client can fall back to TLS 1.2, as this client does.
     pairs.validate(keys::TLS_PROTOCOL, |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;
     if let Some(pair) = pairs.get(keys::TLS_VERSIONS) {
         if !pair.value.split(',').any(|version| version.trim() == "TLSv1.2") {
@@ -181,10 +182,11 @@ fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     Ok(())
 }
 
-/// The bootstrap list, and the protocol that it and `security.protocol` agree on.
+/// Returns the bootstrap list without prefixes such as `SSL://`, and the security protocol. Fails unless all prefixes and
+/// `security.protocol` name the same protocol.
 fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), PropertyError> {
     let list = pairs.require(keys::SERVERS)?;
-    // An empty protocol is an error: it comes from a variable that was not set, and does not ask for plaintext.
+    // An empty protocol is an error. It probably comes from a variable that was not set, so it must not select plaintext.
     let mut protocol = pairs.all(keys::PROTOCOL).last().map(|pair| pair.one_of(&PROTOCOLS)).transpose()?;
     let mut servers = Vec::new();
     for entry in list.value.split(',').flat_map(str::split_whitespace) {
@@ -232,7 +234,7 @@ fn parse_credentials(pairs: &PropertyPairs) -> Result<ConfiguredLogin, PropertyE
     }
 }
 
-/// The user name or password from its own key or from `sasl.jaas.config`. If both have it, they must agree.
+/// Takes a user name or password from its own property or from `sasl.jaas.config`. Fails if the two give different values.
 fn merge_credential(pair: Option<PropertyPair<'_>>, in_jaas: Option<String>) -> Result<Option<String>, PropertyError> {
     let in_jaas = in_jaas.filter(|value| !value.is_empty());
     match (pair, in_jaas) {

@@ -46,7 +46,7 @@ const RESETS: [(&str, Reset); 8] = [
     ("error", Reset::Fail),
 ];
 
-/// The settings of a Java or librdkafka client, from a file or from pairs. They give a network and a configuration.
+/// The settings of a Java or librdkafka client, from a file or from key-value pairs. They build a network and a configuration.
 ///
 /// ```
 /// use kafka_view_client::{Properties, owned::Producer};
@@ -56,9 +56,10 @@ const RESETS: [(&str, Reset); 8] = [
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// Take both from the same properties: the network has TLS, and the configuration has the login. A key that is not given
-/// keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored, unless it is about security.
-/// `Debug` shows no values.
+/// Build the network and the configuration from the same properties, because the network gets the TLS settings, and the
+/// configuration gets the SASL settings. A key that is not given keeps the default of this crate. An
+/// [unsupported](Self::unsupported) key is ignored, unless it is about security, in which case it is an error. `Debug` shows no
+/// values.
 #[derive(Clone, Default)]
 pub struct Properties {
     pairs: PropertyPairs,
@@ -68,7 +69,7 @@ pub struct Properties {
 }
 
 impl Properties {
-    /// No properties.
+    /// Creates an empty set of properties.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -85,7 +86,8 @@ impl Properties {
         Self::parse(&text).map_err(|error| PropertyError::without_key(format!("{}: {error}", path.display())))
     }
 
-    /// Reads Java's format for properties. In librdkafka's keys for credentials and paths, a backslash is no escape.
+    /// Parses text in Java's properties format. In the values of librdkafka's keys for credentials and paths, a backslash is an
+    /// ordinary character.
     ///
     /// `#` after a value starts a comment, except in names, paths, credentials and PEM text.
     ///
@@ -96,7 +98,7 @@ impl Properties {
         file::parse(text).map(Self::from_iter)
     }
 
-    /// Sets a property. It replaces an earlier value, also one under the other client's name.
+    /// Sets a property. This replaces any earlier value, whether it was given under Java's or librdkafka's name for the setting.
     #[must_use]
     pub fn with(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
         self.pairs.remove(key.as_ref());
@@ -117,13 +119,14 @@ impl Properties {
         Properties { tokens: Some(Arc::new(tokens)), ..self }
     }
 
-    /// The last value under exactly this name, for a key of your own.
+    /// Returns the last value that was given under exactly this name. Use it to read your application's own keys.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
         self.pairs.verbatim().filter(|pair| pair.name == key).last().map(|pair| pair.value)
     }
 
-    /// The keys that no client of this crate has. With the feature `log`, their first use also logs a warning.
+    /// The given keys that no client of this crate supports. With the feature `log`, the first use of the properties also logs a
+    /// warning for each.
     pub fn unsupported(&self) -> impl Iterator<Item = &str> {
         self.pairs.iter().map(|pair| pair.name).filter(|name| keys::find(name).is_none())
     }
@@ -153,7 +156,7 @@ impl Properties {
 
 /// Networks.
 impl Properties {
-    /// The settings for TLS, if the protocol has it. Each call reads the certificates and the key.
+    /// The TLS settings, or `None` if the security protocol does not use TLS. Each call reads the certificates and the key.
     ///
     /// # Errors
     ///
@@ -162,7 +165,7 @@ impl Properties {
         self.security()?.tls(&self.pairs)
     }
 
-    /// A network for blocking clients, with TLS if the protocol has it.
+    /// A network for blocking clients, with TLS if the security protocol uses it.
     ///
     /// # Errors
     ///
@@ -171,7 +174,7 @@ impl Properties {
         Ok(StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
     }
 
-    /// A network for async clients, with TLS if the protocol has it.
+    /// A network for async clients, with TLS if the security protocol uses it.
     ///
     /// # Errors
     ///
@@ -182,7 +185,7 @@ impl Properties {
     }
 }
 
-/// Configurations. Each ignores the keys that only the others have.
+/// Configurations. Each method ignores the keys that apply only to other kinds of client.
 impl Properties {
     /// The configuration that all clients share.
     ///
@@ -212,7 +215,8 @@ impl Properties {
         Ok(config)
     }
 
-    /// The configuration of a producer. As in Java, `acks=1` turns idempotence off unless that is given.
+    /// The configuration of a producer. As in Java, `acks=1` turns idempotence off, unless `enable.idempotence` is given. Asking
+    /// for both `acks=1` and idempotence is an error.
     ///
     /// # Errors
     ///
@@ -227,7 +231,7 @@ impl Properties {
             true if config.acks != Acks::All => Err(pair.error("needs acks=all")),
             is_idempotent => Ok(is_idempotent),
         })?;
-        // librdkafka allows a fraction.
+        // librdkafka allows fractions of a millisecond, which are rounded down here.
         pairs.read(keys::LINGER, &mut config.linger_ms, |pair| {
             let whole = pair.value.split_once('.').filter(|(_, rest)| rest.bytes().all(|byte| byte.is_ascii_digit()));
             PropertyPair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
@@ -292,7 +296,7 @@ impl Properties {
             pairs.validate(keys::AUTO_COMMIT_INTERVAL, |pair| pair.number().map(drop))?;
             config.auto_commit_ms = None;
         } else {
-            // An interval of 0 means always in Java, and never in librdkafka.
+            // An interval of 0 is refused, because it means "always commit" in Java, and "never commit" in librdkafka.
             pairs.read(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| pair.positive().map(Some))?;
         }
         Ok(config)
@@ -302,7 +306,8 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// The errors of [`client`](Self::client), the group is missing, or the properties have a setting that belongs to the group.
+    /// The errors of [`client`](Self::client), `group.id` is missing, or the properties contain a setting that must be configured
+    /// on the share group itself, such as `auto.offset.reset`.
     pub fn share<'a>(&'a self, topics: &'a [&'a str]) -> Result<ShareConfig<'a>, PropertyError> {
         let client = self.client()?;
         let pairs = &self.pairs;
@@ -317,7 +322,8 @@ impl Properties {
     }
 }
 
-/// Like the lines of a file: the last value counts, and a security setting must not have two.
+/// Treats the pairs like the lines of a file. The last value of a key counts, but a security setting must not have two different
+/// values.
 impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Properties {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut properties = Self::new();

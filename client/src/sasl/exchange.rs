@@ -17,7 +17,8 @@ pub trait TokenSource: Sync {
         &[]
     }
 
-    /// A source of the same tokens that an owned client can keep. A `&str` and an `Arc` have one.
+    /// Returns an owned source of the same tokens, for an owned client to keep. The default returns `None`. The implementations
+    /// for `&str` and `Arc` return a source.
     #[cfg(feature = "alloc")]
     fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
         None
@@ -76,13 +77,14 @@ pub(super) struct SaslCredentials<'a> {
 /// Whether a login goes on after a challenge.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum SaslProgress {
-    /// An answer was written.
+    /// An answer was written, and has to be sent to the broker.
     Send,
     /// The login has succeeded.
     Done,
 }
 
-/// The state of a connection's logins.
+/// The SASL state of one connection: the progress of the current login, and what SCRAM needs to derive a new nonce for each
+/// login.
 #[cfg_attr(not(feature = "scram"), expect(dead_code))]
 pub(crate) struct SaslExchange {
     /// The number of messages sent in this login.

@@ -1,4 +1,4 @@
-//! OAUTHBEARER (RFC 7628). The client sends its token in one message, and an empty answer means success.
+//! OAUTHBEARER (RFC 7628). The client sends its token in one message, and an empty answer from the broker means success.
 
 use super::exchange::{SaslCredentials, SaslExchange, SaslProgress};
 use crate::bytes::SliceWriter;
@@ -15,7 +15,7 @@ pub(super) fn respond(
     match (exchange.messages_sent, challenge) {
         (0, _) => write_token(credentials, out)?,
         (1, []) => return Ok(SaslProgress::Done),
-        // A challenge describes an error. The broker fails the login once the client has acknowledged it.
+        // A challenge that is not empty describes an error. The client acknowledges it, and the broker then fails the login.
         (1, _) => {}
         _ => return Err(AuthError::Rejected),
     }

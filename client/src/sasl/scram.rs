@@ -1,7 +1,8 @@
 //! SCRAM (RFC 5802, RFC 7677), without channel binding, which Kafka lacks.
 //!
 //! The messages are client-first, server-first, client-final with the client's proof, and server-final with the server's
-//! signature. Between them, only the expected signature is kept: the nonce is derived again from the connection's seed.
+//! signature. Between messages, the client stores only the signature that it expects. It does not store the nonce, but derives it
+//! again from the connection's seed and the number of the login.
 
 use super::exchange::{SaslCredentials, SaslExchange, SaslProgress, SaslRespondFn};
 use crate::bytes::{SliceWriter, copy, parse_decimal};
@@ -16,8 +17,8 @@ use sha2::{Sha256, Sha512};
 pub(super) const SHA_256: SaslRespondFn = respond::<Sha256, Hmac<Sha256>>;
 pub(super) const SHA_512: SaslRespondFn = respond::<Sha512, Hmac<Sha512>>;
 
-/// The accepted PBKDF2 iterations. With fewer, a false broker could find the password from the proof. With more, it could
-/// stall the client.
+/// The PBKDF2 iteration counts that the client accepts. With fewer iterations, a fake broker could brute-force the password from
+/// the client's proof. With more, it could stall the client.
 const ITERATIONS: RangeInclusive<u32> = 4096..=1 << 20;
 
 /// Kafka's salts have about 26 bytes.
@@ -131,7 +132,8 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     sign_auth_message(&sign::<M>(&salted, b"Server Key")?)
 }
 
-/// Checks the server's final message. Each signature gets one attempt, so the comparison's timing reveals nothing.
+/// Checks the signature in the server's final message. The comparison need not take constant time, because the server gets only
+/// one attempt at each signature.
 fn verify_server_final(signature: &[u8], message: &[u8]) -> Result<SaslProgress, AuthError> {
     match message.split(|byte| *byte == b',').next() {
         Some([b'v', b'=', text @ ..]) if text == encode_base64(signature, &mut [0; MAX_BASE64_LEN])? => {
@@ -146,7 +148,7 @@ fn sign<M: ScramHmac>(key: &[u8], message: &[u8]) -> Result<Output<M>, AuthError
     sign_parts::<M>(key, &|write| write(message))
 }
 
-/// A message that passes its parts to a writer, so that signing it needs no buffer.
+/// A closure that passes the parts of a message to a writer one by one, so that signing the message needs no buffer.
 type MessageInParts<'a> = &'a dyn Fn(&mut dyn FnMut(&[u8]));
 
 fn sign_parts<M: ScramHmac>(key: &[u8], message: MessageInParts<'_>) -> Result<Output<M>, AuthError> {

@@ -1,7 +1,7 @@
 //! The acknowledgements of one partition.
 //!
-//! They collect in a queue, until a request takes the whole queue. The next request can take the queue only after the
-//! application has received the results of the previous one.
+//! Acknowledgements collect in a queue, and a request carries the whole queue. The queue can be sent again only after the
+//! application has received the results of the previous request.
 
 use crate::error::Error;
 use crate::platform::SIZES;
@@ -26,7 +26,7 @@ enum SentAcksState {
     /// There are none, or the application has received all of their results.
     Empty,
     InFlight,
-    /// The application has received the `result` for the first `reported_ranges`.
+    /// The `result` applies to all sent ranges. The application has received it for the first `reported_ranges` of them.
     Completed {
         result: Result<(), Error>,
         reported_ranges: usize,
@@ -92,7 +92,7 @@ impl PartitionAcks {
         self.sent_state = if self.sent.is_empty() { SentAcksState::Empty } else { SentAcksState::InFlight };
     }
 
-    /// Adds a renewal to [`sent`](Self::sent) that the consumer makes on its own.
+    /// Adds the consumer's own renewal of unread records to [`sent`](Self::sent).
     pub fn add_sent_renewal(&mut self, offsets: RangeInclusive<i64>) {
         let added = self.sent.add(offsets, AcknowledgeType::RENEW);
         debug_assert!(added.is_ok(), "the unread ranges should fit into one request");

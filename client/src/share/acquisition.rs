@@ -1,6 +1,6 @@
 //! Decides how many records a ShareFetch acquires, from the job times that the [`JobTimeEstimator`] has measured.
 //!
-//! The jobs for all acquired records should take half a lock at most. There are two ways to ask for them:
+//! The jobs for all acquired records should take at most half the lock duration. There are two ways to ask for records:
 //!
 //! - **Slow start** uses a strict record limit. The limit starts at 1 and grows with each job, like TCP's congestion window.
 //! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
@@ -16,8 +16,8 @@ use kafka_view::messages::share_fetch::ShareAcquireMode;
 const MAX_BATCH_LEN: u64 = 1 << 20;
 /// The most records to ask for with whole batches.
 const MAX_WHOLE_BATCH_RECORDS: u64 = 16_000;
-/// The free rows that whole batches need in the range table: one for each requested record, and one for each record of a
-/// further batch of the smallest records.
+/// The number of free rows in the range table that a request for whole batches needs. In the worst case, each requested record
+/// needs a row, and so does each record of one more batch that consists of the smallest possible records.
 const MIN_WHOLE_BATCH_RANGES: usize = 128_000;
 /// The number of partitions whose acknowledgements fit into one request.
 const PARTITIONS_PER_ACK_REQUEST: u64 = 128;
@@ -37,7 +37,7 @@ pub(super) struct AcquisitionSizer {
     buffer_limited_requests: u8,
 }
 
-/// What the records of one response have to fit into.
+/// The limits of time and memory that the records of one response have to stay within.
 #[derive(Clone, Copy)]
 pub(super) struct AcquisitionBudget {
     /// The duration of a lock.
@@ -92,7 +92,8 @@ impl AcquisitionSizer {
         whole_batches.unwrap_or(AcquisitionLimits::strict(self.slow_start_limit, max_bytes))
     }
 
-    /// Lowers the limit so that the jobs for the records of all sessions take half a lock at most.
+    /// Lowers the slow start limit so that the jobs for the records of all sessions take at most half the lock duration. The
+    /// range table and `max_records` also cap the limit, but it is always at least 1.
     fn cap_slow_start_limit(&mut self, job_ms: u32, budget: &AcquisitionBudget) {
         let fit_in_time = (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.sessions)).unwrap_or(u32::MAX);
         let fit_in_table = saturating_i32(budget.free_ranges).unsigned_abs();
@@ -117,8 +118,8 @@ impl AcquisitionSizer {
         job_time.decay_history();
         self.requested_whole_batches = records.is_some();
         self.buffer_limited_requests = self.buffer_limited_requests.saturating_sub(1);
-        // Kafka divides the bytes among the partitions, and ends each part that it uses up with a truncated batch. So the
-        // number of records should normally end a response before the number of bytes does.
+        // Kafka divides the byte limit among the partitions, and sends a truncated batch for each partition that uses up its
+        // share. To avoid that waste, a response should normally reach the record limit before the byte limit.
         let bytes = if self.buffer_limited_requests > 0 {
             max_buffered_bytes(budget.max_response_bytes, budget.buffer_len)
         } else {
@@ -133,7 +134,8 @@ pub(super) fn max_buffered_bytes(max_response_bytes: u32, buffer_len: usize) -> 
     max_response_bytes.min(saturating_i32(buffer_len).unsigned_abs()).max(1)
 }
 
-/// The number of records to ask for, if those records and one more batch fit into the budget.
+/// The record limit of a request for whole batches. Returns `None` unless jobs are known to be quick, and the budget leaves time
+/// for the extra batch by which a broker may exceed the limit.
 fn whole_batch_records(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
     let job_us = history.average_job_us()?;
     let is_sample_complete = history.records() >= MIN_SAMPLE_JOBS.into();

@@ -123,7 +123,7 @@ impl ShareRecordCollector {
         }
     }
 
-    /// Makes the next poll return an error for the next offsets of a partition, through `last` at most.
+    /// Makes the next poll return an error in place of a partition's next unread records, up to and including `last`.
     fn report_unreadable(
         &mut self,
         brokers: &Brokers<'_>,
@@ -270,7 +270,7 @@ fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSl
     Some((slot, sessions.first_unread_range(slot)?.first))
 }
 
-/// Acknowledges the next offsets of a partition, through `last` at most, without showing them to the application.
+/// Acknowledges a partition's first unread range, up to and including `last`, without showing the offsets to the application.
 fn skip_offsets(
     sessions: &mut ShareSessions<'_>,
     slot: PartitionSlot,
@@ -285,7 +285,8 @@ fn skip_offsets(
     if kind == AcknowledgeType::RELEASE && next_range.is_some_and(may_overlap_queue) {
         return MatchProgress::Blocked;
     }
-    // There can be a gap after every record. Accepting a gap affects no record, and lets the ranges around it merge.
+    // A gap after every record would fill the queue. Once the queue is half full, gaps are accepted instead. That affects no
+    // record, and lets the accepted ranges around a gap merge.
     if kind == AcknowledgeType::GAP && queued.len() > MAX_ACK_RANGES / 2 {
         kind = AcknowledgeType::ACCEPT;
     }
@@ -301,7 +302,8 @@ fn skip_offsets(
     }
 }
 
-/// Gives the next offsets of a partition, through `last` at most, to the application, which has to acknowledge them.
+/// Issues a receipt for a partition's first unread range, up to and including `last`, and counts the start of a job. The
+/// application has to acknowledge the receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn start_job(
     brokers: &Brokers<'_>,
@@ -319,7 +321,7 @@ fn start_job(
     take_offsets(&brokers.topics, sessions, slot, last)
 }
 
-/// Removes the offsets of a partition's first unread range, through `last` at most, and returns their receipt.
+/// Removes the offsets of a partition's first unread range, up to and including `last`, and returns their receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn take_offsets(
     topics: &TopicCache<'_>,

@@ -9,7 +9,8 @@ const SUPPORTS_WHOLE_BATCHES: bool = crate::platform::IS_HOST;
 
 /// The default limit on a host, until the consumer switches to whole batches.
 pub(super) const HOST_RECORD_LIMIT: u32 = 500;
-/// The `max_records` that allows whole batches. It differs from [`HOST_RECORD_LIMIT`], because a configured 500 must not grow.
+/// The `max_records` that allows whole batches. It differs from [`HOST_RECORD_LIMIT`], so that an application that sets 500 gets
+/// a fixed limit.
 const GROWING_MAX_RECORDS: u32 = HOST_RECORD_LIMIT + 1;
 
 /// The fewest acquired ranges that a session can hold. It leaves room for brokers that exceed `max_records`.
@@ -29,8 +30,8 @@ pub struct ShareConfig<'a> {
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with one, and adapts to how long your jobs
-    /// take. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on microcontrollers, and 501 on
-    /// hosts.
+    /// take. A job is your work on one record. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on
+    /// microcontrollers, and 501 on hosts.
     ///
     /// **501 stands for a limit of 500 that can grow**: with `Memory::on_heap`, jobs that take under a millisecond get
     /// thousands of records, in whole batches. Every other value is a fixed limit.
@@ -43,8 +44,8 @@ pub struct ShareConfig<'a> {
     /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker has
     /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
     pub idle_wait_ms: u32,
-    /// A soft limit for a response. The speed of the link also limits a response, and so does the record buffer, by its
-    /// bytes or by the records that fit. Default: 50 MiB.
+    /// A soft limit for a response. A response is also limited by the speed of the link, and by the size of the record buffer or
+    /// the number of records that fit into it. Default: 50 MiB.
     pub max_bytes: u32,
     /// The size of each socket's receive buffer. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.

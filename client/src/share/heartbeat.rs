@@ -9,7 +9,8 @@ use crate::slot::SocketSlot;
 use kafka_view::messages::share_group_heartbeat::{AssignmentView, ShareGroupHeartbeatRequest};
 use kafka_view::{ApiKey, Str};
 
-/// Follows the assignment in the latest response, and sends the next heartbeat if it is due.
+/// Applies the assignment in a heartbeat response that has arrived, and sends the next heartbeat if it is due. A member that has
+/// been fenced loses all of its partitions.
 #[inline(never)]
 pub(super) fn advance(
     member: &mut Membership,
@@ -34,7 +35,7 @@ pub(super) fn advance(
     member.send(brokers, config.group, intent, |brokers, socket, id, epoch| send(brokers, socket, config, id, epoch));
 }
 
-/// Applies the assignment of a response, if it has one. Returns the status of the assignment that the member has then.
+/// Applies the assignment of a response, if it has one. Returns the status of the member's resulting assignment.
 fn apply_assignment(
     sessions: &mut ShareSessions<'_>,
     topics: &mut TopicCache<'_>,

@@ -25,7 +25,8 @@ pub(super) fn wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socke
     is_idle.then_some(wait_ms)
 }
 
-/// Notes that a step has found no response to the idle poll on a socket.
+/// Handles a step that has found no response to the idle poll on a socket. In the second half of the wait, it marks the poll as
+/// unanswered, so that a response after the end of the wait is not taken as a sign of records.
 pub(super) fn on_no_response(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) {
     let wait_ms = brokers.capped_idle_wait_ms(sessions.config().idle_wait_ms);
     let halfway = sessions.sockets[socket].sent_at() + u64::from(wait_ms / 2);

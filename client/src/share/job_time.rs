@@ -2,7 +2,7 @@
 //!
 //! The consumer reads the clock only at the start of a step. It therefore divides the time between two steps by the number of
 //! jobs that started in between. That estimate follows changes at once, but cannot resolve jobs of under a millisecond. A
-//! consumer that may acquire whole batches needs to know those too, so its estimator also keeps a [`JobHistory`].
+//! consumer that may acquire whole batches needs to measure such quick jobs too, so its estimator also keeps a [`JobHistory`].
 
 use crate::platform::HostOnly;
 use crate::slot::PartitionSlot;
@@ -11,7 +11,7 @@ use kafka_view::records::Record;
 /// The resolution of the clock, in microseconds.
 pub(super) const TICK_US: u64 = 1000;
 
-/// The weight of the history against the next response, in records.
+/// Before each request, the history is scaled down to this many records, so that the next response can change its averages.
 const HISTORY_RECORDS: u64 = 1024;
 
 /// The approximate bytes of a record besides its key, value and headers.
@@ -67,7 +67,7 @@ impl JobTimeEstimator {
         self.activity = ApplicationActivity::Busy { since: now, jobs: earlier_jobs.saturating_add(1) };
     }
 
-    /// Adds the record of the latest job to the history. A job for unreadable records has none.
+    /// Adds the record of the latest job to the history. It is not called for a job that handles unreadable records.
     pub fn on_record_taken(&mut self, slot: PartitionSlot, record: &Record<'_>) {
         if let Some(history) = self.history.get_mut() {
             history.add_record(slot, record);
@@ -90,7 +90,7 @@ impl JobTimeEstimator {
         self.job_ms
     }
 
-    /// Whether jobs take long enough to send their acknowledgements one by one.
+    /// Whether jobs take a millisecond or more, which is long enough to send their acknowledgements one by one.
     pub fn is_slow(&self) -> bool {
         self.job_ms > 0
     }
@@ -121,7 +121,8 @@ impl JobTimeEstimator {
     }
 }
 
-/// Sums over roughly the latest thousand jobs, from which their average time and the shape of their records follow.
+/// Totals for roughly the latest thousand jobs. They give the average job time, the average record size, and how often the
+/// partition changes.
 #[derive(Default)]
 pub(super) struct JobHistory {
     records: u64,
@@ -182,7 +183,7 @@ impl JobHistory {
         self.bytes.checked_div(self.records)
     }
 
-    /// The number of consecutive records that, on average, come from this number of partitions.
+    /// How many consecutive records it takes, on average, to span `partitions` partitions.
     pub fn records_spanning(&self, partitions: u64) -> Option<u64> {
         self.records.saturating_mul(partitions).checked_div(self.partition_changes)
     }

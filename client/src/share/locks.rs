@@ -1,8 +1,9 @@
 //! The acquisition locks on the records of a partition that the application has not received yet.
 //!
 //! A release, an expired lock and a lost session each use up a delivery, and after the last delivery the broker archives the
-//! record. The protocol does not expose the group's delivery limit, which is at least 2. So the consumer gives up only first
-//! deliveries, and hands over every redelivered record, whatever has become of its lock.
+//! record. The protocol does not expose the group's delivery limit, which is at least 2. So the consumer gives up only records on
+//! their first delivery. It hands over every redelivered record, even if the record's lock is lost, because that delivery may be
+//! the last.
 
 /// The locks on a partition's unread records. One response has acquired those records, so their locks expire together.
 #[derive(Clone, Copy)]
@@ -18,7 +19,8 @@ pub(super) enum LockState {
     Held,
     /// The locks have to be renewed before the next job.
     RenewalDue,
-    /// The renewal is in flight. It shares no request with the partition's acknowledgements, which would fail with it.
+    /// The renewal is in flight. The partition's acknowledgements are sent in another request, because a partition has only one
+    /// result, so a failed renewal would fail them too.
     Renewing,
     /// The locks are left to expire, or have expired.
     Expiring,
@@ -50,7 +52,7 @@ impl AcquisitionLocks {
         matches!(self.state, LockState::RenewalDue | LockState::Renewing)
     }
 
-    /// Whether first deliveries are left to other members.
+    /// Whether the consumer no longer keeps the locks, so that records on their first delivery are left to other members.
     pub fn is_given_up(&self) -> bool {
         matches!(self.state, LockState::Expiring | LockState::SessionLost)
     }

@@ -20,7 +20,8 @@ pub(super) enum BufferFront {
     Empty,
 }
 
-/// What happens to the next acquired offsets of a partition. An action covers one range, through `last` at most.
+/// What happens to the next acquired offsets of a partition. An action applies to the first unread range, up to and including
+/// `last` if the action has that field.
 pub(super) enum OffsetAction {
     /// The record for the next offset is at the front of the buffer, and the application can have it.
     HandOver,
@@ -37,7 +38,7 @@ pub(super) enum OffsetAction {
         last: i64,
         cause: Unreadable,
     },
-    /// The offsets are first deliveries whose locks have expired, so another member may have them by now.
+    /// The records are on their first delivery and their locks have expired, so another member may have them by now.
     ReportExpired,
 }
 
@@ -50,7 +51,7 @@ pub(super) fn next_action(
     front: BufferFront,
 ) -> OffsetAction {
     let fetcher = &mut sessions.fetcher;
-    // An error comes first, and a response may be adding ranges or records to the partition.
+    // Wait while the application has an error to receive, or while a response may be adding ranges or records to the partition.
     if !fetcher.next_error.is_empty() || fetcher.cursors[slot].is_awaiting_response() {
         return OffsetAction::Wait;
     }
@@ -99,7 +100,7 @@ fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, 
     OffsetAction::ReportUnreadable { last: acquired, cause: Unreadable::Inconsistent }
 }
 
-/// Decides on the first offset of a range, for which the buffer has no record.
+/// Decides what happens to the first offset of a range when the buffer has no record for that offset.
 fn action_for_missing_record(
     topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,
@@ -114,12 +115,12 @@ fn action_for_missing_record(
         return action_for_gap(sessions, slot, read_until);
     }
     if let Some((cause, last)) = cursor.unreadable().filter(|(_, last)| *last >= range.first) {
-        // Like a record, the error waits for the end of the current job, when its lock is checked again.
+        // Like a record, the error is reported only after the current job has ended, because the locks are checked again then.
         return if app.wants_records() { OffsetAction::ReportUnreadable { last, cause } } else { OffsetAction::Wait };
     }
     let is_deleted = cursor.take_error_unless_unreadable().is_some();
     if is_deleted || (has_moved && !range.is_redelivered()) {
-        // The redelivered records after a deleted one may still exist.
+        // Of a redelivered range, release only the deleted record. The later ones may still exist, and be on their last delivery.
         let last = if range.is_redelivered() { range.first } else { i64::MAX };
         return OffsetAction::Skip { last, kind: AcknowledgeType::RELEASE };
     }
@@ -127,11 +128,12 @@ fn action_for_missing_record(
     OffsetAction::Wait
 }
 
-/// Decides on the acquired offsets below `next_record`, which have no record.
+/// Decides what happens to the acquired offsets below `next_record`, which have no record.
 fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> OffsetAction {
     let last = next_record - 1;
     match sessions.fetcher.cursors[slot].unreadable() {
-        // No checksum covers a base offset. If batches contradict each other, acknowledging a gap could hide records for good.
+        // A batch's checksum does not cover its base offset. If batches contradict each other, the gap may not be real, and
+        // acknowledging it could lose records for good.
         Some((cause @ Unreadable::Inconsistent, _)) => OffsetAction::ReportUnreadable { last, cause },
         _ => OffsetAction::Skip { last, kind: AcknowledgeType::GAP },
     }

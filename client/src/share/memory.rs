@@ -16,12 +16,14 @@ use crate::slot::{ReadyLink, ReadySet, Reserved, TableStorage};
 /// For this many bytes that `on_heap` adds to a window, it adds one byte for acquired ranges.
 const WINDOW_BYTES_PER_RANGE_BYTE: usize = 4;
 
-/// The bytes and tables of one [`ShareConsumer`](super::ShareConsumer). `PARTITIONS` counts those that are assigned at one time.
+/// The bytes and tables of one [`ShareConsumer`](super::ShareConsumer). `PARTITIONS` counts the partitions that are assigned at
+/// one time.
 ///
 /// [`ShareConfig::memory_len`] returns the bytes that the sockets need. The rest is the record buffer, which needs 69 bytes more
 /// than the largest record that is read as a whole.
 ///
-/// It works best with a socket for each leader and one for heartbeats. With fewer, brokers take turns between deliveries.
+/// The consumer works best with a socket for each leader and one for heartbeats. With fewer sockets, brokers take turns between
+/// deliveries.
 pub struct Memory<
     'm,
     B,
@@ -36,8 +38,8 @@ pub struct Memory<
     active_partitions: TableStorage<ReadyLink, PARTITIONS>,
     sessions: TableStorage<ShareSession, SOCKETS>,
     heap_decompressor: HeapDecompressor<'m>,
-    /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Other
-    /// memories keep the table in their bytes.
+    /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Otherwise
+    /// this is `None`, and the table is part of the memory's bytes.
     heap_ranges: Option<Reserved<u8>>,
 }
 
@@ -99,7 +101,7 @@ impl ShareConfig<'_> {
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
-    /// Lets the client use the sockets of its network. It needs at least `S`.
+    /// Lets the client use the sockets of its network. The network needs at least `S` sockets.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.cluster.offer_sockets(sockets)
     }

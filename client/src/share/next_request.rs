@@ -9,7 +9,7 @@ use super::sessions::ShareSessions;
 use crate::cluster::{Brokers, Context};
 use crate::slot::SocketSlot;
 
-/// How long after the previous request the acknowledgements of quick jobs wait for a ShareFetch that carries them.
+/// The acknowledgements of quick jobs wait for a ShareFetch to carry them, until this long after the session's previous request.
 const ACK_LINGER_MS: u64 = 200;
 
 /// Returns the request that the session on a socket should send. The session has no request in flight.
@@ -38,7 +38,7 @@ pub(super) fn choose(
     }
 }
 
-/// The facts about the consumer's records and one session's partitions on which the choice depends.
+/// The state of the consumer's records and of one session's partitions, as far as it decides the session's next request.
 #[derive(Default)]
 struct SessionFacts {
     /// The record buffer has records of any session.
@@ -116,7 +116,8 @@ impl RequestRules<'_, '_> {
             && self.has_free_range_rows()
     }
 
-    /// A session whose socket another broker needs acquires no more records while it has locked ones.
+    /// If another broker is waiting for the socket, the session acquires no more records while it has locked ones. The socket
+    /// thus becomes free once those records are acknowledged.
     fn should_yield_socket(&self, now: u64) -> bool {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
     }
@@ -148,8 +149,9 @@ impl RequestRules<'_, '_> {
         self.is_out_of_records() && self.facts.has_moved_partition_with_unread && !self.has_free_range_rows()
     }
 
-    /// One session at a time fetches missing records, into an empty buffer. No lock is renewed during that Fetch, and with
-    /// slow jobs the need for a renewal is known only just before the next job.
+    /// One session at a time fetches missing records, into an empty buffer. No lock can be renewed during that Fetch. With slow
+    /// jobs, the Fetch therefore waits until the application wants a record, because only then is it known whether a renewal is
+    /// needed.
     fn should_refetch(&self) -> bool {
         let are_locks_checked = self.app.wants_records() || !self.app.job_time.is_slow();
         self.facts.has_records_to_refetch

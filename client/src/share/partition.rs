@@ -22,8 +22,8 @@ pub(super) struct SharePartition {
     pub unread: RangeRows,
     /// The locks on the unread records.
     pub locks: AcquisitionLocks,
-    /// Where the next acquired records probably start, so that the start of a large batch need not be stored. It is 0 while
-    /// all records fit into the record buffer, and after a wrong prediction.
+    /// The offset at which the next acquired records probably start. Earlier records in a response are not stored, so the start
+    /// of a large batch takes no room in the record buffer. It is 0 while all records fit, and after a wrong prediction.
     predicted_offset: i64,
     /// The ID that the topic had when the partition joined its latest session.
     topic_id: Uuid,
@@ -109,7 +109,8 @@ impl SharePartition {
         self.session = Some(SessionAttachment { socket, is_in_broker_session: false });
     }
 
-    /// Leaves the session. The unread ranges stay, because they may be last deliveries.
+    /// Leaves the session. That invalidates the receipts. The unread ranges stay, because their records may be on their last
+    /// delivery.
     pub fn detach(&mut self) {
         self.session = None;
         self.session_generation = self.session_generation.wrapping_add(1);
@@ -147,7 +148,8 @@ impl SharePartition {
 
     // The records
 
-    /// The session generation for a new receipt. It is outdated already if the session that acquired the record has ended.
+    /// The session generation for a new receipt. If the session that acquired the record has ended, this is an earlier
+    /// generation, so that acknowledging the receipt fails.
     pub fn receipt_generation(&self) -> u32 {
         match self.locks.state() {
             LockState::SessionLost => self.session_generation.wrapping_sub(1),
@@ -174,7 +176,8 @@ impl SharePartition {
         self.open_receipts = self.open_receipts.saturating_sub(1);
     }
 
-    /// Notes that the application has renewed a lock. It still has the record, even if the receipt was counted as expired.
+    /// Notes that the application has renewed a lock. The application thus still holds a receipt, even if its receipts were
+    /// counted as expired.
     pub fn on_receipt_renewed(&mut self) {
         self.open_receipts = self.open_receipts.max(1);
     }
@@ -194,8 +197,9 @@ impl SharePartition {
         self.predicted_offset
     }
 
-    /// Updates the prediction after a response that acquired the offsets from `first` to `last`, and whose records were stored
-    /// up to `stored_until`. Returns whether the prediction was too high, so that acquired records have been dropped.
+    /// Updates the predicted offset after a response. The response acquired the offsets from `first` to `last`, and its records
+    /// before `stored_until` fit into the buffer. Returns whether the prediction was too high, in which case the first acquired
+    /// records have been dropped.
     pub fn update_prediction(&mut self, first: i64, last: i64, stored_until: i64) -> bool {
         let was_too_high = first < self.predicted_offset;
         if was_too_high {

@@ -56,7 +56,7 @@ impl<'m> SharePartitions<'m> {
         self.active.insert(slot)
     }
 
-    /// Keeps only the partitions active for which `keep` returns `true`.
+    /// Deactivates the partitions for which `keep` returns `false`.
     pub fn retain_active(&mut self, mut keep: impl FnMut(PartitionSlot, &SharePartition) -> bool) {
         self.active.retain(|slot| keep(slot, &self.table[slot]));
     }

@@ -37,7 +37,8 @@ pub struct Piece<'a> {
     pub timestamp: i64,
 }
 
-/// Fetches one acquired record again, and passes it on in pieces. Drive it in place of its consumer until it has a result.
+/// Fetches one acquired record again, and passes it on in pieces. Drive the reader instead of its consumer until the reader has a
+/// result.
 ///
 /// **The pieces come before the checksum of their batch.** Act on them only once the result is `Ok`.
 ///
@@ -91,12 +92,12 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
         }
     }
 
-    /// The consumer, whose [results](ShareConsumer::acknowledged) have to be taken in the meantime.
+    /// The consumer, whose [results](ShareConsumer::acknowledged) you still have to take while the reader runs.
     pub fn consumer(&mut self) -> &mut ShareConsumer<'m> {
         self.consumer
     }
 
-    /// Whether the record is complete and its checksum has matched, once that is known.
+    /// The result, once it is known. `Ok` means that the record is complete, and that the checksum of its batch has matched.
     #[must_use]
     pub fn result(&self) -> Option<Result<(), ConsumeError>> {
         let PieceFetchState::Done(result) = self.state else { return None };
@@ -159,7 +160,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
     fn send(&self, brokers: &mut Brokers<'_>, sessions: &ShareSessions<'_>, receipt: &Receipt) -> PieceFetchState {
         let Some(socket) = sessions.socket_for_receipt(receipt) else { return PieceFetchState::failed(SESSION_LOST) };
         let session = &sessions.sockets[socket];
-        // This ends the retries for a batch that a quota never admits.
+        // A throttled Fetch is retried. Stop once the locks have expired, because the quota may never admit the batch.
         if self.throttle_time_ms > 0 && brokers.context.poll_timer(session.receipts_expire_at()).is_ready() {
             return PieceFetchState::failed(LOCK_EXPIRED);
         }
@@ -260,7 +261,8 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
         Poll::Ready(Err(failure))
     }
 
-    /// Passes on what belongs to the record. Returns whether the record is complete, so that only the checksum is left to read.
+    /// Passes the event's bytes to `sink` if they belong to the wanted record. Returns whether the record is complete, so that
+    /// only the checksum is left to read.
     fn on_batch_event(&mut self, event: &BatchEvent<'_>) -> bool {
         match (event, self.record_timestamp) {
             (&BatchEvent::Piece { part, bytes, left }, Some(timestamp)) => {
@@ -296,7 +298,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
     }
 }
 
-/// Why a batch is not read record by record.
+/// The reason why the decoder has returned a batch as a whole, instead of record by record.
 fn why_not_streamed(batch: &RecordBatch<'_>) -> Unreadable {
     match batch.magic() {
         2 => Unreadable::Compressed(batch.codec()),

@@ -1,7 +1,7 @@
 //! The table of acquired offsets whose records the application has not received yet.
 //!
-//! Each socket has its own part of the table. All sockets share the spare rows after those parts, which `Memory::on_heap`
-//! adds. A response appends the ranges of each partition to adjacent rows, and the consumer removes them from the front.
+//! Each socket has its own part of the table. `Memory::on_heap` adds spare rows after those parts, and all sockets share the
+//! spare rows. A response appends the ranges of each partition to adjacent rows, and the consumer removes them from the front.
 //! The ranges of a partition stay where they are when the partition leaves its session.
 
 use crate::slot::{Slot, SocketSlot};
@@ -77,7 +77,7 @@ impl RangeRows {
         self.0.is_empty()
     }
 
-    /// An empty list of rows that starts where these rows start, and can grow into them.
+    /// An empty span at the start of these rows. It grows into them as ranges are pushed.
     pub fn empty_at_start(&self) -> RangeRows {
         RangeRows(self.0.start..self.0.start)
     }
@@ -92,7 +92,8 @@ impl<'m> AcquiredRangeTable<'m> {
         AcquiredRangeTable(<[StoredRange]>::mut_from_bytes(bytes).unwrap_or_default())
     }
 
-    /// The free rows after all `unread` ranges: in the part of `socket`, or among the spare rows if more of those are free.
+    /// Returns the rows that a response on `socket` can fill, which come after all `unread` ranges. They are in the socket's own
+    /// part of the table, or among the spare rows if more spare rows are free.
     pub fn free_rows<'a>(
         &self,
         socket: SocketSlot,
@@ -120,7 +121,8 @@ impl<'m> AcquiredRangeTable<'m> {
         self.iter(unread).next()
     }
 
-    /// Appends a range to `unread`, which ends where `free` starts.
+    /// Appends a range to `unread`, by extending the last row or by taking the first row of `free`. `unread` must end where
+    /// `free` starts.
     pub fn push(
         &mut self,
         unread: &mut RangeRows,
@@ -143,7 +145,7 @@ impl<'m> AcquiredRangeTable<'m> {
         Ok(())
     }
 
-    /// Removes and returns the offsets of the first unread range, through `last` at most.
+    /// Removes and returns the offsets of the first unread range, up to and including `last`. Later offsets stay unread.
     pub fn take_through(&mut self, unread: &mut RangeRows, last: i64) -> Option<AcquiredRange> {
         let range = self.first(unread)?;
         let row = self.0.get_mut(unread.0.start)?;

@@ -23,7 +23,7 @@ pub(super) fn error_code_to_result(code: ErrorCode) -> Result<(), Error> {
     if code.is_ok() { Ok(()) } else { Err(Error::Broker(ApiKey::SHARE_FETCH, code)) }
 }
 
-/// Identifies a delivery to the consumer that made it. Unlike the record, it borrows nothing.
+/// Identifies one delivery of a record, for the consumer that delivered it. Unlike the record, a receipt borrows nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Receipt {
@@ -92,9 +92,9 @@ impl Receipt {
 
 /// The result of acknowledging a range of offsets, which may include some without a record.
 ///
-/// The consumer adds acknowledgements of its own. It reports gaps for offsets without a record. It releases first deliveries
-/// whose partition has moved to another broker, or whose locks would expire before the application gets to them. If such a
-/// lock has expired already, the release has an error as its result.
+/// The consumer adds acknowledgements of its own. It reports gaps for offsets without a record. It releases records on their
+/// first delivery if their partition has moved to another broker, or if their locks would expire before the application gets to
+/// them. If such a lock has expired already, the release has an error as its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -109,7 +109,8 @@ pub struct Acknowledged<'a> {
     pub last_offset: i64,
     /// How the offsets were acknowledged.
     pub kind: AcknowledgeType,
-    /// After an error, expect the records to be delivered again. If only the response was lost, they are not.
-    /// A broker's error names ShareFetch, whichever request carried the acknowledgement.
+    /// After an error, expect the records to be delivered again. They are not delivered again if the broker applied the
+    /// acknowledgement, and only its response was lost. A broker's error names ShareFetch, whichever request carried the
+    /// acknowledgement.
     pub result: Result<(), Error>,
 }

@@ -1,4 +1,5 @@
-//! Builds and sends the requests of a share session: ShareFetch, ShareAcknowledge, and Fetch for records that found no room.
+//! Builds and sends the requests of a share session: ShareFetch, ShareAcknowledge, and Fetch for records that did not fit into
+//! the record buffer.
 //!
 //! `next_request.rs` chooses the kind of request. This file selects the partitions that fit into the request, and updates
 //! their state as it encodes them.
@@ -27,11 +28,13 @@ const ACK_RANGE_LEN: usize = 19;
 /// The bytes for a partition and its error message in a ShareAcknowledge response, which is read as a whole.
 const ACK_RESULT_LEN: usize = 160;
 
-/// The bytes of a request with the full queue of one partition, which cannot be split, without client ID and group.
+/// The smallest request buffer, not counting the client ID and the group. It holds one partition with a full queue of
+/// acknowledgements, because a queue cannot be split across requests.
 pub(super) const MIN_REQUEST_LEN: usize =
     REQUEST_OVERHEAD_LEN + SHARE_FETCH_PARTITION_LEN + MAX_ACK_RANGES * ACK_RANGE_LEN;
 
-/// Sends the request that the session on a socket needs, if it needs one and has none in flight.
+/// Sends the next request of the session on a socket, if it needs one and has none in flight. An idle poll in flight is
+/// interrupted if the consumer is closing, or has updates for the broker.
 pub(super) fn send_next<'m>(
     brokers: &mut Brokers<'m>,
     sessions: &mut ShareSessions<'m>,
@@ -116,7 +119,8 @@ impl ShareRequestSender<'_, '_> {
         }
     }
 
-    /// What to send if a ShareFetch has room for only `selection` of the partitions that it has to name.
+    /// Chooses the kind of request to send if only `selection` fits into a ShareFetch, and not all partitions that it has to
+    /// name.
     fn replacement_for_partial_fetch(&self, selection: &PartitionSelection) -> ShareRequestKind {
         let mut kind = ShareRequestKind::Acquire;
         for slot in self.sessions.partitions.active_slots() {
@@ -149,7 +153,8 @@ impl ShareRequestSender<'_, '_> {
 
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
-        // A broker sends a whole batch, which the link may never carry. Each attempt uses up a delivery of its records.
+        // A broker sends a whole batch, which may be too large for a link that keeps breaking. Each failed attempt uses up a
+        // delivery of the acquired records, so acquire only one.
         if self.sessions.link_sizer.is_breaking_repeatedly() {
             return AcquisitionLimits::strict(1, self.max_buffered_bytes());
         }
@@ -178,7 +183,8 @@ impl ShareRequestSender<'_, '_> {
         self.sessions.sockets[self.socket].has_more_partitions_to_add = adds_partitions && selection.is_partial();
     }
 
-    /// Acquires records, or sends an idle poll for `idle_wait_ms`. It also acknowledges, and updates the session's partitions.
+    /// Sends a ShareFetch that acquires records, or an idle poll if `idle_wait_ms` is set. The request also carries
+    /// acknowledgements, and adds or removes partitions of the session.
     #[inline(never)]
     fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
@@ -230,7 +236,7 @@ impl ShareRequestSender<'_, '_> {
         );
 
         let config = self.sessions.config();
-        // The partitions that found no room in this request would have to wait for its long poll.
+        // Do not wait if partitions were left out of this request, because the long poll would delay them.
         let max_wait_ms = if selection.is_partial() { 0 } else { config.max_wait_ms };
         let request = ShareFetchRequest {
             group_id: Some(config.group.into()),

@@ -17,7 +17,8 @@ use core::task::Poll;
 use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
 use kafka_view::{ApiKey, ErrorCode};
 
-/// Reads what has arrived for the session on a socket.
+/// Reads what has arrived of the response on a socket. Once the response is complete, it ends the request. After an error or a
+/// request to close, it ends the whole session.
 #[inline(never)]
 pub(super) fn receive(
     reader: &mut ShareFetchReader,
@@ -51,7 +52,7 @@ pub(super) fn receive(
         BrokerError::new(ApiKey::SHARE_FETCH, code).report(brokers, socket);
         brokers.request_metadata_refresh(); // a topic may have been deleted
     }
-    // A response may break off among the ranges of a partition.
+    // If the response broke off in the middle of a partition, make the ranges that have arrived available.
     let unfinished =
         sessions.partitions.active_slots().find(|slot| sessions.fetcher.cursors[*slot].is_awaiting_response_on(socket));
     if let Some(slot) = unfinished {
@@ -84,7 +85,8 @@ fn check_idle_poll_support(
     }
 }
 
-/// Adapts the size of later responses to what the link has shown. `acquired_len` is the length of a ShareFetch response.
+/// Adapts the size of later responses to the link's measured speed and to lost requests. `acquired_len` is the length of the
+/// response if the request was a ShareFetch that acquires records.
 fn update_response_limit(
     sessions: &mut ShareSessions<'_>,
     socket: SocketSlot,
@@ -150,7 +152,8 @@ fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, 
 /// Ends a request after which the session continues, and logs the acknowledgements that have failed.
 fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) {
     let session = &mut sessions.sockets[socket];
-    // If the socket went to another broker now, each new session would start with the same partitions.
+    // Keep the socket until all partitions have been added. If another broker took it now, each new session would start with the
+    // same partitions, and the others would never be fetched.
     if session.request_kind() == Some(ShareRequestKind::Acquire) && session.has_more_partitions_to_add {
         brokers.sockets[socket].extend_turn(brokers.context.now());
     }

@@ -23,7 +23,7 @@ pub(super) struct ShareSession {
     inactive_partitions: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
     sent_at: u64,
-    /// When the last lock expires on a record that the application has received.
+    /// The latest expiry time among the locks on records that the application has received.
     receipts_expire_at: u64,
 }
 
@@ -52,7 +52,8 @@ pub(super) enum ShareRequestKind {
 /// What is known about the time at which the response to an idle poll arrives.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum IdlePollState {
-    /// The response may come early. Reading it late does not rule that out, because the application may have been busy.
+    /// No step in the second half of the wait has found the poll unanswered. A response may thus have come early even if it is
+    /// read late, because the application may have been busy.
     Sent,
     /// A step in the second half of the wait has found no response.
     UnansweredAtHalfway,

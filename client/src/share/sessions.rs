@@ -25,11 +25,12 @@ pub(super) struct ShareSessions<'m> {
     /// The session on each socket.
     pub sockets: Table<'m, SocketSlot, ShareSession>,
     pub ranges: AcquiredRangeTable<'m>,
-    /// How long a lock lasts, or 0 until a broker has said so.
+    /// How long a lock lasts, or 0 until a ShareFetch response has stated the duration.
     lock_ms: u32,
     /// Whether a broker has acquired records for an idle poll, or has refused an idle poll.
     are_idle_polls_disabled: bool,
-    /// The index of the socket that may acquire first, so that brokers take turns. It follows the one that acquired last.
+    /// The index of the socket that may acquire records first. It is the socket after the one that acquired last, so that brokers
+    /// take turns.
     pub first_socket_to_acquire: usize,
     pub link_sizer: LinkFetchSizer,
     pub fetcher: Fetcher<'m>,
@@ -86,7 +87,7 @@ impl<'m> ShareSessions<'m> {
 
 /// Active and inactive partitions.
 impl ShareSessions<'_> {
-    /// Makes the steps visit a partition again. Call this before changing a partition that may be inactive.
+    /// Makes a partition active, so that each step visits it. Call this before changing a partition that may be inactive.
     pub fn activate(&mut self, slot: PartitionSlot) {
         let was_inactive = self.partitions.activate(slot);
         if !was_inactive {
@@ -127,7 +128,8 @@ impl ShareSessions<'_> {
         });
     }
 
-    /// The active partitions of the session on a socket. Most sockets of a host have no session, and cost no search.
+    /// The active partitions of the session on a socket. The search ends at once if the socket has no session, as is true of most
+    /// sockets on a host.
     pub fn active_partitions_on(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
         let is_open = self.sockets[socket].is_open();
         self.partitions.active().take_while(move |_| is_open).filter(move |partition| partition.is_attached_to(socket))
@@ -147,7 +149,8 @@ impl ShareSessions<'_> {
         }
     }
 
-    /// Marks the assigned partitions. Returns `false` if some have to wait for metadata, or for the slots of revoked ones.
+    /// Marks the partitions in `assignment` as assigned, and all others as revoked. Returns `false` if some have to wait for
+    /// metadata, or for the slots of revoked partitions. Fails if the assignment exceeds the number of slots.
     pub fn assign(&mut self, topics: &mut TopicCache<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
         let mut count = 0;
         let mut is_complete = true;
@@ -198,7 +201,7 @@ impl ShareSessions<'_> {
             topics[*slot].index == index && partition.is_attached_to(socket) && partition.topic_id() == *topic_id
         };
         let from_metadata = topics.find_by_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
-        // The metadata may have another ID for the topic by now.
+        // If the topic has been recreated, the metadata has a new ID for it, and only a scan finds the partition.
         from_metadata.filter(is_match).or_else(|| self.partitions.all_slots().find(is_match))
     }
 
@@ -229,10 +232,11 @@ impl ShareSessions<'_> {
         self.partitions[slot].is_in_broker_session() != self.should_be_in_broker_session(brokers, slot)
     }
 
-    /// Detaches a partition from a session that it no longer needs, or attaches it to its leader's session.
+    /// Detaches a partition from a session that it no longer needs, or attaches it to its leader's session. Before a partition is
+    /// attached, the acknowledgements that are left from its previous session are failed.
     pub fn update_attachment(&mut self, brokers: &mut Brokers<'_>, app: &ApplicationState, slot: PartitionSlot) {
         let partition = &mut self.partitions[slot];
-        // One broker's metadata may lag, so the coordinator has to agree that the topic is gone.
+        // One broker's metadata may lag, so a topic counts as deleted only if the coordinator has also revoked the partition.
         let is_topic_deleted = !partition.is_assigned() && brokers.topics.is_missing(brokers.topics[slot].topic);
         if is_topic_deleted && partition.locks.is_given_up() {
             partition.unread = RangeRows::EMPTY;
@@ -299,7 +303,8 @@ impl ShareSessions<'_> {
             && self.is_attached_to_leader(&brokers.topics, slot)
     }
 
-    /// Renews or gives up the locks of unread records if they would expire during the next job, or soon in the current job.
+    /// Schedules a renewal for the locks on a partition's unread records, or gives the locks up. This happens if the locks would
+    /// expire during the next job or, while the application is busy, once an eighth of their duration is left.
     pub fn check_lock_expiry(&mut self, context: &mut Context<'_>, app: &ApplicationState, slot: PartitionSlot) {
         let partition = &self.partitions[slot];
         let Some(range) = self.first_unread_range(slot) else { return };
@@ -325,8 +330,8 @@ impl ShareSessions<'_> {
         }
     }
 
-    /// Whether to renew the locks of a range. First deliveries whose jobs would outlast a lock go to other members instead.
-    /// Nothing is renewed for an application that has paused.
+    /// Whether to renew the locks of a range. Records on their first delivery are left to other members if their jobs would
+    /// outlast a lock. Nothing is renewed if the application is neither waiting for a record nor working on one.
     fn should_keep_range(&self, app: &ApplicationState, range: AcquiredRange) -> bool {
         let is_working = app.wants_records() || self.partitions.active().any(SharePartition::has_open_receipts);
         let jobs_before_last = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
@@ -360,7 +365,8 @@ impl ShareSessions<'_> {
 
     /// Whether the broker on a socket supports idle polls. They need ShareFetch 2, as renewals do.
     ///
-    /// With ShareFetch 1, the broker could close the next session when it notices that an interrupted poll has disconnected.
+    /// The consumer interrupts an idle poll by closing its connection. With ShareFetch 1, a broker that notices the disconnect
+    /// late could close the member's next session.
     pub fn supports_idle_polls(&self, socket: SocketSlot) -> bool {
         self.sockets[socket].can_renew() && !self.are_idle_polls_disabled
     }
@@ -370,7 +376,8 @@ impl ShareSessions<'_> {
         self.are_idle_polls_disabled = true;
     }
 
-    /// Ends a session whose connection has closed. While the consumer closes, also ends one that the broker does not know.
+    /// Ends a session whose connection has closed. While the consumer is closing, it also ends a session that has sent no
+    /// request, because the broker does not know that session.
     pub fn end_session_if_obsolete(&mut self, brokers: &mut Brokers<'_>, app: &ApplicationState, socket: SocketSlot) {
         let session = &self.sockets[socket];
         let Some(connection) = session.connection() else { return };
@@ -401,7 +408,8 @@ impl ShareSessions<'_> {
         }
     }
 
-    /// Keeps the connection on a socket open, and the socket with its broker, while the session has locked records.
+    /// While the session on a socket has locked records, keeps the connection open and prevents other brokers from taking the
+    /// socket.
     pub fn keep_connection_while_locked(&self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         let has_locked_records = self.has_locked_records(socket, brokers.context.now());
         let pooled = &mut brokers.sockets[socket];
@@ -414,7 +422,8 @@ impl ShareSessions<'_> {
         pooled.set_pinned(has_locked_records);
     }
 
-    /// Whether the next job has to wait, because it would delay a session's renewal or the acknowledgements of earlier jobs.
+    /// Whether the next job has to wait for the session on a socket. Nothing is sent during a job, so the job waits until a
+    /// renewal has its result. A slow job also waits until the session's acknowledgements and request have been written.
     pub fn should_delay_next_job(&self, brokers: &Brokers<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
         let mut has_unsent =
             self.sockets[socket].request().is_some() && brokers.sockets[socket].connection.is_writing();

@@ -23,10 +23,10 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 
 const API: ApiKey = ApiKey::SHARE_FETCH;
 
-/// A response may take the lock duration divided by this number, because the jobs need half of that duration.
+/// Transferring a response may take this fraction of the lock duration (a quarter), because the jobs need half of the duration.
 pub(super) const RESPONSES_PER_LOCK: u32 = 4;
 
-/// Reads one ShareFetch response at a time: the response that has the record buffer.
+/// Reads ShareFetch responses. It reads one at a time, because a response has to claim the record buffer first.
 pub(super) struct ShareFetchReader {
     summary: ShareFetchSummary,
     /// The rows of the range table that the response can still fill.
@@ -113,7 +113,8 @@ impl ShareFetchReader {
         self.events = response_events(arriving.len, arriving.version);
     }
 
-    /// Fails a response whose locks would expire before it has arrived. That helps only if a smaller response is possible.
+    /// Fails a response whose locks would expire before it has arrived. Failing helps only if a retry can be much smaller, so a
+    /// response of up to twice the smallest size is never failed.
     fn check_transfer_rate(
         &mut self,
         brokers: &Brokers<'_>,
@@ -183,7 +184,7 @@ impl ShareFetchReader {
                         self.finish_partition(sessions, slot);
                     }
                 }
-                // If the partition was not asked for, the locks on its records are left to expire.
+                // Ranges are ignored if their partition is not being stored. The locks on those records are left to expire.
                 Event::AcquiredRecords(part) => {
                     if let (Some(slot), Some(acquired)) = (sessions.fetcher.current_partition(), part.whole()) {
                         let range = AcquiredRange {
@@ -199,7 +200,8 @@ impl ShareFetchReader {
         }
     }
 
-    /// Handles the error `code` of a partition, or prepares to store its records unless it still has unread ones.
+    /// Handles a partition's error `code`. Without an error, it prepares to store the partition's records, unless the partition
+    /// still has unread records from an earlier response.
     fn start_partition(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -280,20 +282,22 @@ impl ShareFetchReader {
         let has_records = summary.has_acquired_records || idle_poll::may_have_found_records(brokers, sessions, socket);
         brokers.sockets[socket].connection.on_long_poll_response(has_records);
         if summary.has_acquired_records {
-            // More jobs may follow, and an idle poll would cost each of them a round trip.
+            // More records may follow soon, and an idle poll would delay each of them by a round trip.
             brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
         } else if let Some((code, backoff)) = &summary.partition_error {
-            // This may replace the connection, so it waits for a response without records, which would be released.
+            // Handling the error may replace the connection, which would release acquired records. So it is handled only after a
+            // response without records.
             brokers.on_leader_error(Some(socket), *code, backoff);
         }
-        // Another connection of this member has reached the same broker, and replaced the session.
+        // An error for an unknown partition means that another connection of this member has reached the same broker, and has
+        // replaced the session. The session is kept as long as it has locked records.
         let is_replaced =
             summary.has_error_for_unknown_partition && !sessions.has_locked_records(socket, brokers.context.now());
         if is_replaced { ErrorCode::SHARE_SESSION_NOT_FOUND } else { ErrorCode::NONE }
     }
 }
 
-/// When the locks of the response that starts on a socket expire.
+/// Estimates when the locks expire on the records of the response that is starting to arrive on a socket.
 fn estimate_lock_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
     let session = &sessions.sockets[socket];
     let wait_ends_at = match session.idle_poll() {
@@ -307,8 +311,8 @@ fn estimate_lock_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, soc
 
 /// Leaves a response with whole batches in its socket while a quick application works on another broker's records.
 ///
-/// The batches would not fit beside those records, and would be transferred twice. Their locks are running, so the wait ends
-/// after a quarter of a lock.
+/// The batches would not fit beside those records, and would be transferred twice. The locks on the batches are already running,
+/// so the wait ends a quarter of the lock duration after the request was sent.
 fn poll_room_for_whole_batches(
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
@@ -319,7 +323,8 @@ fn poll_room_for_whole_batches(
     if !has_whole_batches || !sessions.has_buffered_records() || app.wants_ack_results() {
         return Poll::Ready(());
     }
-    // A slow job does not start before the session has sent its acknowledgements, for which it has to read this response.
+    // Waiting would block both sides: a slow job starts only after the session has sent its acknowledgements, and the session can
+    // send them only after it has read this response.
     if app.job_time.is_slow() && sessions.has_locked_records(socket, brokers.context.now()) {
         return Poll::Ready(());
     }

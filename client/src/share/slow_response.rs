@@ -4,7 +4,8 @@
 
 use super::job_time::JobTimeEstimator;
 
-/// The most time between two steps that counts as waiting for the link. The application may have caused a longer pause.
+/// At most this much of the time between two steps counts as waiting for the link. The application may have caused a longer
+/// pause.
 const MAX_PAUSE_MS: u64 = 1000;
 
 /// The progress of a response during the current period of measurement.
@@ -20,7 +21,8 @@ impl SlowResponseDetector {
         SlowResponseDetector { initial_unread_len: unread_len, waited_ms: 0, latest_step_at: now }
     }
 
-    /// Notes that `unread_len` bytes are left after a step. Returns whether they would arrive after `locked_until`.
+    /// Notes that `unread_len` bytes of the response are left after a step. Returns whether, at the measured rate, the last of
+    /// them would arrive after `locked_until`.
     ///
     /// It measures the rate over `period_ms`, and returns `false` until such a period is complete.
     pub fn check_too_slow(

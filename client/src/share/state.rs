@@ -37,7 +37,8 @@ pub struct ShareConsumer<'m> {
     is_next_job_delayed: bool,
     /// Whether the member leaves the group without waiting for its sessions to close.
     is_abandoned: bool,
-    /// The revision of the topics at the start of the latest step. Inactive partitions are up to date with it.
+    /// The revision of the topics at the start of the latest step. When the revision changes, all partitions are activated,
+    /// because their leaders may have moved.
     topics_revision: Option<usize>,
     app: ApplicationState,
     cluster: Cluster<'m>,
@@ -116,7 +117,7 @@ impl<'m> ShareConsumer<'m> {
         self.member.error_message()
     }
 
-    /// How long a lock lasts from its acquisition or renewal, once a broker has said so.
+    /// How long a lock lasts from its acquisition or renewal, once a broker has reported the duration.
     #[must_use]
     pub fn lock_timeout_ms(&self) -> Option<u32> {
         Some(self.sessions.lock_ms()).filter(|lock_ms| *lock_ms > 0)
@@ -194,9 +195,9 @@ impl ShareConsumer<'_> {
 
 /// Receiving and acknowledging records.
 impl ShareConsumer<'_> {
-    /// Returns the next record. Unless you acknowledge it before its lock expires, it is delivered again.
-    /// After `None`, advance the consumer. It may have records, but first has to send requests that must not wait for another
-    /// job.
+    /// Returns the next record. Unless you acknowledge it before its lock expires, it is delivered again. After `None`, advance
+    /// the consumer. It may have more records, but first has to send requests that cannot wait until you have processed another
+    /// record.
     ///
     /// # Errors
     ///
@@ -206,7 +207,7 @@ impl ShareConsumer<'_> {
         if self.poll_ready().is_ready() { self.take_record().map(Some) } else { Ok(None) }
     }
 
-    /// Ready if [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
+    /// Ready if [`poll`](Self::poll) returns a record or an error. Otherwise, the call makes the consumer acquire records.
     pub fn poll_ready(&mut self) -> Poll<()> {
         let brokers = &mut self.cluster.brokers;
         let has_record = self.collector.poll_record(brokers, &mut self.sessions, &mut self.app).is_ready();
@@ -242,16 +243,17 @@ impl ShareConsumer<'_> {
         self.collector.take_unreadable()
     }
 
-    /// Queues an acknowledgement. It is sent before the next record is handed over. If recent jobs took under a
-    /// millisecond, it waits for the next fetch instead, or for at most 200 ms if none is in flight.
+    /// Queues an acknowledgement. It is sent before the next record is handed over. If recent records took you under a
+    /// millisecond each, the acknowledgement waits for the next fetch instead, or for at most 200 ms if no fetch is in flight.
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result.
     ///
     /// # Errors
     ///
-    /// `kind` is none of these four, or the broker cannot renew. If you hold several receipts or have not taken a result,
-    /// the error can also be [`Error::Full`]: advance the consumer, take the results, and repeat the call.
+    /// `kind` is not accept, release, reject or renew, or it is renew and the broker does not support renewals. If you hold
+    /// several receipts or have not taken a result, the error can also be [`Error::Full`]: advance the consumer, take the
+    /// results, and repeat the call.
     pub fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
         if !(AcknowledgeType::ACCEPT.0..=AcknowledgeType::RENEW.0).contains(&kind.0) {
             return Err(Invalid::AcknowledgeType.into());
@@ -278,7 +280,8 @@ impl ShareConsumer<'_> {
 
 /// The parts of a step.
 impl<'m> ShareConsumer<'m> {
-    /// Runs one step, and returns when the next one is due. `first` can handle a request that is not the consumer's own.
+    /// Runs one step, and returns when the next one is due. `first` runs before the consumer reads its responses, so that a
+    /// `PieceReader` can send and receive its own Fetch.
     pub(super) fn step(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>)) -> u64 {
         self.cluster.begin_step(now);
         self.follow_metadata();
@@ -336,7 +339,8 @@ impl<'m> ShareConsumer<'m> {
         }
     }
 
-    /// Queues the acknowledgements for offsets that the application does not see, so that this step can send them.
+    /// Queues the acknowledgements that the consumer makes itself, for gaps and released records, so that this step can send
+    /// them. It also ends a flush once all results have been taken.
     fn queue_gaps_and_releases(&mut self) {
         let may_block_response = self.app.may_acquire_whole_batches() && self.sessions.has_buffered_records();
         let _ = self.collector.poll_record(&mut self.cluster.brokers, &mut self.sessions, &mut self.app);

@@ -5,7 +5,7 @@ use crate::platform::HostOnly;
 use core::ops::{Deref, DerefMut};
 use heapless::VecView;
 
-/// The room of a [`List`]: for `N` rows, or for more after [`reserve`](Self::reserve).
+/// The storage for a [`List`]. It holds `N` rows, or more after [`reserve`](Self::reserve).
 pub(crate) struct ListStorage<T, const N: usize> {
     fixed: heapless::Vec<T, N>,
     heap: HostOnly<Reserved<T>>,
@@ -35,7 +35,7 @@ impl<T, const N: usize> ListStorage<T, N> {
 /// A vector that never allocates.
 pub(crate) struct List<'m, T> {
     fixed: &'m mut VecView<T>,
-    /// If it is present, it holds all rows.
+    /// The rows on the heap. If this is present, it holds all rows, and `fixed` is unused.
     heap: HostOnly<&'m mut Reserved<T>>,
 }
 

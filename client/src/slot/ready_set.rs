@@ -36,7 +36,8 @@ impl<'m> ReadySet<'m> {
         self.queue.first()
     }
 
-    /// The partition after `slot`. Unlike [`iter`](Self::iter), it lets a loop insert partitions, which the loop then visits too.
+    /// The partition after `slot`. Unlike [`iter`](Self::iter), this does not keep the set borrowed, so a loop can insert
+    /// partitions, and then visits them too.
     pub fn after(&self, slot: PartitionSlot) -> Option<PartitionSlot> {
         self.links[slot].0.filter(|next| *next != slot)
     }
@@ -60,7 +61,8 @@ impl ReadyLink {
 
 type ReadyLinks<'m> = Table<'m, PartitionSlot, ReadyLink>;
 
-/// The ends of a [`ReadySet`]. Several queues can share one table of links, and a partition is then in at most one of them.
+/// A FIFO queue of partitions, which a [`ReadySet`] is built on. The queue stores only its first and last partition, and the
+/// links are in a separate table. Several queues can share one table of links, and a partition is then in at most one of them.
 #[derive(Clone, Copy)]
 pub(crate) struct ReadyQueue {
     first: Option<PartitionSlot>,

@@ -2,7 +2,7 @@
 
 use core::ops::{Deref, DerefMut};
 
-/// A vector that never allocates again.
+/// A vector on the heap whose capacity is allocated once, and never grows.
 #[cfg(feature = "alloc")]
 pub(crate) struct Reserved<T>(alloc::vec::Vec<T>);
 
@@ -31,13 +31,13 @@ impl<T> Reserved<T> {
 
 #[cfg(feature = "alloc")]
 impl Reserved<u8> {
-    /// Bytes that are not resident until they are written, unless the allocator has no room for them.
+    /// Allocates `len` zero bytes, which do not become resident until they are written. Returns `None` if the allocation fails.
     pub fn zeroed(len: usize) -> Option<Self> {
         <u8 as zerocopy::FromZeros>::new_vec_zeroed(len).ok().map(Reserved)
     }
 }
 
-/// Without a heap, there is no room.
+/// The stand-in for builds without a heap. Its capacity is always 0.
 #[cfg(not(feature = "alloc"))]
 pub(crate) struct Reserved<T>([T; 0]);
 

@@ -9,13 +9,13 @@ use core::sync::atomic::{AtomicBool, Ordering};
 
 /// One row for each slot.
 ///
-/// After [`TableStorage::reserve`], it can be indexed up to its [`capacity`](Self::capacity). A row beyond its
-/// [`len`](Self::len) reads as blank, and writing to it extends the table. Loops and searches leave those rows out.
+/// After [`TableStorage::reserve`], the table can be indexed up to its [`capacity`](Self::capacity). A row beyond its
+/// [`len`](Self::len) reads as a blank row, and writing to such a row extends the table. Loops and searches stop at `len`.
 ///
-/// A slot beyond the capacity is a bug, and raises the client's [`InvalidSlotFlag`]. Check a slot that has passed through
-/// the application with [`checked`](Self::checked).
+/// Indexing beyond the capacity is a bug, and raises the client's [`InvalidSlotFlag`]. For a slot that comes from the
+/// application, use [`checked`](Self::checked) instead of indexing.
 pub(crate) struct Table<'m, S, T> {
-    /// It is apart from the others, so that indexing always has a row to return.
+    /// The first row. It is stored separately from the others, so that indexing always has a row to return and cannot panic.
     first: &'m mut T,
     rest: &'m mut [T],
     heap: HostOnly<&'m mut HeapRows<T>>,
@@ -143,7 +143,7 @@ impl InvalidSlotFlag {
     }
 }
 
-/// The room of a [`Table`]: for `N` rows, or for more after [`reserve`](Self::reserve).
+/// The storage for a [`Table`]. It holds `N` rows, or more after [`reserve`](Self::reserve).
 pub(crate) struct TableStorage<T, const N: usize> {
     fixed: FixedRows<T, N>,
     heap: HostOnly<HeapRows<T>>,
@@ -151,7 +151,7 @@ pub(crate) struct TableStorage<T, const N: usize> {
 
 enum FixedRows<T, const N: usize> {
     Array([T; N]),
-    /// `N` is 0. A table needs a row, even if no slot leads to it.
+    /// The only row when `N` is 0. A table always needs a first row, even if no slot refers to it.
     Spare(T),
 }
 
@@ -188,7 +188,7 @@ impl<T, const N: usize> TableStorage<T, N> {
 struct HeapRows<T> {
     /// The rows up to the last one that has been written.
     written: Reserved<T>,
-    /// What the later rows read as.
+    /// The value that is returned for a row that has not been written.
     blank: T,
     new_blank: fn() -> T,
 }

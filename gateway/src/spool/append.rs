@@ -23,7 +23,8 @@ use std::time::Instant;
 /// The outbox of a topic.
 pub type TopicOutbox<'m> = adapters::Outbox<'m, FileStorage, Network, TopicNotes>;
 
-/// The most bytes of a record. With its topic and a reason for refusing it, it fits into an outbox's default buffer.
+/// The maximum size of a record. Such a record still fits into an outbox's default buffer together with its topic name, and with
+/// the header that says why the cluster refused it.
 pub const MAX_RECORD_LEN: usize = 1120 << 10;
 
 /// The most bytes that a batch may decompress to.
@@ -32,8 +33,9 @@ const MAX_PLAIN_LEN: usize = 8 << 20;
 /// The memory for decompressing is released after a batch that has used more than this.
 const MAX_RETAINED_PLAIN_LEN: usize = 256 << 10;
 
-/// Upper bounds for what the outbox adds to a record besides its topic, and to a sector besides the table of sequences.
+/// An upper bound for the bytes that the outbox adds to each record, not counting the topic name.
 const RECORD_OVERHEAD: usize = 40;
+/// An upper bound for the bytes that the outbox adds to each sector, not counting the producer states in its summary note.
 const SECTOR_OVERHEAD: usize = 16 << 10;
 
 const DAMAGED: Refusal = Refusal::new(ErrorCode::CORRUPT_MESSAGE, "The batch is damaged.");
@@ -48,18 +50,19 @@ const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "T
 /// Validates and appends the batches of one topic. Its state survives when the outbox is reopened.
 pub struct BatchAppender {
     topic: String,
-    /// Whether the listener has `compress`.
+    /// Whether the listener has the setting `compress`, which overrides the producers' codec.
     pub compresses: bool,
     codec_selector: CodecSelector,
     pending_retries: PendingRetries,
-    /// The memory for decompressing. It is mapped, because `malloc` would keep megabytes for each thread.
+    /// The buffer for decompressed records. It comes from `mmap`, because `malloc` would retain megabytes per thread after a
+    /// free.
     plain: Option<MmapMut>,
 }
 
 /// Why a batch is not in the outbox.
 pub enum AppendError {
     Refused(Refusal),
-    /// The batch needs this many free bytes.
+    /// The outbox has no room for the batch, which needs this many free bytes.
     Full(u64),
     Storage(OutboxError<io::Error>),
 }
@@ -90,7 +93,8 @@ impl BatchAppender {
         }
     }
 
-    /// Appends a batch, unless the outbox has it already. Either way, the batch is confirmed only after a sync.
+    /// Validates a batch and appends it, unless it is a duplicate. In both cases, the caller must sync before confirming the
+    /// batch.
     pub async fn append(
         &mut self,
         outbox: &mut TopicOutbox<'_>,
@@ -98,7 +102,8 @@ impl BatchAppender {
         request: &AppendRequest,
     ) -> Result<(), AppendError> {
         let result = self.validate_and_append(outbox, facts, request).await;
-        // This cannot wait for `on_result`, because the producer's next batch may share the sync.
+        // Forget a permanently refused batch now. `on_result` runs only after the sync, and the producer's next batch may be
+        // checked before that.
         if let (Some(batch_sequence), Err(AppendError::Refused(refusal))) = (&request.sequence, &result)
             && !refusal.is_retriable()
         {
@@ -159,7 +164,7 @@ impl BatchAppender {
         Ok(())
     }
 
-    /// Compares a batch's sequence numbers with its producer's earlier batches, including any that have to be retried.
+    /// Checks a batch's sequence numbers against its producer's earlier batches, including a refused one that awaits its retry.
     fn check_sequence(
         &mut self,
         producers: &ProducerStates,
@@ -188,7 +193,7 @@ impl BatchAppender {
         facts: &TopicFacts,
         topic_codec: Codec,
     ) -> Result<usize, Refusal> {
-        // The gateway builds batches of its own, so only a single record can be too large for the topic.
+        // The gateway rebatches the records, so the topic's size limit applies to each record rather than to the client's batch.
         let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
         let keeps_codec = topic_codec != Codec::None && topic_codec == batch.codec();
         let may_shrink = (self.compresses || keeps_codec) && batch.size() <= limit;
@@ -218,7 +223,7 @@ impl BatchAppender {
 
 /// Checks that a whole batch fits into the outbox. `len` is an upper bound for all of its entries.
 ///
-/// If only a part were appended, a producer that is not idempotent would send that part again.
+/// If only a part of the batch were appended, the retry of a non-idempotent producer would duplicate that part.
 fn check_room(outbox: &mut TopicOutbox<'_>, len: usize, largest_record_len: usize) -> Result<(), AppendError> {
     let len = len as u64;
     let summary_len = outbox.machine().handler().producers.encoded_len();
@@ -235,7 +240,8 @@ fn check_room(outbox: &mut TopicOutbox<'_>, len: usize, largest_record_len: usiz
     }
 }
 
-/// Reads the sequence numbers from the header of a batch. Returns `None` if the producer is not idempotent.
+/// Reads the sequence numbers from the header of a batch. Returns `None` if the producer is not idempotent, or the header is
+/// invalid.
 pub fn read_batch_sequence(batch: &[u8], partition: i32) -> Option<BatchSequence> {
     let (header, _) = BatchHeader::decode_prefix(batch).ok().filter(|(header, _)| header.producer_id() >= 0)?;
     Some(BatchSequence {

@@ -1,4 +1,4 @@
-//! Pauses forwarding while only an operator can help, because an outbox would otherwise retry every second.
+//! Pauses forwarding during a fault that only an operator can repair. The outbox would otherwise retry every second.
 
 use super::problem::ForwardingProblem;
 use crate::upstream::Upstream;
@@ -8,10 +8,11 @@ use tokio::time::Instant;
 
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 
-/// A pause is the fault's age divided by this, so an early repair is noticed soon.
+/// A pause lasts for the fault's age divided by this number. Pauses therefore start short, and a quick repair is noticed soon.
 const PAUSE_DIVISOR: u32 = 4;
 
-/// How long the outbox runs between two pauses on a fast link. That is longer than the outbox's own backoff.
+/// The minimum length of a trial, which is the time that the outbox runs between two pauses. It exceeds the outbox's own backoff,
+/// so each trial includes a retry. A slow link gets longer trials.
 const MIN_TRIAL: Duration = Duration::from_millis(1500);
 
 /// How long a leader may be unreachable before that counts as a fault. An election takes less.
@@ -48,20 +49,22 @@ pub enum BackoffDecision {
 /// When to retry after a forwarding problem.
 #[derive(Clone, Copy)]
 pub enum RetryPolicy {
-    /// The cluster refuses the login, or lacks the topic. Discovery notices the repair.
+    /// The cluster refuses the login, or lacks the topic. Forwarding pauses until discovery, which probes the cluster in the
+    /// background, notices the repair.
     AfterDiscovery,
     /// The cluster refuses this topic's records.
     BackOff,
     /// The leader is unreachable, but other brokers answer. An election may be under way.
     BackOffAfterGracePeriod,
-    /// The cluster is unreachable, which may end at any moment.
+    /// The whole cluster is unreachable. Forwarding does not pause, because the outage may end at any moment.
     Immediately,
 }
 
 impl RetryPolicy {
+    /// Chooses the policy for a problem. Returns `None` if the problem is no reason to pause.
     pub fn of(problem: &ForwardingProblem, topic: &str, upstream: &Upstream) -> Option<Self> {
         match problem {
-            // Trying again costs nothing on the link.
+            // A refused record could not be set aside. Retrying that causes no network traffic, so it needs no backoff.
             ForwardingProblem::Obstacle(Obstacle::Handler(_)) => None,
             _ if problem.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
             _ if problem.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
@@ -74,7 +77,7 @@ impl RetryPolicy {
 }
 
 impl ForwardingBackoff {
-    /// Starts over, because records have left or the worker's configuration has changed.
+    /// Forgets the fault and ends any pause, for example because the backlog has moved or the worker's configuration has changed.
     pub fn reset(&mut self) {
         *self = ForwardingBackoff::default();
     }

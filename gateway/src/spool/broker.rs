@@ -37,10 +37,10 @@ const PIPE_LEN: usize = 32 << 10;
 /// The most requests that may wait for their sync. Kafka's clients send at most 5 at once.
 const PIPELINE_LEN: usize = 16;
 
-/// A larger response reserves its memory in the pool while it waits.
+/// A response above this size reserves its memory in the pool until it has been sent.
 const SMALL_RESPONSE_LEN: usize = 8 << 10;
 
-/// Later versions have topic IDs instead of names. Topic IDs are unknown without the cluster.
+/// The last version of Produce and Fetch with topic names. Later versions use topic IDs, which only the cluster knows.
 const MAX_VERSION_WITH_NAMES: i16 = 12;
 
 /// The in-process broker for one connection.
@@ -61,7 +61,7 @@ enum PendingResponse {
 }
 
 impl LocalBroker {
-    /// Starts the broker in a task, which ends with the returned connection.
+    /// Starts the broker in a task, and returns a connection to it. The task ends when that connection is closed.
     pub fn connect(self) -> Connection {
         let (near, far) = duplex(PIPE_LEN);
         tokio::spawn(self.serve(far).in_current_span());
@@ -178,7 +178,7 @@ impl LocalBroker {
         encode_response(request, &response)
     }
 
-    /// Kafka Connect does not start without the cluster's ID.
+    /// Answers DescribeCluster, because Kafka Connect does not start without the cluster's ID.
     fn describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
         let (view, _) = DescribeClusterRequestView::decode_prefix(body, request.api_version)?;
         if view.endpoint_type != BROKERS {
@@ -221,14 +221,14 @@ async fn write_responses(
     Ok(())
 }
 
-/// The response also lists the APIs that the listener refuses. librdkafka infers from them which record formats and codecs a
-/// broker supports, and other clients then show the refusal's reason.
+/// Answers ApiVersions. The response also lists the APIs that the listener refuses, for two reasons. librdkafka infers from the
+/// list which record formats and codecs a broker supports. Other clients send the request, and can then show why it was refused.
 fn api_versions(request: RequestPreamble) -> Result<PendingResponse, Failure> {
     let offer = |&api_key: &ApiKey| {
         let (min_version, max_version) = match (api_key, api_key.versions()?.into_inner()) {
-            // Clients would send these by themselves.
+            // If these were listed, clients would send them without being asked to.
             (ApiKey::GET_TELEMETRY_SUBSCRIPTIONS | ApiKey::PUSH_TELEMETRY, _) => return None,
-            // Clients then describe topics with Metadata.
+            // Without this API, clients fall back to Metadata to describe topics.
             (ApiKey::DESCRIBE_TOPIC_PARTITIONS, _) => return None,
             (ApiKey::PRODUCE | ApiKey::FETCH, (first, _)) => (first, MAX_VERSION_WITH_NAMES),
             (_, versions) => versions,
@@ -248,7 +248,8 @@ fn init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<PendingResp
             &InitProducerIdResponse { error_code, producer_epoch: -1, ..Default::default() },
         );
     }
-    // A counter would repeat after a restore, and the spool would mistake new records for retries.
+    // The producer ID is random. A counter would repeat IDs after a restore from a backup, and the spool would mistake new
+    // records for retries.
     let random = ring::rand::generate(&SystemRandom::new());
     let random = random.map_err(|_| Failure::Io(Side::Gateway, io::Error::other("the system has no entropy")))?;
     // JavaScript's numbers are exact up to 2^53.

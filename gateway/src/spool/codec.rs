@@ -1,26 +1,27 @@
-//! Chooses the codec that a topic is forwarded with, from those that its producers use.
+//! Chooses the codec for forwarding a topic's records from the codecs that its producers use.
 
 use kafka_view::compression::Codec;
 use kafka_view_client::producer::Compression;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a codec stays after its latest batch. A change costs new connections, so the codec must not alternate
-/// between producers that use different ones.
+/// How long a topic keeps its codec after the latest batch that used it. Each change reopens the outbox and its connections, so
+/// the topic must not flip between codecs when its producers use different ones.
 const CODEC_RETENTION: Duration = Duration::from_secs(3600);
 
 /// Decides when a topic switches to the codec of an incoming batch.
 #[derive(Default)]
 pub struct CodecSelector {
-    /// When the latest batch with the chosen codec was accepted, if any has been since the gateway started.
+    /// When the latest batch with the chosen codec was accepted, or `None` if there has been none since the gateway started.
     used_at: Option<Instant>,
 }
 
 impl CodecSelector {
-    /// The topic's codec after it accepts a batch with the codec `sent`. Its present codec is `chosen`.
+    /// Returns the codec that the topic should use after accepting a batch. `chosen` is the topic's current codec, and `sent` is
+    /// the batch's codec.
     pub fn next(&self, chosen: Codec, sent: Codec, has_backlog: bool) -> Codec {
         let is_in_use = chosen != Codec::None && self.used_at.is_some_and(|at| at.elapsed() < CODEC_RETENTION);
-        // A waiting record may be within the topic's limit only with the codec that it was admitted with.
+        // A record in the backlog may meet the topic's size limit only when compressed with the codec that it was accepted with.
         let is_needed = chosen != Codec::None && has_backlog;
         if is_in_use || is_needed { chosen } else { sent }
     }

@@ -74,7 +74,8 @@ impl TopicFolder {
         FileStorage::is_created(self.outbox_path())
     }
 
-    /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow the file's next write.
+    /// Whether the outbox's file has been deleted, moved or emptied. On Linux this asks only for the file's size, because a full
+    /// `stat` would slow down the next write.
     pub fn has_lost_outbox(&self) -> bool {
         #[cfg(target_os = "linux")]
         {
@@ -86,7 +87,8 @@ impl TopicFolder {
         !self.has_outbox()
     }
 
-    /// Whether the backlog belongs to another topic, as in a folder `readings.bak`. Forwarding it would repeat those records.
+    /// Whether the backlog belongs to a topic other than `topic`, as in a backup folder named `readings.bak`. Forwarding such a
+    /// backlog would duplicate its records.
     pub fn is_copy_of_another(&self, topic: &str) -> bool {
         let Ok(storage) = FileStorage::open(self.outbox_path(), SpoolTopic::MIN_SIZE) else { return false };
         let mut buffer = vec![0; FileStorage::SECTOR_LEN as usize];
@@ -94,7 +96,8 @@ impl TopicFolder {
         block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
     }
 
-    /// The bytes that a crash during the outbox's creation has left. The next attempt uses them again.
+    /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
+    /// space.
     fn leftover_len(&self) -> u64 {
         [self.outbox_path(), self.legacy_leftover_path()]
             .iter()
@@ -140,7 +143,7 @@ impl TopicFolder {
         self.sync()
     }
 
-    /// Makes the name of the outbox's file durable.
+    /// Syncs the directory that contains the outbox's file, so that the file's creation or renaming survives a power cut.
     pub fn sync(&self) -> io::Result<()> {
         File::open(self.resolved_outbox_path().parent().unwrap_or(&self.0))?.sync_all()
     }
@@ -190,7 +193,8 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         let Some(spool) = &listener.spool else { continue };
         let dir = spool.path();
         if spool.expects_expansion() {
-            // Release `c303e06` uses such a name literally, and its backlog has to drain.
+            // Release `c303e06` used a path with `~` or a variable literally. If it has left an outbox there, the path is
+            // accepted so that the backlog can drain.
             if TopicFolder::topics_in(&dir).next().is_none() {
                 return Err(DiskError::Unexpanded(spool.dir.clone()));
             }
@@ -205,7 +209,7 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         let needed = needed_by_disk.entry(disk).or_default();
         for (name, &SpoolTopic { size, refused_size, .. }) in listener.spooled_topics() {
             let folder = TopicFolder::new(&dir, &name);
-            // A full disk is no reason to refuse the start that could drain a backlog.
+            // Topics that have an outbox are not counted. A full disk must not prevent the start that could drain their backlog.
             if folder.has_outbox() {
                 continue;
             }

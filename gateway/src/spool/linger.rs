@@ -1,7 +1,7 @@
 //! Lets a topic's records accumulate, so that they share one request and compress well.
 //!
-//! The outbox's `linger_ms` does not suit this, because it also delays the end of a round. If it were minutes long, records
-//! that the cluster has stored would still count as backlog, and a power cut would always find a round in doubt.
+//! The outbox's own `linger_ms` is unsuitable, because it also delays the end of a round. With a linger of minutes, records that
+//! the cluster has stored would still count as backlog, and every power cut would leave a round with an unknown outcome.
 
 use kafka_view_client::outbox::Status;
 use std::time::Duration;
@@ -12,14 +12,14 @@ const MAX_LINGERING_LEN: u64 = 1 << 20;
 
 /// Tracks which records have waited long enough to be forwarded.
 pub struct Linger {
-    /// The records before this number have waited long enough.
+    /// Records with a lower number than this have waited long enough. Records are numbered as `Status::accepted` counts them.
     due_end: u64,
-    /// When the first of the later records arrived.
+    /// When the oldest record that is not yet due was first seen.
     lingering_since: Option<Instant>,
 }
 
 impl Linger {
-    /// Makes the present backlog due at once, so that only later records linger.
+    /// Creates a tracker for which the current backlog is due at once, so that only later records linger.
     pub fn after(status: &Status) -> Self {
         Linger { due_end: status.accepted, lingering_since: None }
     }
@@ -29,7 +29,8 @@ impl Linger {
         self.lingering_since.is_some()
     }
 
-    /// How much longer the backlog waits, or `None` if a round may start.
+    /// Returns how much longer the backlog has to wait, or `None` if a round may start. All waiting records become due once the
+    /// oldest has waited for `linger`, or the backlog reaches `MAX_LINGERING_LEN`.
     pub fn remaining(&mut self, linger: Duration, status: &Status) -> Option<Duration> {
         let cursor = status.accepted - status.records;
         if status.accepted <= self.due_end.max(cursor) {

@@ -1,4 +1,5 @@
-//! The state that a topic keeps in the notes of its outbox, and the encoding of those notes. docs/gateway/spool.md specifies them.
+//! The state that a topic keeps in its outbox's notes, and their encoding. A note is a log entry that is stored among the
+//! records, but never forwarded. docs/gateway/spool.md specifies the format.
 
 use super::refused::RefusedFile;
 use super::sequences::{BatchSequence, ProducerStateEntry, ProducerStates};
@@ -16,13 +17,13 @@ const FACTS: u8 = 3;
 const SUMMARY: u8 = 4;
 const CODEC: u8 = 128;
 
-/// The kinds from this one on are for notes that an earlier release can ignore.
+/// A note of this kind or a higher one is optional: a release that does not know the kind skips the note.
 const FIRST_OPTIONAL: u8 = 128;
 
 /// The outbox's handler. It applies the notes as they are appended or replayed, and passes refused records to their file.
 pub struct TopicNotes {
     pub producers: ProducerStates,
-    /// What the cluster has last said about the topic.
+    /// The topic's partition count and settings, as the cluster last reported them.
     pub facts: Option<TopicFacts>,
     /// The codec that the topic's producers use.
     pub codec: Codec,
@@ -69,7 +70,8 @@ impl StoredFacts {
     }
 }
 
-/// The note before the last `missing` records of an idempotent producer's batch.
+/// Encodes the note that precedes an idempotent producer's batch. `missing` is the number of records that follow the note, which
+/// is less than the batch's count if an incomplete batch is resumed.
 pub fn batch_note(batch: &BatchSequence, missing: i32) -> Vec<u8> {
     [&[BATCH], batch.as_bytes(), &missing.to_le_bytes()].concat()
 }

@@ -10,14 +10,15 @@ use zerocopy::little_endian::I32;
 /// A client that has not retried a batch for this long has given it up.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);
 
-/// The batches of a topic that are expected again. This state is not stored: after a restart, a client reconnects, and begins
-/// with its first unconfirmed batch.
+/// The refused batches of a topic that their producers are expected to retry. This state is not persisted, because after a
+/// restart each client reconnects, and begins with its first unconfirmed batch.
 #[derive(Default)]
 pub struct PendingRetries {
-    /// The first batch of each producer that the log does not know, until one of its batches is synced or refused permanently.
+    /// The first batch seen from each producer that has no state in the log. It is kept until one of the producer's batches is
+    /// synced, or this batch is refused permanently.
     ///
-    /// Kafka accepts any sequence from an unknown producer. But a spool that is full or failing refuses the first batch much
-    /// more often than a broker does.
+    /// Kafka accepts any sequence number from an unknown producer, so a second batch can overtake a refused first one. The spool
+    /// prevents that, because when it is full or failing, it refuses first batches much more often than a broker does.
     first_batches: HashMap<ProducerPartition, BatchSequence>,
     /// Why and when a producer's batch last got a retriable error.
     retriable_errors: HashMap<ProducerPartition, (Refusal, Instant)>,
@@ -31,7 +32,8 @@ impl PendingRetries {
         if batch.epoch.get() > first.epoch.get() {
             *first = BatchSequence { base_sequence: I32::ZERO, ..*batch };
         }
-        // An earlier batch becomes the first one: a client that has reconnected may send it only now.
+        // A batch with a lower sequence number replaces the remembered one, because a client that has reconnected may send its
+        // oldest batch only now.
         if batch.epoch == first.epoch && batch.base_sequence.get() < first.base_sequence.get() {
             *first = *batch;
         }
@@ -52,8 +54,9 @@ impl PendingRetries {
 
     /// Records the result for a batch, and returns the result that its client gets.
     ///
-    /// The batches after one with a retriable error get the same error, as they would from Kafka. If librdkafka learned of the
-    /// gap, it would start a new epoch in all partitions, and repeat the records whose responses were lost.
+    /// After a batch has got a retriable error, the producer's following batches get the same error instead of
+    /// OUT_OF_ORDER_SEQUENCE_NUMBER, as they would from Kafka. If librdkafka learned of the gap, it would start a new epoch in
+    /// all partitions, and duplicate the records whose responses were lost.
     pub fn on_result(&mut self, batch: &BatchSequence, result: AppendResult, now: Instant) -> AppendResult {
         match result {
             Ok(()) => {
@@ -79,7 +82,7 @@ impl PendingRetries {
     }
 }
 
-/// Clears a full table, unless it has the key already.
+/// Makes room for `key` by clearing the whole table, if the table is full and does not contain the key.
 fn make_room<T>(table: &mut HashMap<ProducerPartition, T>, key: ProducerPartition) {
     if table.len() >= CAPACITY && !table.contains_key(&key) {
         table.clear();

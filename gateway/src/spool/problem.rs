@@ -8,7 +8,7 @@ use kafka_view_client::{Error, NetworkError, ProtocolError};
 /// Why a topic's backlog cannot be forwarded.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum ForwardingProblem {
-    /// An outage with a known address.
+    /// A broker's address has repeatedly failed to answer.
     #[error("{0}")]
     Unanswered(Unanswered),
     #[error("{0}")]
@@ -16,7 +16,8 @@ pub enum ForwardingProblem {
 }
 
 impl ForwardingProblem {
-    /// The most informative cause. An answer from any other broker clears an outbox's outage, but not the `unanswered` address.
+    /// Returns the most informative problem: an obstacle that needs an operator, or else the `unanswered` address, or else the
+    /// outbox's outage. The address ranks above the outage, because an answer from any other broker clears the outage.
     pub fn of(status: &Status, unanswered: Option<Unanswered>) -> Option<Self> {
         let obstacle = status.obstacle.map(ForwardingProblem::Obstacle);
         if obstacle.as_ref().is_some_and(ForwardingProblem::needs_operator) {
@@ -30,7 +31,7 @@ impl ForwardingProblem {
         !matches!(self, ForwardingProblem::Unanswered(_) | ForwardingProblem::Obstacle(Obstacle::Outage(_)))
     }
 
-    /// Whether SASL or TLS has failed, which is the same for all topics.
+    /// Whether SASL or TLS has failed. Such a failure affects all topics alike.
     pub fn is_refused_login(&self) -> bool {
         let ForwardingProblem::Obstacle(Obstacle::Fault(error)) = self else { return false };
         matches!(

@@ -18,7 +18,8 @@ use tracing::warn;
 pub const NO_TRANSACTIONS: Refusal =
     Refusal::new(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "The gateway's spool has no transactions.");
 
-/// Clients wait for an unknown topic to appear, but give up at once on this error.
+/// The refusal for a topic that the listener does not have. Clients give up at once on this error code, whereas after
+/// UNKNOWN_TOPIC_OR_PARTITION they would wait for the topic to appear.
 const OTHER_TOPIC: Refusal =
     Refusal::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "The gateway's spool does not have this topic.");
 
@@ -61,7 +62,8 @@ struct PartitionResult {
 /// Looks up a topic of the listener, and logs a warning if there is none.
 pub fn find_topic<'t>(topics: &'t ListenerTopics, name: Str<'_>) -> Result<&'t TopicHandle, Refusal> {
     str::from_utf8(name.as_bytes()).ok().and_then(|name| topics.get(name)).ok_or_else(|| {
-        // Clients can ask for any number of names, so the log counts all of them as one cause.
+        // The topic is a field and not part of the message, so that the log treats these warnings as repeats. Clients can ask for
+        // any number of names.
         warn!(topic = ?shortened(name.as_bytes()), "a client asks for a topic that spool.topics does not have");
         OTHER_TOPIC
     })
@@ -72,7 +74,8 @@ fn shortened(name: &[u8]) -> Str<'_> {
     name.get(..250).unwrap_or(name).into()
 }
 
-/// The log counts repeats by their message, so one topic or kind of refusal does not hide another.
+/// Logs a refused batch. The topic and the reason are part of the message, because the log treats equal messages as repeats, and
+/// one topic or reason must not hide another.
 fn log_refusal(topic: &[u8], partition: i32, refusal: &Refusal) {
     // `find_topic` has logged this refusal.
     if *refusal == OTHER_TOPIC {
@@ -135,7 +138,8 @@ async fn submit_batch(
     let (reply, result) = oneshot::channel();
     match topic {
         Ok(topic) => {
-            // The header of an oversized batch still has the sequence numbers that later batches must not skip.
+            // Keep only the header of an oversized batch. The worker needs its sequence numbers, which later batches must not
+            // skip.
             let kept_len = if len > requests.limits.buffer { HEADER_LEN } else { len };
             let kept = requests.read_bytes(kept_len).await?;
             requests.skip(len - kept_len).await?;
@@ -158,7 +162,8 @@ impl PendingProduceResponse {
         if self.len > MAX_PENDING_LEN { Err(RefusalError::TooLarge) } else { Ok(()) }
     }
 
-    /// Waits for the results, and returns the response's frame, which is empty with acks=0.
+    /// Waits for the results of all batches, logs the refusals, and returns the response's frame. With acks=0 the frame is empty,
+    /// and a refusal is returned as an error, which closes the connection.
     pub async fn into_frame(self) -> Result<Vec<u8>, Failure> {
         let mut topics = Vec::new();
         for PendingTopic { name, partitions } in self.topics {
@@ -198,7 +203,7 @@ impl PendingProduceResponse {
 fn partition_response(result: &PartitionResult, version: i16) -> PartitionProduceResponse<'_> {
     let error = result.error.as_ref();
     let error_code = match error.map_or(ErrorCode::NONE, |(code, _)| *code) {
-        // Clients of version 3 do not know this code, so Kafka replaces it too.
+        // Clients that use Produce version 3 do not know this code. Kafka replaces it in the same way.
         ErrorCode::KAFKA_STORAGE_ERROR if version < 4 => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         code => code,
     };

@@ -7,10 +7,10 @@ use super::sequences::BatchSequence;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-/// The most bytes in a queue. A larger batch is alone in it.
+/// The capacity of a queue in bytes. A larger batch waits until the queue is empty, and then fills it.
 const QUEUE_LEN: u32 = 256 << 10;
 
-/// The bytes that each request counts besides its batch.
+/// The bytes that each request is charged in addition to its batch.
 const REQUEST_OVERHEAD: u32 = 256;
 
 /// Asks a topic's worker to append a client's batch.
@@ -18,7 +18,7 @@ pub struct AppendRequest {
     pub partition: i32,
     /// The batch's sequence numbers, if its producer is idempotent.
     pub sequence: Option<BatchSequence>,
-    /// The records field, unless it exceeds `limits.buffer`.
+    /// The partition's `records` field from the Produce request, or `None` if it exceeds `limits.buffer`.
     pub batch: Option<BufferedBytes>,
     pub reply: oneshot::Sender<AppendResult>,
 }
@@ -40,7 +40,8 @@ pub fn channel() -> (AppendSender, AppendReceiver) {
 }
 
 impl AppendSender {
-    /// Waits for room, in turn with other connections. If the worker has ended, the request is dropped with its reply.
+    /// Queues a request as soon as there is room. Connections get room in the order in which they began to wait. If the worker
+    /// has ended, the request is dropped, which closes its `reply` channel.
     pub async fn send(&self, request: AppendRequest) {
         let len = request.batch.as_ref().map_or(0, |batch| batch.bytes.len());
         let len = u32::try_from(len).unwrap_or(u32::MAX).saturating_add(REQUEST_OVERHEAD);

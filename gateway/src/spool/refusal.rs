@@ -9,14 +9,15 @@ pub type AppendResult = Result<(), Refusal>;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Refusal {
     pub code: ErrorCode,
-    /// The kind of refusal. The log counts repeats by it.
+    /// The fixed part of the error message. The log treats refusals with the same reason as repeats.
     pub reason: &'static str,
-    /// Details that are particular to this batch. It may be empty.
+    /// The part of the error message that is specific to this batch. It may be empty.
     pub detail: String,
 }
 
 impl Refusal {
-    /// Clients retry these three errors. Unlike the last, the first two tell a client that nothing was stored.
+    /// Clients retry after `MEMORY`, `FULL` and `STORAGE`. The error code of `MEMORY` and `FULL` tells a client that nothing was
+    /// stored. After `STORAGE`, the batch may have been stored.
     pub const MEMORY: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway is out of memory.");
     pub const FULL: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway's spool for this topic is full.");
     pub const STORAGE: Self = Self::new(ErrorCode::KAFKA_STORAGE_ERROR, "The gateway cannot write to its spool.");

@@ -13,8 +13,8 @@ use tracing::{error, warn};
 /// The header that carries the reason for a record's refusal.
 const REASON_HEADER: &str = "kafka-view-refusal";
 
-/// The length of the topic's own buffer, which the largest record fits into with its reason. Each sector's header stores the
-/// longest entry that the buffer allows.
+/// The same buffer size as for the topic's outbox, so the largest record fits together with its reason header. The size also ends
+/// up in the file: each sector's header stores the length of the longest entry that the buffer allows.
 const BUFFER_LEN: usize = OutboxConfig::new("").buffer_len;
 
 /// A topic's file of refused records.
@@ -22,7 +22,7 @@ pub struct RefusedFile {
     path: PathBuf,
     /// The size of a new file.
     pub size: u64,
-    /// Whether the latest record could not be stored.
+    /// Whether storing the latest record failed. Further failures are then not logged.
     is_failing: bool,
 }
 
@@ -48,7 +48,8 @@ impl RefusedFile {
         result.is_ok()
     }
 
-    /// The file is open only during this call, so that an operator can move it away at any time.
+    /// Appends and syncs a copy of the record, with `cause` in an extra header. The file is open only during this call, so that
+    /// an operator can move it away at any time.
     fn append(&self, record: &StoredRecord<'_>, cause: Error) -> Result<(), OutboxError<io::Error>> {
         let storage = FileStorage::open(&self.path, self.size).map_err(OutboxError::Storage)?;
         let entropy = ring::rand::generate(&SystemRandom::new());

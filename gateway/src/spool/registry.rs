@@ -1,5 +1,5 @@
-//! The topics of all spools. A topic outlives the configuration that has it: after its removal, its worker
-//! continues until the backlog has drained.
+//! The registry of all spooled topics and their workers. When a topic is removed from the configuration, it is *retired*: its
+//! worker continues until the backlog has drained.
 
 use super::folder::TopicFolder;
 use super::topic::{Readiness, TopicHandle};
@@ -33,7 +33,8 @@ struct WorkerHandle {
     name: String,
     topic: TopicHandle,
     config: watch::Sender<WorkerConfig>,
-    /// The partition count or error that the cluster has last reported under the present configuration.
+    /// The partition count or error that the cluster last reported under the current configuration. It keeps the warning about a
+    /// mismatch from being repeated.
     found_partitions: Option<Result<i32, ErrorCode>>,
 }
 
@@ -43,7 +44,8 @@ struct WorkerHandle {
 pub struct Unready(String, Readiness);
 
 impl Spools {
-    /// Starts the topics of a configuration, and any other topics that have a backlog in its folders. It retires all others.
+    /// Applies a configuration. Starts a worker for each configured topic, and for each other topic that has an outbox in a
+    /// spool's `dir`. Every topic that is not configured is retired.
     ///
     /// After an error, the previous configuration's topics work as before.
     pub fn configure(&self, config: &Config, upstream: &Upstream, metrics: &Arc<AllMetrics>) -> io::Result<()> {
@@ -127,7 +129,8 @@ impl Spools {
         })
     }
 
-    /// Passes what the cluster has said about a configured topic to its workers.
+    /// Passes the cluster's description of a configured topic to the topic's workers, and warns if it contradicts the
+    /// configuration.
     pub fn on_topic_described(&self, description: &Description) {
         let Description { topic, cluster_id, facts } = description;
         for handle in lock(&self.workers).values_mut().filter(|handle| handle.name == *topic) {
@@ -159,7 +162,7 @@ impl Spools {
     }
 }
 
-/// Warns if the cluster does not have a topic as it is configured.
+/// Warns if the topic is missing or inaccessible in the cluster, or its partition count differs from the configured one.
 fn warn_of_mismatch(topic: &str, configured: i32, found: Result<i32, ErrorCode>) {
     match found {
         Ok(partitions) if partitions == configured => {}

@@ -17,9 +17,10 @@ pub struct StatusReporter {
     metrics: SpoolMetrics,
     /// The latest status that was reported.
     previous: Status,
-    /// The problems since records last left, with the latest at the end. A retry hides a problem, but only success ends it.
+    /// The distinct problems since the backlog last moved, with the latest at the end. They are remembered because a problem
+    /// disappears from the outbox's status during each retry, although only success ends it.
     problems: Vec<ForwardingProblem>,
-    /// Whether records of the present backlog have left since the last problem.
+    /// Whether the current backlog has moved since the last problem, and is not yet empty.
     is_draining: bool,
 }
 
@@ -45,6 +46,7 @@ impl StatusReporter {
         self.problems.last().filter(|problem| problem.is_link_down()).map(ForwardingProblem::to_string)
     }
 
+    /// Updates the metrics from `status`, logs what has changed since the previous report, and tells discovery about the link.
     pub fn report(
         &mut self,
         config: &WorkerConfig,
@@ -69,6 +71,7 @@ impl StatusReporter {
         self.previous = status;
     }
 
+    /// Forgets all problems, because the backlog has moved or is empty, and tells discovery if the cluster has stored records.
     fn clear_problems(&mut self, config: &WorkerConfig, status: &Status, has_progressed: bool) {
         if !self.problems.is_empty() {
             info!(topic = self.topic, records = status.records, "the spool forwards again");
@@ -77,12 +80,13 @@ impl StatusReporter {
                 config.upstream.doubt_login();
             }
         }
-        // Damaged records leave without the cluster.
+        // Skipping damaged records also shrinks the backlog, but does not prove that the cluster is reachable.
         if has_progressed && status.damaged == self.previous.damaged {
             config.upstream.forwarded();
         }
     }
 
+    /// Makes `problem` the latest one. A new problem is logged, and may make discovery check the login or the link.
     fn add_problem(&mut self, config: &WorkerConfig, problem: ForwardingProblem) {
         if let Some(index) = self.problems.iter().position(|known| *known == problem) {
             self.problems.remove(index);

@@ -1,4 +1,4 @@
-//! Reads a connection's requests. A Produce request can have any size, and only one of its batches is buffered at a time.
+//! Reads a connection's requests. A Produce request can have any size, because its batches are read one at a time.
 
 use crate::config::Limits;
 use crate::config::limits::DEFAULT_BUFFER_LEN;
@@ -10,7 +10,7 @@ use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, DuplexStream, ReadHalf};
 
-/// The window has room for a header or a name of the greatest length, and the fields around it.
+/// The size of the read buffer. It fits the longest request header or topic name, together with the fields around it.
 pub const WINDOW_LEN: usize = 33 << 10;
 
 /// Reads the requests of one connection through a window of fixed size.
@@ -23,7 +23,7 @@ pub struct RequestReader<'w> {
     pool: Arc<Pool>,
 }
 
-/// Bytes of a request. A large buffer also holds its share of the memory pool.
+/// Bytes that were read from a request. A large buffer keeps its reservation in the memory pool until it is dropped.
 pub struct BufferedBytes {
     pub bytes: Vec<u8>,
     pub _share: Option<Share>,
@@ -37,7 +37,7 @@ impl<'w> RequestReader<'w> {
     /// Reads the header of the next request. Returns `None` at the end of the connection.
     pub async fn next(&mut self) -> Result<Option<RequestPreamble>, Failure> {
         if self.window.unread().is_empty() {
-            // An idle client may stay for as long as it likes.
+            // This read has no timeout, because a client may be idle between requests for any length of time.
             match self.from.read(self.window.space()).await {
                 Ok(len @ 1..) => self.window.filled(len),
                 _ => return Ok(None),

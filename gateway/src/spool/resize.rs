@@ -24,8 +24,9 @@ impl OutboxResizer {
         OutboxResizer { next_attempt_at: Instant::now() }
     }
 
-    /// Moves the backlog to a file of `size` bytes, once it fits. Returns whether the file was replaced, in which case the
-    /// outbox has to be reopened. With a `settle_timeout`, the open round gets that long to finish first.
+    /// Moves the backlog to a new file of `size` bytes, unless the outbox already has that size, the backlog does not fit yet, or
+    /// an attempt has failed recently. Returns whether the file was replaced, in which case the outbox has to be reopened. With a
+    /// `settle_timeout`, the open round gets that long to finish first.
     pub async fn resize(
         &mut self,
         outbox: &mut TopicOutbox<'_>,
@@ -62,7 +63,7 @@ impl OutboxResizer {
 
 /// Whether the backlog fits into a file of `size` bytes.
 pub fn backlog_fits(outbox: &mut TopicOutbox<'_>, size: u64) -> bool {
-    // The first and the last sector of the backlog count whole, and two sectors stay free.
+    // Add four sectors: the backlog's first and last sectors may be only partly used, and two sectors always stay free.
     let needed = (outbox.status().bytes + 4 * FileStorage::SECTOR_LEN).next_multiple_of(FileStorage::SECTOR_LEN);
     size >= needed.min(outbox.machine().storage().size())
 }

@@ -7,17 +7,17 @@ use std::collections::HashMap;
 use zerocopy::little_endian::{I16, I32, I64, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// The most pairs of a producer and a partition. Beyond that, the least recently used pair is forgotten.
+/// The maximum number of (producer, partition) pairs that are tracked. Beyond that, the least recently used pair is forgotten.
 pub const CAPACITY: usize = 4096;
 
-/// A producer has at most this many batches of a partition in flight.
+/// How many of a producer's latest batches are remembered per partition. A producer never has more than this in flight.
 const RETAINED_BATCHES: usize = 5;
 
 pub const GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "An earlier batch is missing.");
 pub const FENCED: Refusal = Refusal::new(ErrorCode::INVALID_PRODUCER_EPOCH, "The producer has used a later epoch.");
 
-/// The producer, partition and sequence numbers of a client's batch. A note stores them before the batch's records, and the
-/// format calls them a *stamp*.
+/// The producer, partition and sequence numbers of a client's batch. They are stored in a note before the batch's records.
+/// docs/gateway/spool.md calls this layout a *stamp*.
 #[derive(Clone, Copy, Debug, PartialEq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub struct BatchSequence {
@@ -28,7 +28,8 @@ pub struct BatchSequence {
     pub count: I32,
 }
 
-/// The latest batches of a producer in a partition. A summary stores this, and the format calls it a *row*.
+/// The latest batches of one producer in one partition. These entries are stored in the summary note that starts each sector.
+/// docs/gateway/spool.md calls this layout a *row*.
 #[derive(Clone, Copy, Debug, PartialEq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub struct ProducerStateEntry {
@@ -37,7 +38,8 @@ pub struct ProducerStateEntry {
     missing: I32,
     /// The record counts of the batches before the latest, newest first, or 0.
     earlier_counts: [I32; RETAINED_BATCHES - 1],
-    /// The number of batches of all producers that came before the latest.
+    /// The value of `ProducerStates::batch_count` when the latest batch arrived. The entry with the lowest value is evicted
+    /// first.
     last_used: U64,
 }
 
@@ -46,7 +48,7 @@ pub struct ProducerStateEntry {
 pub enum SequenceCheck {
     /// The batch is the next in sequence.
     New,
-    /// The batch is a retry of the latest one, of which the log has only this many records.
+    /// The batch is a retry of the producer's latest batch, which is incomplete: the log has only this many of its records.
     Resume(usize),
     /// The log has the whole batch.
     Duplicate,
@@ -55,8 +57,8 @@ pub enum SequenceCheck {
 /// A producer and a partition.
 pub type ProducerPartition = (i64, i32);
 
-/// The state of all idempotent producers of a topic. It changes only with the log's notes and records, and so always agrees
-/// with them.
+/// The state of all idempotent producers of a topic. It changes only when a note or a record is appended or replayed, so it
+/// always agrees with the log.
 #[derive(Default)]
 pub struct ProducerStates {
     entries: HashMap<ProducerPartition, ProducerStateEntry>,
@@ -76,7 +78,8 @@ impl ProducerStateEntry {
     /// No idempotent batch has this producer ID.
     const NO_PRODUCER: i64 = -1;
 
-    /// An entry that stores a codec in place of a partition. A summary has no other room that release `c303e06` tolerates.
+    /// Builds a dummy entry that stores the topic's codec in its partition field. This is the only way to add the codec to a
+    /// summary note that release `c303e06` can still read.
     pub fn of_codec(codec: Codec) -> Self {
         let mut entry = ProducerStateEntry::new_zeroed();
         entry.latest.producer_id = ProducerStateEntry::NO_PRODUCER.into();
@@ -84,7 +87,7 @@ impl ProducerStateEntry {
         entry
     }
 
-    /// Reverses [`of_codec`](Self::of_codec).
+    /// Returns the codec of an entry that `of_codec` has built, or `None` for a real producer's entry.
     pub fn codec(&self) -> Option<Codec> {
         let id = u8::try_from(self.latest.partition.get()).ok()?;
         (self.latest.producer_id == ProducerStateEntry::NO_PRODUCER).then(|| Codec::from_id(id))
@@ -127,12 +130,13 @@ impl ProducerStates {
                 return Ok(SequenceCheck::Duplicate);
             }
         }
-        // An incomplete batch was never confirmed, so its client may use its numbers again.
+        // An incomplete batch was never confirmed, so its producer may reuse the batch's sequence numbers.
         let next = add_to_sequence(latest.base_sequence.get(), if missing > 0 { 0 } else { latest.count.get() });
         if sequence == next { Ok(SequenceCheck::New) } else { Err(GAP) }
     }
 
-    /// Starts a batch whose last `missing` records follow.
+    /// Makes `batch` its producer's latest batch. The next `missing` records in the log belong to it. If the table is full, a new
+    /// producer evicts the least recently used entry.
     pub fn on_batch_note(&mut self, batch: &BatchSequence, missing: i32) {
         if self.entries.len() >= CAPACITY && !self.has_producer(batch) {
             let least_recent = self.entries.values().min_by_key(|entry| entry.last_used.get());
@@ -154,7 +158,7 @@ impl ProducerStates {
         self.batch_count = self.batch_count.saturating_add(1);
     }
 
-    /// Whether the next record would count for an incomplete batch.
+    /// Whether the next record in the log would be counted as part of an incomplete batch.
     pub fn has_open_batch(&self) -> bool {
         self.open_batch.is_some()
     }
@@ -164,7 +168,7 @@ impl ProducerStates {
         self.open_batch = None;
     }
 
-    /// Counts a record for the incomplete batch, if there is one.
+    /// Counts a record as part of the open batch, if there is one, and closes the batch after its last record.
     pub fn on_record(&mut self) {
         let Some(entry) = self.open_batch.and_then(|key| self.entries.get_mut(&key)) else { return };
         entry.missing = entry.missing.get().saturating_sub(1).max(0).into();

@@ -41,7 +41,8 @@ pub enum Readiness {
 }
 
 impl TopicHandle {
-    /// The partition count, once the file has been read. A guess would send keys to the wrong partitions.
+    /// Waits until the worker has read the outbox's file, and returns the partition count. Returns `None` after a timeout, or if
+    /// the count is unknown, because a guess would send keys to the wrong partitions.
     pub async fn partitions(&self) -> Option<i32> {
         let mut state = self.state.clone();
         let is_known = |state: &TopicState| state.partitions.is_some() || state.readiness != Readiness::Opening;

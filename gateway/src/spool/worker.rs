@@ -1,4 +1,5 @@
-//! The thread of one topic. It appends and syncs batches, and forwards them in between.
+//! The worker thread of one topic. It appends the clients' batches to the outbox, syncs them, and forwards records between
+//! appends.
 //!
 //! `run` opens the outbox, and opens it again after a failure or a change of its settings. While the outbox is open, `serve`
 //! loops: it reports the status, checks whether the outbox has to close, and then waits for a new configuration, a batch, or
@@ -37,13 +38,14 @@ use tracing::{error, info, warn};
 /// The most batches that share a sync.
 const MAX_BATCHES_PER_SYNC: usize = 64;
 
-/// The memory for the batches of a round, which is what one round trip can forward. It is just large enough for the largest record.
+/// The memory for the batches of a round, which limits what one round trip can forward. The largest record just fits.
 const ROUND_LEN: usize = append::MAX_RECORD_LEN + (32 << 10);
 
-/// Each round needs a sync of its own. Lingering leaves most of the disk's syncs to the clients.
+/// The `linger_ms` of the outbox's producer. Each round needs a sync of its own, so fewer rounds leave more of the disk's syncs
+/// for the clients' batches.
 const LINGER_MS: u32 = 25;
 
-/// How often the metrics are updated, and a failed file is tried again.
+/// How often the worker updates the metrics, and tries to reopen an outbox that has failed.
 const TICK: Duration = Duration::from_secs(1);
 
 /// How long the open round may take to finish before the outbox closes.
@@ -54,7 +56,7 @@ const MIN_FREE_LEN: u64 = 32 << 10;
 
 const DAY_MS: i64 = 86_400_000;
 
-/// The state of a topic's thread, which survives when the outbox is reopened.
+/// The state of a topic's thread. It is kept when the outbox is reopened.
 struct TopicWorker {
     name: String,
     folder: TopicFolder,
@@ -63,24 +65,26 @@ struct TopicWorker {
     state: watch::Sender<TopicState>,
     metrics: Arc<AllMetrics>,
     appender: BatchAppender,
-    /// Whether the topic has LogAppendTime, according to the facts when the outbox was last closed.
+    /// Whether the outbox is opened with `log_append_time`. When the topic's timestamp type changes, the worker updates this
+    /// field and reopens the outbox.
     has_append_time: bool,
-    /// The codec of the topic's producers. It is copied from the notes, because the outbox needs it before it reads them.
+    /// The producers' codec that the outbox is opened with. This is a copy of the codec in the notes, because the notes can be
+    /// read only after the outbox has been configured and opened.
     codec: Codec,
-    /// The free bytes that the latest batch without room needed.
+    /// The free bytes needed by the latest batch that was refused for lack of room. It is reset to 0 once that batch would fit.
     needed_len: u64,
     resizer: OutboxResizer,
 }
 
 /// Why an outbox is closed without a failure.
 enum CloseReason {
-    /// Its settings or its file have changed.
+    /// The outbox's settings or its file have changed, or the gateway is stopping. `run` decides what follows.
     Reopen,
     /// The topic is retired, and has nothing to forward.
     Drained,
 }
 
-/// How far the outbox may go in one period of forwarding.
+/// What the outbox may do in one period of forwarding.
 #[derive(Clone, Copy)]
 enum ForwardingMode {
     Forward,
@@ -93,7 +97,7 @@ enum ForwardingMode {
 /// The error of an outbox in a file.
 type FileOutboxError = OutboxError<io::Error>;
 
-/// Starts the worker of a topic. It ends after [`TopicRole::Stopping`], and then drops the sender of the topic's state.
+/// Starts the worker thread of a topic. The thread ends after [`TopicRole::Stopping`], which closes the handle's `state` channel.
 pub fn spawn(
     name: &str,
     folder: TopicFolder,
@@ -123,7 +127,7 @@ pub fn spawn(
             Ok(runtime) => {
                 let _ = started.send(Ok(()));
                 runtime.block_on(Box::pin(worker.run()));
-                // The system may still be looking up a host.
+                // Do not wait for a DNS lookup that may still be blocking a thread.
                 runtime.shutdown_background();
             }
             Err(error) => _ = started.send(Err(error)),
@@ -185,14 +189,15 @@ impl TopicWorker {
         self.metrics.spools().of(self.folder.dir(), &self.name).set_failed();
     }
 
-    /// Opens the outbox, and serves it until it has to be closed. After a failure, its file is opened and read again.
+    /// Opens and replays the outbox's file, and serves the outbox until it has to be closed. `run` calls this again after a
+    /// failure.
     async fn open_and_serve(&mut self, config: WorkerConfig) -> Result<CloseReason, FileOutboxError> {
         let (size, refused_size) = match config.role {
             TopicRole::Configured(settings) => (settings.size, settings.refused_size),
             TopicRole::Retired | TopicRole::Stopping => (SpoolTopic::MIN_SIZE, SpoolTopic::MIN_SIZE),
         };
         let storage = self.folder.open(size).map_err(OutboxError::Storage)?;
-        // A crash may have come between a rename and its sync.
+        // A crash during a resize may have left an unfinished copy, or a rename that is not yet durable.
         self.folder.remove_resized().and_then(|()| self.folder.sync()).map_err(OutboxError::Storage)?;
 
         let access = config.upstream.access();
@@ -207,7 +212,8 @@ impl TopicWorker {
         outbox_config.producer.log_append_time = self.has_append_time;
         outbox_config.producer.compression = compression(config.forwarding.codec(self.codec));
         let network = Network::new(move || config_updates.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
-        // The largest record may be within the topic's limit only as a compressed copy, which needs room beside it.
+        // The largest record may meet the topic's size limit only when compressed, so there must be room for the record and for
+        // its compressed copy.
         let round_len = if outbox_config.producer.compression.is_some() { 2 * ROUND_LEN } else { ROUND_LEN };
         let mut memory = Memory::on_heap(outbox_config.buffer_len + round_len);
         let notes = TopicNotes::new(RefusedFile::new(self.folder.refused_path(), refused_size));
@@ -271,7 +277,8 @@ impl TopicWorker {
                 || facts.has_append_time != self.has_append_time;
             if is_outdated || config.role == TopicRole::Stopping {
                 self.has_append_time = facts.has_append_time;
-                // An open round would be sent again after reopening, which duplicates records with old timestamps.
+                // Finish the open round first. Otherwise it is sent again after reopening, which duplicates records that have old
+                // timestamps.
                 if has_forwarded && status.obstacle.is_none() {
                     outbox.settle(SETTLE_TIMEOUT).await?;
                 }
@@ -283,8 +290,9 @@ impl TopicWorker {
             if let Some(reason) = self.apply_role(outbox, config.role, &status).await? {
                 return Ok(reason);
             }
-            // A new codec waits for the open round, because reopening would put that round in doubt.
-            // A round from before the start is in doubt already, and resending it needs the memory for its codec.
+            // A change of codec waits until the open round has finished, because after reopening it would be unknown whether the
+            // cluster has stored that round. A round that was recovered from the file does not delay the change: its outcome is
+            // unknown anyway, and resending it needs the memory for its codec.
             if self.has_other_codec(outbox, &config) && (outbox.machine().is_settled() || !has_forwarded) {
                 self.codec = outbox.machine().handler().codec;
                 return Ok(CloseReason::Reopen);
@@ -311,7 +319,7 @@ impl TopicWorker {
                 Some(request) = self.queue.recv() => {
                     config.upstream.spooled.mark_used(&self.name);
                     self.append_and_sync(outbox, &facts, request).await?;
-                    // However busy the clients are, forwarding makes progress.
+                    // Forward after each sync too, so that busy clients cannot starve forwarding.
                     if !is_paused {
                         let mode = self.forwarding_mode(outbox, &config, &mut linger);
                         self.on_forwarding_result(forward(outbox, mode, Duration::ZERO).await)?;
@@ -351,7 +359,7 @@ impl TopicWorker {
         config.forwarding.codec(outbox.machine().handler().codec) != config.forwarding.codec(self.codec)
     }
 
-    /// Keeps new rounds from starting while the records linger, or wait for another codec.
+    /// Chooses what the outbox may do next. No new round starts while the records linger, or while a change of codec is pending.
     fn forwarding_mode(
         &self,
         outbox: &mut TopicOutbox<'_>,
@@ -361,7 +369,7 @@ impl TopicWorker {
         let remaining = linger.remaining(config.role.linger(), &outbox.status());
         let wait = if self.has_other_codec(outbox, config) { Some(Duration::ZERO) } else { remaining };
         match wait {
-            // The end of a round would start the next, with the few records that have arrived meanwhile.
+            // With `Forward`, the next round would start as soon as this one ends, with the few records that arrived meanwhile.
             _ if !outbox.machine().is_settled() && (wait.is_some() || linger.has_lingering_records()) => {
                 ForwardingMode::Settle
             }
@@ -370,14 +378,17 @@ impl TopicWorker {
         }
     }
 
-    /// Stores what the cluster has said about the topic, and returns the facts that batches are validated against.
+    /// Stores the topic's partition count and settings in a note if the cluster has reported new ones. Returns the facts to
+    /// validate batches against: the reported ones, or else the stored ones, or else defaults with the configured partition
+    /// count.
     async fn update_facts(
         &mut self,
         outbox: &mut TopicOutbox<'_>,
         config: &WorkerConfig,
     ) -> Result<TopicFacts, FileOutboxError> {
         let stored = outbox.machine().handler().facts;
-        // Another cluster's partitions would misroute keys, and confirm records that the bound cluster cannot accept.
+        // Ignore facts from a cluster other than the one that the outbox is bound to. Its partition count would misroute keys,
+        // and the spool would confirm records that the bound cluster cannot accept.
         let found = config
             .facts
             .filter(|_| config.found_cluster.as_ref().is_none_or(|id| outbox.machine().accepts_cluster(id)));
@@ -442,15 +453,16 @@ impl TopicWorker {
         result
     }
 
-    /// Only logs the error for a topic that has left LogAppendTime. That is no reason to refuse records, and the topic's next
-    /// description corrects the setting.
+    /// Passes on any error of forwarding, except the one for a topic that no longer uses LogAppendTime, which is only logged.
+    /// That error is no reason to refuse records, because the outbox's setting is corrected when the cluster next describes the
+    /// topic.
     fn on_forwarding_result(&self, result: Result<(), FileOutboxError>) -> Result<(), FileOutboxError> {
         let Err(OutboxError::Client(error @ Error::Invalid(_))) = result else { return result };
         warn!(topic = self.name, "{error}");
         Ok(())
     }
 
-    /// Logs what a new role has to wait for.
+    /// Logs how the backlog is affected by the topic's role: it may delay a resize, have to drain, or be partitioned again.
     fn log_role(&self, outbox: &mut TopicOutbox<'_>, role: TopicRole) {
         let topic = &self.name;
         let records = outbox.status().records;
@@ -468,7 +480,8 @@ impl TopicWorker {
         }
     }
 
-    /// Returns whether the topic is full. After a batch has found no room, it stays full until that batch would fit.
+    /// Returns whether the topic is full. After a batch is refused for lack of room, the topic stays full until that batch would
+    /// fit or the backlog is empty.
     fn update_fullness(&mut self, status: &Status) -> bool {
         if status.free_bytes >= self.needed_len || status.records == 0 {
             self.needed_len = 0;
@@ -505,9 +518,11 @@ async fn forward(outbox: &mut TopicOutbox<'_>, mode: ForwardingMode, limit: Dura
     }
 }
 
-/// Lets the present backlog leave the partitions that the cluster lacks, if the operator wants that.
+/// If the operator has set `repartition`, lets the outbox choose new partitions for the waiting records whose partitions do not
+/// exist in the cluster.
 ///
-/// This is repeated for each new configuration, because batches are validated against the old number of partitions until then.
+/// The worker calls this again for each new configuration, because the batches that arrived before it were validated against the
+/// old partition count.
 fn repartition(outbox: &mut TopicOutbox<'_>, role: TopicRole) {
     if let TopicRole::Configured(SpoolTopic { repartition: true, .. }) = role {
         outbox.machine_mut().repartition();

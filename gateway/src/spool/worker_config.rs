@@ -13,7 +13,7 @@ pub struct WorkerConfig {
     pub role: TopicRole,
     /// The topic's partition count and settings, once the cluster has described it.
     pub facts: Option<TopicFacts>,
-    /// The ID of the cluster that has last answered.
+    /// The ID of the cluster that answered most recently.
     pub found_cluster: Option<String>,
 }
 

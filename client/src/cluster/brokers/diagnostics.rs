@@ -8,12 +8,13 @@ use crate::error::{Error, NetworkError};
 use crate::slot::{SocketSlot, TopicSlot};
 
 impl Brokers<'_> {
-    /// Returns whether to warn of an error of a socket's broker. If so, the same warning is suppressed for a while.
+    /// Returns whether to log a warning about `error` from a socket's broker. If so, the same warning is then suppressed for a
+    /// while.
     pub fn admit_broker_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
         self.warnings.admit(WarningSubject::Peer(self.sockets[socket].peer()), error, self.context.now())
     }
 
-    /// Returns whether to warn of an error of a topic. If so, the same warning is suppressed for a while.
+    /// Returns whether to log a warning about a topic's `error`. If so, the same warning is then suppressed for a while.
     pub fn admit_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
         self.warnings.admit(WarningSubject::Topic(topic), error, self.context.now())
     }

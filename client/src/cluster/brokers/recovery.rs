@@ -21,7 +21,8 @@ use kafka_view::ErrorCode;
 
 impl Brokers<'_> {
     /// Refreshes the metadata after the broker at `socket` has returned an error for a partition, and replaces the connection
-    /// if the broker keeps denying that it is the leader. `backoff` has counted the partition's earlier failures.
+    /// if the broker keeps denying that it is the leader. `backoff` is the partition's backoff, which has not counted this
+    /// failure yet.
     pub fn on_leader_error(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
         self.start_refresh();
         self.refresh_schedule.on_request_failed();
@@ -47,9 +48,9 @@ impl Brokers<'_> {
         self.start_refresh();
     }
 
-    /// Replaces the any-broker connection, the connection that got the latest request, or neither.
+    /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, or neither.
     ///
-    /// Either connection may lead to the wrong broker. A random choice avoids a cycle.
+    /// Either connection may lead to the wrong broker. A fixed order could repeat the same unhelpful choices forever.
     fn reconnect_random_suspect(&mut self) {
         let choice = self.context.random() % 4;
         let last_used_peer = self.any_broker.last_used_peer();
@@ -62,7 +63,7 @@ impl Brokers<'_> {
         self.sockets.reconnect(socket);
     }
 
-    /// Sends the next request that any broker can answer to another broker than the latest.
+    /// Switches to a different broker for the requests that any broker can answer.
     pub(in crate::cluster) fn change_broker(&mut self) {
         self.any_broker.change_broker(&mut self.sockets, &self.connect_queue);
     }
@@ -81,7 +82,8 @@ impl Brokers<'_> {
             RefreshFollowUp::ChangeBroker => self.change_broker(),
             RefreshFollowUp::ChangeBrokerAndReconnect => {
                 self.change_broker();
-                // Only the application knows how its own requests were answered, so their connection is suspect too.
+                // The client does not see the errors in the responses to the application's own requests. Their connection may
+                // be the one that leads to the wrong broker, so it is replaced too.
                 let routed_socket =
                     self.last_routed_node.and_then(|node| self.sockets.find_open_to_node(node, ConnectionKind::Data));
                 self.sockets.reconnect(routed_socket);

@@ -7,7 +7,7 @@ use crate::slot::Reserved;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::HashMap;
 
-/// The position of a row. Small entries keep the resident part of the map small.
+/// The position of a row. A narrow type keeps the index's resident memory small.
 type RowNumber = u16;
 
 /// The index of a [`Lookup`](super::Lookup).
@@ -38,7 +38,7 @@ impl HashIndex {
         HashIndex { buckets: HashMap::with_capacity(keys), rows: Reserved::new(rows) }
     }
 
-    /// Two keys can have the same hash, and then share a bucket.
+    /// Hashes a key. Two keys can have the same hash, and then share a bucket.
     #[allow(clippy::cast_possible_truncation, reason = "any bits of a hash will do")]
     pub fn hash(&self, key: impl Hash) -> u32 {
         self.buckets.hasher().hash_one(key) as u32

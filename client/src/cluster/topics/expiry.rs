@@ -1,7 +1,7 @@
 //! Evicts idle topics from the metadata cache: after a time, or when another topic needs their slots.
 //!
-//! This applies to the clients that are given a topic with each record or request. These clients want all partitions of
-//! each topic.
+//! This applies to the producer and to `Cluster`, where the application names a topic with each record or request. These
+//! clients want all partitions of each topic.
 
 use super::{PartitionScope, TopicCache};
 use crate::error::{Error, Resource};
@@ -9,7 +9,7 @@ use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
 /// A client's own state for its topics and partitions, which decides whether a topic can be evicted.
 pub(crate) trait ClientTopicState {
-    /// Whether nothing waits for a topic.
+    /// Whether the client has no pending work for a topic, so that the topic can be evicted.
     fn is_idle(&self, topics: &TopicCache<'_>, topic: TopicSlot) -> bool;
 
     /// Drops the state of a partition whose slot has been freed.
@@ -33,8 +33,8 @@ impl TopicCache<'_> {
         }
     }
 
-    /// Evicts the idle topics that have been unused for `max_idle_ms`. This needs no timer, because a topic matters
-    /// only when the client asks for metadata.
+    /// Evicts the idle topics that have been unused for `max_idle_ms`. This needs no timer, because keeping a topic for longer
+    /// costs nothing until the next Metadata request.
     pub fn evict_idle_topics(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn ClientTopicState) {
         if now < self.next_expiry_at {
             return;
@@ -86,8 +86,8 @@ impl TopicCache<'_> {
         }
     }
 
-    /// Evicts idle topics if the latest metadata had more partitions for a topic than fit. Returns whether a refresh may
-    /// find enough room.
+    /// Evicts idle topics if the partitions of `topic` did not all fit into the cache at the latest refresh. Returns whether
+    /// any slots were freed, in which case another refresh may succeed.
     pub fn make_room_for_partitions(&mut self, topic: TopicSlot, state: &mut dyn ClientTopicState) -> bool {
         let Some(Error::TooSmall { resource: Resource::Partitions, needed }) = self.error(topic) else { return false };
         let mut freed = 0;
@@ -103,7 +103,8 @@ impl TopicCache<'_> {
         freed > 0
     }
 
-    /// Evicts an idle topic other than `topic` that has partitions. Returns the number of partition slots that this frees.
+    /// Evicts the least recently used idle topic that has partition slots, but never `topic` itself. Returns the number of
+    /// partition slots freed.
     fn evict_other_topic(&mut self, topic: TopicSlot, state: &mut dyn ClientTopicState) -> usize {
         let can_evict = |slot| slot != topic && self.has_partitions(slot) && state.is_idle(self, slot);
         let Some(oldest) = self.least_recently_used(&can_evict) else { return 0 };

@@ -36,7 +36,8 @@ impl<'m> TopicCache<'m> {
         self.partitions.iter().enumerate().filter_map(|(row, partition)| Some((Slot::at(row), partition.as_ref()?)))
     }
 
-    /// The partitions of a topic, in no particular order. On the heap, the partitions of other topics are not visited.
+    /// The partitions of a topic, in no particular order. If the cache is on the heap, an index avoids scanning the other
+    /// topics' partitions.
     pub fn partitions_of(&self, topic: TopicSlot) -> impl Iterator<Item = (PartitionSlot, &PartitionInfo)> {
         self.partitions_with_key(&self.partitions_by_topic, Some(topic), move |partition| partition.topic == topic)
     }
@@ -140,7 +141,8 @@ impl<'m> TopicCache<'m> {
         self.partitions_by_leader.set(row, &NO_LEADER);
     }
 
-    /// Frees the slot of a partition. Later metadata does not add the partition again.
+    /// Frees the slot of a partition, and switches its topic to `PartitionScope::Selected`, so that later metadata does not add
+    /// the partition again.
     pub fn remove_partition(&mut self, slot: PartitionSlot) {
         let row = slot.index();
         let Some(removed) = self.partitions.get_mut(row).and_then(Option::take) else { return };

@@ -23,7 +23,8 @@ impl TopicCache<'_> {
         if !code.is_ok() {
             return;
         }
-        // If the partitions do not fit, the old count would hide the new ones.
+        // If the partitions do not fit, the count becomes unknown. Keeping the old count would hide that the topic has new
+        // partitions.
         topic.partition_count = if result.is_ok() { count } else { 0 };
         topic.id = id;
         if id == Uuid::ZERO {
@@ -33,7 +34,8 @@ impl TopicCache<'_> {
         }
     }
 
-    /// If the client wants all partitions of a topic, gives slots to all `count` of them. Adds none unless all fit.
+    /// If the client wants all partitions of a topic, gives slots to all `count` of them. If they do not all fit, none is
+    /// added, which is an error unless partial topics are allowed.
     fn add_all_partitions(&mut self, slot: TopicSlot, count: usize) -> Result<(), Error> {
         if self.topic(slot).is_none_or(|topic| topic.scope != PartitionScope::All) {
             return Ok(());

@@ -10,7 +10,7 @@ use crate::fetched::{FetchEvent, FetchLimits, FetchSessionFields, PartitionSelec
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use core::task::{Poll, ready};
 
-/// The longest wait of a Fetch while other partitions wait for the same socket.
+/// The highest `max_wait_ms` of a Fetch while partitions that did not fit into the request wait for the same socket.
 const SHARED_SOCKET_WAIT_MS: u32 = 50;
 
 /// The bytes of a partition that a request removes from its session.
@@ -37,10 +37,10 @@ impl LeaderRequests<'_> {
         self.send_fetch(brokers, positions, socket, selection, &limits, session.as_ref())
     }
 
-    /// Records which partitions use up their turn in a full Fetch.
+    /// Moves the partitions that have had their turn in a full Fetch to the back of the line for the first place in a request.
     ///
-    /// The first partition with a backlog does. So does each partition at its end, so that the partitions that did not fit
-    /// into this request come first in the next one.
+    /// The first partition with a backlog has had its turn. So has each partition without a backlog, which lets the partitions
+    /// that did not fit into this request come first in the next one.
     fn use_turns(&mut self, positions: &mut Positions<'_>, selection: &PartitionSelection) {
         self.fetch_turn = self.fetch_turn.wrapping_add(1);
         let mut has_seen_backlog = false;
@@ -59,7 +59,8 @@ impl LeaderRequests<'_> {
         }
     }
 
-    /// Sends a Fetch in each session that has no request in flight, because none of its partitions has changed.
+    /// Sends the next Fetch in each session that has no request in flight. If none of a session's partitions has changed, no due
+    /// partition would cause that Fetch.
     pub(super) fn continue_unchanged_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
         if self.sessions.get().is_none() || positions.should_drain_before_fetch() {
             return;
@@ -115,7 +116,8 @@ impl LeaderRequests<'_> {
         }
         let mut limits = self.fetch_limits(positions);
         if changed.is_partial() || forgotten.is_partial() {
-            // The broker would send old records again for the changes that did not fit. So ask for one batch, at once.
+            // For the partitions whose changes did not fit, the broker still has the old offsets, and would send the same records
+            // again. So ask for only one batch, without waiting.
             limits.max_wait_ms = 0;
             limits.max_bytes = 1;
         } else {
@@ -125,7 +127,8 @@ impl LeaderRequests<'_> {
         self.in_flight[socket] = self.send_fetch(brokers, positions, socket, &changed, &limits, Some(&fields));
     }
 
-    /// Whether the socket's session fetches the wrong records for a partition, and there is no new position to give it.
+    /// Whether to remove a partition from the socket's session: the session would fetch records that the partition cannot use,
+    /// and the partition is not ready to be fetched from another position.
     fn should_forget(&self, positions: &Positions<'_>, slot: PartitionSlot, socket: SocketSlot, now: u64) -> bool {
         self.outdated_session_socket(positions, slot, now) == Some(socket)
             && self.next_request(positions, slot, now) != Some(LeaderApi::Fetch)
@@ -150,8 +153,8 @@ impl LeaderRequests<'_> {
 
     /// The configured limits, with a lower `max_bytes` once the link has broken.
     ///
-    /// Records are delivered while their response arrives, so the size of a response matters only on a link that breaks. There,
-    /// the responses of the other leaders wait in their sockets, and are lost as a whole.
+    /// Records are delivered while their response arrives, so the size of a response matters only on a link that breaks. While
+    /// one response is read, the responses of the other leaders wait in their sockets, and a break loses all of their bytes.
     fn fetch_limits(&self, positions: &Positions<'_>) -> FetchLimits {
         let config = positions.config();
         let link_limit = match self.link_sizer.get() {
@@ -211,7 +214,9 @@ impl LeaderRequests<'_> {
     }
 }
 
-/// The wait of an idle poll. There is none while records are buffered, or while a partition is about to need the socket.
+/// The wait for the next Fetch if that Fetch can be an idle poll, which is an extra long poll that saves traffic.
+///
+/// It is `None` if the settings rule out idle polls, if records are buffered, or if a partition is about to need the socket.
 #[inline(never)]
 fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = positions.config();

@@ -20,7 +20,8 @@ impl Positions<'_> {
 
     /// Whether no Fetch may be sent until the buffer is empty.
     ///
-    /// A streamed batch would be in the way of the next commit, and could repeat a provisional record that is still buffered.
+    /// This applies only to streamed batches. Their transfer would delay the next commit, and could repeat a provisional record
+    /// that is still buffered.
     pub fn should_drain_before_fetch(&mut self) -> bool {
         self.config.batch_mode.is_streamed() && self.next_record_slot().is_some()
     }
@@ -60,7 +61,8 @@ impl Positions<'_> {
         }
     }
 
-    /// Handles the errors of the partitions. Ready once an error has to be reported. The buffer must be empty.
+    /// Reports or resolves the errors that the partitions' cursors hold. Ready once there is an error for the application. The
+    /// buffer must be empty.
     #[inline(never)] // keeps the path of a record short
     pub fn poll_error(&mut self, brokers: &mut Brokers<'_>) -> Poll<()> {
         self.catch_up_with_cursors();
@@ -88,7 +90,8 @@ impl Positions<'_> {
         cursor.ignore_response();
         brokers.context.back_off(&mut cursor.backoff);
         let cause = match (error, self.config.reset.start()) {
-            // No delivered record is lost, but the leader never had the position's epoch. The next Fetch tries an earlier one.
+            // The log diverges at or after the position, so no delivered record is lost. The leader only never had the position's
+            // epoch, so the next Fetch tries the earlier epoch that the leader has returned.
             (PartitionError::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
                 let position = FetchPosition { offset, leader_epoch };
                 self.partitions[slot].set_position(position);

@@ -1,6 +1,7 @@
 //! Applies the offsets that the consumer looks up: committed offsets from the coordinator, and offsets from ListOffsets.
 //!
-//! A lookup either finds the start of a partition, or serves the application's *query* of committed and end offsets.
+//! A lookup either finds the offset at which a partition starts, or serves a *query*. A query is the application's call of
+//! `query_offsets`, which asks for the committed offset and the end offset of every assigned partition.
 
 use super::Positions;
 use crate::cluster::{BrokerError, Brokers, Context};
@@ -12,7 +13,8 @@ use crate::fetched::{FetchPosition, PartitionError};
 use crate::slot::PartitionSlot;
 use kafka_view::{ApiKey, ErrorCode};
 
-/// After this many refreshes, which include the bootstrap list, a committed leader epoch is reported as unknown.
+/// While the metadata lags behind the leader epoch of a committed offset, the application gets an error once per this many failed
+/// checks. Each check refreshes the metadata, and this many refreshes include asking the bootstrap servers.
 const REFRESHES_PER_REPORT: u32 = 32;
 
 impl Positions<'_> {
@@ -26,7 +28,7 @@ impl Positions<'_> {
         }
     }
 
-    /// Adds a partition to the query, if there is one.
+    /// Adds a partition to the application's query, if one is in progress.
     pub fn add_to_query(&mut self, slot: PartitionSlot) {
         if self.has_query() {
             let has_group = self.config.group.is_some();
@@ -39,16 +41,19 @@ impl Positions<'_> {
         self.query.is_some()
     }
 
+    /// Makes the query end with `error`, if one is in progress.
     pub fn fail_query(&mut self, error: Error) {
         if let Some(result) = &mut self.query {
             *result = Err(error);
         }
     }
 
-    /// Ends the query and returns its result, if it has failed or is complete. It is not complete while the assignment
-    /// `expects_partitions`.
-    pub fn take_query_result(&mut self, expects_partitions: bool) -> Option<Result<(), Error>> {
-        let is_pending = expects_partitions || self.partitions.iter().any(AssignedPartition::is_query_pending);
+    /// Ends the query and returns its result, if the query has failed or has all its offsets.
+    ///
+    /// `is_awaiting_partitions` says that a topic from `assign_all` has no partitions yet, in which case offsets are still
+    /// missing.
+    pub fn take_query_result(&mut self, is_awaiting_partitions: bool) -> Option<Result<(), Error>> {
+        let is_pending = is_awaiting_partitions || self.partitions.iter().any(AssignedPartition::is_query_pending);
         self.query.take_if(|result| !is_pending || result.is_err())
     }
 
@@ -59,13 +64,16 @@ impl Positions<'_> {
         self.due.iter().any(|slot| self.needs_committed_offset(slot, now))
     }
 
+    /// Whether to look up the partition's committed offset now, either for the query or to start reading there.
     pub fn needs_committed_offset(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
         partition.is_committed_queried()
             || (partition.is_awaiting_committed_start() && self.fetcher.cursors[slot].can_fetch(now))
     }
 
-    /// Handles the coordinator's answer about the committed offset of a partition.
+    /// Passes the committed offset from the coordinator to the query, and starts the partition there if it waits to do so.
+    ///
+    /// An error fails the query if the query asked for this offset. Otherwise the application's next poll returns the error.
     pub fn on_committed_offset(
         &mut self,
         context: &mut Context<'_>,
@@ -74,14 +82,14 @@ impl Positions<'_> {
     ) {
         self.due.insert(slot);
         let partition = &mut self.partitions[slot];
-        let was_queried = partition.finish_committed_query();
+        let query_was_waiting = partition.finish_committed_query();
         match result {
             Ok(committed) => {
                 if !committed.is_stale && partition.is_awaiting_committed_start() {
                     self.start_at_committed(slot, committed.position);
                 }
             }
-            Err(error) if was_queried => self.fail_query(error),
+            Err(error) if query_was_waiting => self.fail_query(error),
             Err(error) => context.report_error(error),
         }
     }
@@ -98,13 +106,18 @@ impl Positions<'_> {
         }
     }
 
-    /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
+    /// Delays a partition's Fetch and refreshes the metadata, if the leader epoch in the metadata is lower than the leader epoch
+    /// that was committed with the partition's start offset.
+    ///
+    /// Such metadata may name a former leader. That broker may lack the offset and answer `OFFSET_OUT_OF_RANGE`, which would
+    /// reset a valid position.
     pub fn check_leader_epoch(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
         const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
-        let is_stale = self.partitions[slot].check_metadata_is_stale(brokers.topics[slot].leader_epoch);
-        if !is_stale {
+        let is_metadata_behind = self.partitions[slot].check_metadata_is_stale(brokers.topics[slot].leader_epoch);
+        if !is_metadata_behind {
             return;
         }
+        // No broker has sent this error. The consumer makes it up to get the usual backoff and metadata refresh.
         let broker_error = BrokerError::new(ApiKey::FETCH, CODE);
         let topic = brokers.topics[slot].topic;
         warn_if!(
@@ -114,7 +127,8 @@ impl Positions<'_> {
         );
         let cursor = &mut self.fetcher.cursors[slot];
         cursor.on_error_code(brokers, broker_error);
-        // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
+        // The offset may have been committed for another topic or cluster. No leader would then ever reach its epoch, so the
+        // application has to learn why the partition makes no progress.
         if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
             cursor.set_error(PartitionError::Broker(CODE));
         }
@@ -122,7 +136,9 @@ impl Positions<'_> {
 
     // ListOffsets
 
-    /// Handles the offset that ListOffsets has found. It is negative if no record is as recent as the requested timestamp.
+    /// Stores an offset from ListOffsets as the partition's position or as its end offset, whichever was requested.
+    ///
+    /// The offset is negative if no record is as recent as the requested timestamp. The partition then starts at its end.
     pub fn on_offset_listed(&mut self, slot: PartitionSlot, offset: i64) {
         let partition = &mut self.partitions[slot];
         if offset < 0 {
@@ -134,7 +150,8 @@ impl Positions<'_> {
         let cursor = &mut self.fetcher.cursors[slot];
         match partition.requested_offset() {
             LookupTarget::Start => {
-                // If a reset has caused the lookup, its report has to survive the seek.
+                // If a reset has caused this lookup, the cursor may still hold the error that will tell the application about the
+                // reset. A seek clears the cursor's error, so the error is put back afterwards.
                 let reset = cursor.unreported_reset();
                 self.seek(slot, FetchPosition::at(offset));
                 if let Some(reset) = reset {
@@ -149,10 +166,12 @@ impl Positions<'_> {
         }
     }
 
-    /// Handles an error of ListOffsets that is not transient.
+    /// Fails the query after a ListOffsets error that is not transient, if the query waits for the partition's end offset.
+    ///
+    /// The caller has already stored the error in the partition's cursor, from where a poll reports it.
     pub fn on_list_offsets_failed(&mut self, slot: PartitionSlot, error: Error) {
-        let was_queried = self.partitions[slot].finish_end_query();
-        if was_queried {
+        let query_was_waiting = self.partitions[slot].finish_end_query();
+        if query_was_waiting {
             self.fail_query(error);
         }
     }

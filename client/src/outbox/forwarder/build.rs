@@ -35,7 +35,8 @@ enum AttemptKind {
     NewRound,
     /// The next piece of a repair, in a new epoch.
     NextPiece,
-    /// An attempt in doubt, in its old epoch. It is rebuilt after a restart, or to split its piece.
+    /// An attempt that the brokers may have stored already, in its old epoch. It is rebuilt after a restart, or to split its
+    /// piece.
     Repeat(RoundAttempt),
 }
 
@@ -45,7 +46,7 @@ impl Forwarder<'_> {
         if !matches!(self.phase, ForwarderPhase::Idle | ForwarderPhase::Waiting(_)) {
             return None;
         }
-        // If the refusal cannot be carried out now, it must not hit another record later.
+        // The requested refusal applies only to this call. If it were kept, it could hit another record later.
         let requested_refusal = self.requested_refusal.take();
         let has_settled = self.is_settling && !self.checkpoint.round.is_open();
         if self.checkpoint.cursor >= log_end || self.is_paused || has_settled {
@@ -88,8 +89,8 @@ impl Forwarder<'_> {
         Some(AttemptBuilder { kind, requested_refusal, readable_count, first_record: 0, added_count: 0, error: None })
     }
 
-    /// Offers the next readable record before the [attempt's end](crate::outbox::round::Round::attempt_end). Breaks if the
-    /// record cannot be added.
+    /// Offers the next readable record before the [attempt's end](crate::outbox::round::Round::attempt_end). Returns `Break` if
+    /// the record cannot be added. The attempt then ends before the record, or fails if it needs the record.
     pub fn offer_record(
         &mut self,
         builder: &mut AttemptBuilder,
@@ -158,8 +159,9 @@ impl Forwarder<'_> {
         let Some(topic) = round.topics.get(index) else { return Ok(None) };
         let Ok(topic_index) = u8::try_from(index) else { return Ok(None) };
 
-        // `repartition_end` is not stored, so a record's lane must not depend on it. It only admits the record to a round.
-        // If the round has unreadable records, this record may never have been admitted.
+        // `repartition_end` is lost at a restart, so a record's lane must not depend on it. It only decides whether a record that
+        // names a missing partition may join a round. That is checked for a new round, and again if the round has unreadable
+        // records, because this record may have been unreadable at the first check.
         let explicit = body.partition.filter(|partition| *partition < topic.partition_count);
         let names_missing_partition = explicit != body.partition;
         let needs_admission = kind == AttemptKind::NewRound || round.missing > 0;
@@ -171,7 +173,8 @@ impl Forwarder<'_> {
         Ok(Some(Lane { topic: topic_index, partition }))
     }
 
-    /// Makes sure that a new round has the topic at `index`, which is the end of the list for a topic that it lacks.
+    /// Adds a topic to a new round, unless the round has it already. `index` is the position of the topic with the same name
+    /// hash, or the length of the round's list if there is none.
     fn add_topic_to_round(&mut self, index: usize, name: &str, name_hash: u32) -> Result<(), Error> {
         let slot = self.producer.topic_slot(name)?;
         let topics = &mut self.checkpoint.round.topics;
@@ -188,7 +191,8 @@ impl Forwarder<'_> {
         }
     }
 
-    /// Seals the batches, which then wait for the checkpoint to be saved.
+    /// Seals the batches, which then wait for the checkpoint to be saved. If the attempt could not be built or sealed, it is
+    /// discarded instead.
     pub fn seal_attempt(&mut self, builder: &AttemptBuilder, log_end: u64, now: Time) {
         if let Some(error) = builder.error {
             return self.cancel_attempt(builder, error);
@@ -197,13 +201,14 @@ impl Forwarder<'_> {
         let round = &self.checkpoint.round;
         let is_empty = builder.added_count == 0;
         match builder.kind {
-            // The piece's records are gone, so it can no longer show whether the records after it are stored.
+            // All of the piece's records are gone, so sending it can no longer show whether the rest of the original batch is
+            // stored.
             AttemptKind::Repeat(_) if is_empty && round.attempt_end() < round.end => {
                 self.checkpoint.count_round_as_duplicates();
                 self.work_due_at = 0;
             }
             _ if is_empty => self.work_due_at = 0,
-            // The piece may start with another record than before, so it cannot keep its epoch.
+            // With unreadable records, the piece may start at a different record than before, so it cannot keep its epoch.
             AttemptKind::Repeat(_) if unreadable_count > 0 && round.stage != RoundStage::Whole => {
                 self.discard_batches();
                 self.abandon_attempt();
@@ -216,7 +221,8 @@ impl Forwarder<'_> {
                 }
             }
         }
-        // The checkpoint is also saved before a repeat, because a torn checkpoint can be readable now and not later.
+        // The checkpoint is saved even if the attempt is a repeat. The stored checkpoint may be torn, and a torn entry that is
+        // readable now may be unreadable later.
         if !is_empty {
             self.is_checkpoint_saved = false;
         }
@@ -236,7 +242,7 @@ impl Forwarder<'_> {
         });
     }
 
-    /// Returns how many records before the attempt's end were unreadable, and keeps the highest count in the round.
+    /// Returns how many records before the attempt's end were unreadable. The round remembers the highest count of any attempt.
     fn count_unreadable_records(&mut self, builder: &AttemptBuilder) -> u64 {
         let round = &mut self.checkpoint.round;
         let count = round.attempt_end().saturating_sub(self.checkpoint.cursor + builder.readable_count);
@@ -282,7 +288,7 @@ impl Forwarder<'_> {
     /// Discards an attempt that cannot be built or sealed.
     fn cancel_attempt(&mut self, builder: &AttemptBuilder, error: Error) {
         self.discard_batches();
-        // A round's partition counts cannot change, so only a new round can wait for the partition.
+        // An open round keeps its partition counts, so it would never see the missing partition appear. Only a new round can.
         if error == OutboxProducer::NO_SUCH_PARTITION && self.checkpoint.round.is_open() {
             return self.abandon_round();
         }
@@ -301,7 +307,7 @@ impl Forwarder<'_> {
         self.return_unsent_records();
     }
 
-    /// Leaves the records of an attempt that was never sent to the next attempt.
+    /// Resets the round after an attempt that was not sent, so that the next attempt starts with the same records.
     fn return_unsent_records(&mut self) {
         let round = &mut self.checkpoint.round;
         match &round.stage {

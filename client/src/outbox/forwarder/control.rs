@@ -13,7 +13,8 @@ impl Forwarder<'_> {
         }
         self.is_paused = is_paused;
         self.work_due_at = 0;
-        // A repeated batch's age was computed from the wall clock, which may have been corrected during the pause.
+        // A repeated batch's age was computed from the wall clock, which may have been corrected during the pause. Rebuilding the
+        // batch computes its age again.
         let is_repeat = matches!(self.phase, ForwarderPhase::Sending(InFlightAttempt { is_repeat: true, .. }));
         let may_have_wrong_age = is_repeat && self.producer.config().log_append_time && !self.producer.is_empty();
         if !is_paused && may_have_wrong_age {
@@ -30,7 +31,7 @@ impl Forwarder<'_> {
 
     /// Drops the records before `number`, to make room in a full outbox.
     pub fn drop_before(&mut self, number: u64) {
-        // All pieces of an attempt must start with the same record.
+        // All pieces of one epoch must start with the same record, so dropping the start of a piece ends the attempt.
         let round = &self.checkpoint.round;
         let cuts_piece =
             matches!(&round.stage, RoundStage::Repair(piece) if piece.start < number && number < round.end);
@@ -61,13 +62,14 @@ impl Forwarder<'_> {
         }
     }
 
-    /// Allows the records before `number` to be partitioned again if they name a partition that their topic lacks.
+    /// Allows each record before `number` that names a nonexistent partition to be forwarded as if it named none.
     pub fn repartition_before(&mut self, number: u64) {
         self.repartition_end = number;
         self.work_due_at = 0;
     }
 
-    /// Schedules the refusal of the record that a fault blocks. Returns whether there is a fault that belongs to a record.
+    /// Schedules the refusal of the record that an `Obstacle::Fault` holds back. Returns `false` if there is no fault, or if the
+    /// fault is not specific to a record.
     pub fn refuse_next(&mut self) -> bool {
         let cause = match self.phase {
             ForwarderPhase::Waiting(Some(cause)) => cause,
@@ -82,7 +84,8 @@ impl Forwarder<'_> {
             let mut on_failure = |failure: &BatchFailure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
             self.producer.withdraw_batches_except(Some(cause), &mut on_failure);
             self.producer.withdraw_batches(&mut on_failure);
-            // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
+            // The repair of a lane in doubt would first resend a piece in the round's epoch, instead of refusing the record. So
+            // give up that epoch, and count the round as possible duplicates.
             let round = &self.checkpoint.round;
             if round.whole_attempt_in_doubt.is_some() && round.stage == RoundStage::Whole {
                 self.checkpoint.count_round_as_duplicates();

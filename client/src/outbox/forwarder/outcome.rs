@@ -24,7 +24,8 @@ impl Forwarder<'_> {
         self.phase = ForwarderPhase::Idle;
         self.is_checkpoint_saved = false;
 
-        // A repair reads the round once for each lane, and sends one lane at a time. A smaller round costs less.
+        // If all batches were too large, halve the round. That costs less than a repair, which reads the round once for each lane
+        // and sends one lane at a time.
         let round = &mut self.checkpoint.round;
         let are_all_too_large = attempt.records_to_split == attempt.record_count;
         if round.stage == RoundStage::Whole && round.lanes.len() > 1 && are_all_too_large {
@@ -57,8 +58,8 @@ impl Forwarder<'_> {
         true
     }
 
-    /// Halves the next piece if the broker has refused records, and doubles it otherwise. A record that was refused alone
-    /// during a repair goes to the handler.
+    /// Halves the next piece if the broker has refused records, and doubles it otherwise. If the refused batch was a repair's
+    /// piece with a single record, that record is scheduled for the handler instead.
     fn resize_piece_or_refuse(&mut self, attempt: &InFlightAttempt) {
         let is_whole_round = self.checkpoint.round.stage == RoundStage::Whole;
         match attempt.last_failure {
@@ -74,7 +75,8 @@ impl Forwarder<'_> {
         }
     }
 
-    /// Moves the round to the records that have to be sent next. If there are none, the round is left without lanes.
+    /// Selects the lane and the range of records that the repair sends next. If nothing is left to repair, the round ends up
+    /// without lanes.
     fn select_next_piece(&mut self, failure: Option<BatchFailure>) {
         let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
@@ -82,7 +84,8 @@ impl Forwarder<'_> {
             Some(BatchFailure { reason: BatchFailureReason::ExceedsWindow, .. }) => {
                 self.piece_kind = RepairPieceKind::ProbeFor(piece.end);
             }
-            // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
+            // The attempt continues with a smaller piece in the same epoch. The piece can still shrink, because otherwise the
+            // round would have been counted as possible duplicates.
             Some(failure) if failure.is_in_doubt && !round.is_counted => {}
             Some(_) => round.repair_from(piece.start),
             None if piece.end < round.end => round.repair_from(piece.end),
@@ -127,7 +130,7 @@ impl Forwarder<'_> {
 }
 
 impl InFlightAttempt {
-    /// The end of the original batch, if the attempt was a probe for that batch and was out of order.
+    /// The record number at which the original batch ends, if the attempt was a probe that the broker refused as out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
         let is_out_of_order =
             self.last_failure.is_some_and(|failure| failure.reason == BatchFailureReason::OutOfOrderSequence);

@@ -38,7 +38,7 @@ impl Forwarder<'_> {
             // No round follows while the outbox settles, so there is nothing to linger for.
             self.schedule_work(if self.is_settling { 0 } else { next_attempt_at });
         } else if self.is_paused {
-            // The clock may be wrong during a pause, so it cannot tell yet whether the round counts as possible duplicates.
+            // Nothing is sent during a pause. The clock may be wrong then, so the check for possible duplicates waits too.
         } else if blocking_error.is_some() && self.should_repartition_round() {
             warn!("a topic has fewer partitions than before, so its waiting records are partitioned again");
             self.abandon_round();
@@ -51,7 +51,8 @@ impl Forwarder<'_> {
         }
     }
 
-    /// Whether the attempt waits for a missing partition that the outbox may have chosen itself, or is allowed to replace.
+    /// Whether the attempt waits for a partition that no longer exists, and the outbox may choose another. It may do so if it may
+    /// have chosen the partition itself, or if the application has called `repartition`.
     fn should_repartition_round(&self) -> bool {
         let can_replace_any = self.checkpoint.cursor < self.repartition_end;
         self.checkpoint.round.topics.iter().any(|topic| {
@@ -82,7 +83,8 @@ impl Forwarder<'_> {
 }
 
 impl InFlightAttempt {
-    /// Records a failed batch. A batch in doubt is either split within its epoch, or its round counts as possible duplicates.
+    /// Records a failed batch, and schedules its lane for repair if the attempt covers the whole round. If the broker may have
+    /// stored the batch, either the batch is split within its epoch, or the round is counted as possible duplicates.
     pub(super) fn on_batch_failed(&mut self, checkpoint: &mut Checkpoint, failure: &BatchFailure) {
         self.last_failure = Some(*failure);
         let round = &mut checkpoint.round;

@@ -39,7 +39,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
             let log = &mut self.writer.log;
             let target = match task {
                 StorageTask::MakeRoom(len) => log.append_target(len),
-                // A blank storage is claimed at once.
+                // A blank storage gets its first sector at once, which marks it as an outbox.
                 _ if log.head().header.serial == 0 => AppendTarget::NextSector,
                 _ if self.forwarder.is_checkpoint_saved() => return log.sync().await,
                 _ => AppendTarget::HeadSector,
@@ -57,7 +57,8 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         }
     }
 
-    /// A corrupt producer may report batches as stored that are not, so no checkpoint may be written after that.
+    /// Fails if a bug may have corrupted the producer. Such a producer may wrongly report batches as stored, so no further
+    /// checkpoint may be written.
     fn check_not_corrupt(&self) -> Result<(), LogError> {
         if self.forwarder.is_corrupt() { Err(LogError::Internal) } else { Ok(()) }
     }

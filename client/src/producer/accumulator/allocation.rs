@@ -39,7 +39,8 @@ impl RecordAccumulator<'_> {
         record: &RecordInfo,
         append: &AppendContext,
     ) -> Result<bool, Error> {
-        // The records of a batch without a partition will be copied to other batches, so they have to fit into the reserve.
+        // The records of a batch without a partition will later be copied to their partitions' batches. The copies may have only
+        // the reserved memory, so the batch must not outgrow the reserve.
         let needs_distributing = partition.is_none() && self.pool[batch].partition().is_none();
         let reserve_limit = if needs_distributing { self.pool.reserved_len(1) } else { usize::MAX };
         let max_len = self.pool.max_batch_len().min(reserve_limit);
@@ -66,7 +67,8 @@ impl RecordAccumulator<'_> {
         }
         let will_be_compressed =
             self.config.compression.is_some() && matches!(finished_codec, None | Some(Codec::None));
-        // The compressed copy may not fit into the scratch, and later there may be no free memory.
+        // Allocate room for the compressed copy now. The copy may not fit into the compression scratch, and there may be no free
+        // memory when the batch is sent.
         if will_be_compressed && is_oversized {
             return len.saturating_mul(2).min(self.pool.max_allocation_len()).max(len);
         }
@@ -92,7 +94,8 @@ impl RecordAccumulator<'_> {
         self.flush_if_full(result)
     }
 
-    /// Passes on a result. Lingering must not hold up a caller that waits for memory.
+    /// Returns `result` unchanged, but ends all lingering if it is `Error::Full`. The caller then waits for memory, which only
+    /// sending the batches can free.
     fn flush_if_full<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
         if matches!(result, Err(Error::Full)) {
             self.flush();
@@ -100,12 +103,13 @@ impl RecordAccumulator<'_> {
         result
     }
 
-    /// How much memory has to stay free when a batch is created or grows. `small_batch` is the batch that grows, if it stays
-    /// within the guaranteed size.
+    /// Decides how much memory has to stay free when a batch is created or grows, and whether the pool may be compacted for it.
+    /// `small_batch` is the growing batch, if it stays within the pool's `guaranteed_batch_len`.
     ///
-    /// Memory is reserved for reachable partitions that have no batch, up to half of the pool's batches. The first batch of
-    /// a queue may use the reserve, but it gets the last of the reserve only if its leader is reachable. Unassigned records
-    /// need that remainder to be distributed to their partitions.
+    /// Memory is reserved for each reachable partition that has no batch, for at most half of the pool's slots. A partition's
+    /// first batch may use this reserve. If its leader is unreachable, it has to leave room for one batch of a reachable
+    /// partition. Records that wait for metadata leave room for at least one batch too, because they will be copied to their
+    /// partitions.
     fn allocation_policy(
         &self,
         brokers: &Brokers<'_>,
@@ -155,8 +159,9 @@ impl RecordAccumulator<'_> {
         self.pool.has_overflow(&self.sequencers[slot].queue)
     }
 
-    /// A partition's last batch, if overflow batches may be added after it. Adding them moves memory, so in a large pool a
-    /// record waits instead while a response is imminent.
+    /// The batch that stores a partition's overflow, which is its last batch, or `None` if the record may not go into the
+    /// overflow. Growing an overflow moves memory, which is expensive in a large pool. There, a record waits instead, unless the
+    /// partition's oldest batch is so old that no response seems imminent.
     fn overflow_owner(&self, slot: PartitionSlot, append: &AppendContext) -> Option<BatchSlot> {
         let queue = &self.sequencers[slot].queue;
         let is_stalled = self.pool[queue.first()?].queued_at() + IMMINENT_RESPONSE_MS < append.now;
@@ -176,7 +181,8 @@ impl RecordAccumulator<'_> {
         Some((last, len))
     }
 
-    /// Whether a partition's next batch would get no slot, or one that another partition needs for its first batch.
+    /// Whether a partition's next batch belongs in the overflow. It does if the partition already has an overflow, if no slot is
+    /// available, or if other partitions need the free slots for their first batches.
     fn should_overflow(&self, brokers: &Brokers<'_>, slot: PartitionSlot, policy: AllocationPolicy) -> bool {
         let free_slots = self.pool.capacity() - self.pool.len();
         if self.has_overflow(slot) || free_slots <= policy.reserved_batches {

@@ -11,21 +11,24 @@ use crate::producer::sequencer::Sequencer;
 use crate::producer::window::MIN_LEN;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 
-/// With many partitions, a round may exceed the send window until each batch has this size. Smaller batches are mostly header.
+/// A round with many partitions may exceed the send window, until its batches have this size on average. Smaller batches would
+/// spend too many bytes on headers.
 const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
 
 /// The most send windows that one round may fill.
 const MAX_WINDOWS: usize = 4;
 
 impl OutboxProducer<'_> {
-    /// Checks that the client's own limits will ever allow sending a record.
+    /// Checks that the topic name is valid, and that the client's own limits will ever allow sending the record. Also gives the
+    /// topic a slot if one is free.
     pub fn check_record(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
             return Err(Invalid::TopicName.into());
         }
         self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
         self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        // The topic gets a slot when its record is next. Evicting for it here could displace the topic that a round waits for.
+        // If no slot is free, the topic gets one when its record is about to be sent. Evicting another topic here could displace
+        // the topic that a round is waiting for.
         match self.cluster.brokers.topics.add(topic, PartitionScope::All) {
             Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
             Err(Error::TooSmall { .. }) => {}
@@ -34,7 +37,7 @@ impl OutboxProducer<'_> {
         Ok(())
     }
 
-    /// The slot of a topic. If need be, an idle topic is evicted for it.
+    /// Returns the slot of a topic, and adds the topic if it is new. If no slot is free, an idle topic is evicted.
     pub fn topic_slot(&mut self, name: &str) -> Result<TopicSlot, Error> {
         let brokers = &mut self.cluster.brokers;
         let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
@@ -42,7 +45,8 @@ impl OutboxProducer<'_> {
         Ok(topic)
     }
 
-    /// A topic's number of partitions, and the next one for records without a key.
+    /// Returns a topic's number of partitions, and the partition for records without a key. Each call chooses that partition
+    /// anew.
     ///
     /// # Errors
     ///
@@ -118,15 +122,15 @@ impl OutboxProducer<'_> {
         };
         let is_compressed = self.config().compression.is_some();
         let pool = &mut self.accumulator.pool;
-        // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
-        // A batch that is built again may be larger, and is then sent uncompressed.
+        // A partition has only one batch, so that batch may use all memory. With compression, however, a new batch's compressed
+        // copy has to fit into the scratch. A rebuilt batch may be larger, and is then sent uncompressed.
         let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
         let max_len = if matches!(sizing, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
         let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
         if !pool[batch].is_open() {
             return Err(Error::Full);
         }
-        // With more slack than it had when it was new, a batch would leave too little memory for the others.
+        // A rebuilt batch must not get more slack than it had when it was new, or the round's other batches might no longer fit.
         let slack_end = if len <= max_new_len { max_new_len } else { max_len };
         pool.grow(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
     }
@@ -156,7 +160,8 @@ impl OutboxProducer<'_> {
         worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
     }
 
-    /// The slot of a partition. A partition needs its slot only while it has a batch, so a full table reuses an idle slot.
+    /// Returns the slot of a partition, and adds the partition if it is new. A partition needs its slot only while it has a
+    /// batch, so if the table is full, the slot of a partition without a batch is reused.
     fn partition_slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
         let topics = &mut self.cluster.brokers.topics;
         let sequencers = &mut self.accumulator.sequencers;

@@ -36,8 +36,8 @@ impl OutboxProducer<'_> {
         Some(fields)
     }
 
-    /// Seals batches that may have been sent before, with the same `fields`. Those have been in use since the Unix time
-    /// `started_at`, and since `started_uptime`, which is `None` after a restart.
+    /// Seals batches that may have been sent before with the same `fields`, and marks them as in doubt. `started_at` is the Unix
+    /// time at which the fields were first used. `started_uptime` is the uptime of that moment, or `None` after a restart.
     pub fn seal_in_previous_epoch(
         &mut self,
         fields: ProducerFields,

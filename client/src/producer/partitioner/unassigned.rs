@@ -15,7 +15,8 @@ use crate::slot::{BatchSlot, TopicSlot};
 /// Why a batch stays unassigned.
 #[derive(Clone, Copy)]
 enum AssignmentObstacle {
-    /// Memory or newer metadata is on its way. The error is what the old metadata says against the batch.
+    /// The batch waits for free memory, or for a metadata refresh that is running. The error, if any, is the reason why the old
+    /// metadata gives the batch no partition.
     Temporary(Option<Error>),
     /// The latest metadata gives the batch no partition, perhaps because of an error. Only a refresh can change that.
     Metadata(Option<Error>),
@@ -59,7 +60,8 @@ impl Partitioner<'_> {
                 return;
             }
             if batch.needs_backoff() {
-                // The application sends the batch again, and the same metadata would refuse it again.
+                // The application has requeued this batch with `send_again`. The same metadata would refuse it again, so refresh
+                // first.
                 batch.on_backoff_started();
                 brokers.request_metadata_refresh();
                 brokers.context.wake_now();
@@ -123,7 +125,8 @@ impl Partitioner<'_> {
     ///
     /// # Errors
     ///
-    /// Some records are left in the batch. They wait for memory ([`Error::Full`]), or else their partitions all lack a slot.
+    /// Some records are left in the batch. The error is [`Error::Full`] if any of them waits for memory. Otherwise none of their
+    /// partitions could get a slot.
     fn distribute_records(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -184,7 +187,8 @@ impl Partitioner<'_> {
                 Ok(())
             }
             Err(error) => {
-                // Later records may pass this one only if all records for its partition are sure to stay too.
+                // Later records may be distributed only if none of them can join this record's partition ahead of it. That is
+                // certain if the partition has no open batch, and the pool has no slot for a new one.
                 let has_free_slot = accumulator.pool.len() < accumulator.pool.capacity();
                 let blocks_later_records = to.is_sticky || has_free_slot || self.open_batch(accumulator, to).is_some();
                 Err(UndistributedRecord { error, blocks_later_records })
@@ -203,7 +207,8 @@ fn copy_record(pool: &mut BatchPool<'_>, record: &BatchedRecord, source: BatchSl
     copy_within(pool.bytes_mut(), content, target_end - record.info.content_len);
 }
 
-/// Refuses an unassigned batch if its obstacle is final or its time is up. Otherwise the batch keeps waiting.
+/// Refuses an unassigned batch if its obstacle is final or its time is up. Otherwise the batch keeps waiting, and a metadata
+/// refresh is requested if the obstacle is the metadata.
 fn wait_or_refuse(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
