@@ -17,7 +17,7 @@ pub struct Address<'a> {
 
 impl<'a> Address<'a> {
     /// The entries of a bootstrap list, with `None` for an invalid one.
-    pub(crate) fn list(list: &'a str) -> impl Iterator<Item = Option<Self>> {
+    pub(crate) fn parse_list(list: &'a str) -> impl Iterator<Item = Option<Self>> {
         let is_separator = |byte: &u8| matches!(byte, b',' | ..=b' ');
         list.as_bytes().split(is_separator).filter(|entry| !entry.is_empty()).map(Self::parse)
     }
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn lists_are_read_as_people_type_them() {
-        let list = Address::list(" a:1, b,PLAINTEXT://c:65535 [::1]:2,[::2],\r\n");
+        let list = Address::parse_list(" a:1, b,PLAINTEXT://c:65535 [::1]:2,[::2],\r\n");
         let read: Vec<_> = list.map(|address| address.unwrap().to_string()).collect();
         assert_eq!(read, ["a:1", "b:9092", "c:65535", "[::1]:2", "[::2]:9092"]);
     }
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn invalid_entries_are_refused() {
         for entry in ["a:", ":1", "a:0", "a:65536", "a:99999999999", "a:x", "::1", "[::1", "[::1]2", "SSL://a:1"] {
-            assert_eq!(Address::list(entry).next(), Some(None), "{entry}");
+            assert_eq!(Address::parse_list(entry).next(), Some(None), "{entry}");
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) fn copy_within(bytes: &mut [u8], from: Range<usize>, to: usize) {
 }
 
 /// Cuts up to `len` bytes from the front of `bytes`.
-pub(crate) fn take<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
+pub(crate) fn split_off_front<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
     let len = len.min(bytes.len());
     let (front, rest) = core::mem::take(bytes).split_at_mut_checked(len).unwrap_or_default();
     *bytes = rest;
@@ -73,26 +73,26 @@ impl<'b> SliceWriter<'b> {
         self.len
     }
 
-    pub fn byte(&mut self, byte: u8) {
+    pub fn write_byte(&mut self, byte: u8) {
         if let Some(place) = self.buffer.get_mut(self.len) {
             *place = byte;
         }
         self.len = self.len.saturating_add(1);
     }
 
-    pub fn bytes(&mut self, bytes: &[u8]) {
+    pub fn write_bytes(&mut self, bytes: &[u8]) {
         copy(self.buffer.get_mut(self.len..).unwrap_or_default(), bytes);
         self.len = self.len.saturating_add(bytes.len());
     }
 
     /// Appends a signed varint.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub fn varint(&mut self, value: i64) {
+    pub fn write_varint(&mut self, value: i64) {
         let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
         while zigzag >= 0x80 {
-            self.byte(zigzag.to_le_bytes()[0] | 0x80);
+            self.write_byte(zigzag.to_le_bytes()[0] | 0x80);
             zigzag >>= 7;
         }
-        self.byte(zigzag.to_le_bytes()[0]);
+        self.write_byte(zigzag.to_le_bytes()[0]);
     }
 }

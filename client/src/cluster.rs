@@ -35,14 +35,14 @@ pub(crate) use brokers::Brokers;
 pub(crate) use connect_queue::ConnectionKind;
 pub(crate) use context::Context;
 pub(crate) use coordinator::CoordinatorFinder;
-pub(crate) use idle_poll::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
+pub(crate) use idle_poll::{DEFAULT_IDLE_WAIT_MS, DEFAULT_MAX_WAIT_MS};
 pub use memory::Memory;
 #[cfg(test)]
 pub(crate) use memory::with_brokers;
 #[cfg(feature = "alloc")]
 pub(crate) use memory::{on_heap_limits, set_max_sockets};
 pub(crate) use metadata::hash_cluster_id;
-pub(crate) use request::{ArrivingResponse, RequestSender, RetryingRequest, SentRequest, WholeResponse};
+pub(crate) use request::{ArrivingResponse, RequestSender, RequestWithWholeResponse, RetryingRequest, SentRequest};
 pub use routing::{Route, Target};
 pub(crate) use socket_pool::SocketPool;
 pub use state::Cluster;

@@ -74,21 +74,21 @@ impl<'a> Config<'a> {
 
     /// Validates the settings, and checks that `len` bytes of memory are enough for this number of sockets. Returns the number
     /// of bootstrap servers.
-    pub(crate) fn check(&self, sockets: usize, len: usize) -> Result<usize, Error> {
-        let bootstrap_len = self.bootstrap_len().ok_or(Invalid::Bootstrap)?;
+    pub(crate) fn validate_and_count_servers(&self, sockets: usize, len: usize) -> Result<usize, Error> {
+        let bootstrap_len = self.bootstrap_server_count().ok_or(Invalid::Bootstrap)?;
         if self.connect_timeout_ms == 0 || self.request_timeout_ms == 0 || self.max_idle_ms == 0 {
             return Err(Invalid::Timeout.into());
         }
-        Resource::RequestBuffer.check(self.request_buffer_len, MIN_BUFFER_LEN)?;
+        Resource::RequestBuffer.check_capacity(self.request_buffer_len, MIN_BUFFER_LEN)?;
         let min_len_per_socket = self.request_buffer_len.saturating_add(MIN_BUFFER_LEN);
-        Resource::Memory.check(len, min_len_per_socket.saturating_mul(sockets))?;
+        Resource::Memory.check_capacity(len, min_len_per_socket.saturating_mul(sockets))?;
         Ok(bootstrap_len)
     }
 
     /// The number of bootstrap servers, or `None` if the list is empty or has an invalid entry.
-    fn bootstrap_len(&self) -> Option<usize> {
+    fn bootstrap_server_count(&self) -> Option<usize> {
         let mut count = 0;
-        for address in Address::list(self.bootstrap) {
+        for address in Address::parse_list(self.bootstrap) {
             address?;
             count += 1;
         }
@@ -107,6 +107,6 @@ impl<'a> Config<'a> {
 
     /// An entry of the bootstrap list. The address is empty if there is no such entry.
     pub(crate) fn bootstrap_address(&self, index: usize) -> Address<'a> {
-        Address::list(self.bootstrap).nth(index).flatten().unwrap_or_default()
+        Address::parse_list(self.bootstrap).nth(index).flatten().unwrap_or_default()
     }
 }

@@ -15,7 +15,7 @@ mod versions;
 
 pub(crate) use in_flight::MAX_IN_FLIGHT;
 pub use login_failure::LoginFailure;
-pub(crate) use outgoing::{Splice, SplicedRecords};
+pub(crate) use outgoing::{RecordsSplice, SplicedRecords};
 pub use pipeline::Status;
-pub(crate) use pipeline::{ConnectionPhase, response_events};
+pub(crate) use pipeline::{ConnectionPhase, chunked_response_decoder};
 pub use state::Connection;

@@ -7,8 +7,9 @@ mod offset_requests;
 mod offsets;
 
 pub(crate) use membership::{
-    AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent,
+    AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, Membership, MembershipChange, MembershipIntent,
 };
 pub(crate) use offsets::{
-    CommittedOffsetLookup, GroupOffset, GroupOffsetManager, OffsetRequestSender, StandaloneConsumer, TOPIC_RECREATED,
+    CommittedOffsetLookup, GroupOffsetManager, OffsetRequestSender, PartitionCommitState, StandaloneConsumer,
+    TOPIC_RECREATED,
 };

@@ -58,7 +58,7 @@ impl Error {
     /// Converts the error of a response that is decoded in chunks.
     pub(crate) fn from_read_error(api: ApiKey, error: &ReadError) -> Self {
         match error {
-            ReadError::WindowTooSmall { needed } => Resource::Window.needs(*needed),
+            ReadError::WindowTooSmall { needed } => Resource::Window.too_small_error(*needed),
             _ => ProtocolError::Malformed(api).into(),
         }
     }
@@ -390,12 +390,12 @@ impl Resource {
     }
 
     /// The error that this resource is too small.
-    pub(crate) const fn needs(self, needed: usize) -> Error {
+    pub(crate) const fn too_small_error(self, needed: usize) -> Error {
         Error::TooSmall { resource: self, needed }
     }
 
     /// Fails if `available` is less than `needed`.
-    pub(crate) const fn check(self, available: usize, needed: usize) -> Result<(), Error> {
-        if available < needed { Err(self.needs(needed)) } else { Ok(()) }
+    pub(crate) const fn check_capacity(self, available: usize, needed: usize) -> Result<(), Error> {
+        if available < needed { Err(self.too_small_error(needed)) } else { Ok(()) }
     }
 }

@@ -144,7 +144,7 @@ impl fmt::Debug for Socket<'_, '_> {
 
 impl<'m> Machine<'m> for Connection<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.update(now.uptime());
+        self.advance_login_and_timers(now.uptime());
         self.deadline()
     }
 

@@ -105,7 +105,7 @@ impl OwnedSasl {
         })
     }
 
-    pub fn borrow(&self) -> Sasl<'_> {
+    pub fn as_sasl(&self) -> Sasl<'_> {
         let token = self.token.as_deref().map(|source| source as &dyn TokenSource);
         let credentials = SaslCredentials { user: &self.user, password: &self.password, token };
         Sasl { mechanism: self.mechanism, respond: self.respond, credentials }

@@ -8,8 +8,8 @@ mod reserved;
 mod table;
 
 pub(crate) use list::{List, ListStorage};
-pub(crate) use ready_set::{ReadyLink, ReadyQueue, ReadySet};
-pub(crate) use reserved::Reserved;
+pub(crate) use ready_set::{PartitionQueue, PartitionQueueLink, ReadyPartitionSet};
+pub(crate) use reserved::FixedCapacityVec;
 pub(crate) use table::{InvalidSlotFlag, Table, TableStorage};
 
 use core::fmt;
@@ -76,7 +76,7 @@ pub(crate) fn slots<S: Slot>(len: usize) -> impl Iterator<Item = S> {
 }
 
 /// All `len` slots, starting at the index `first` and wrapping around.
-pub(crate) fn slots_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Item = S> {
+pub(crate) fn slots_wrapping_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Item = S> {
     (first..first + len).map(move |index| S::at(if index < len { index } else { index - len }))
 }
 
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn a_rotation_visits_each_slot_once() {
-        let rotation = |first| slots_from::<SocketSlot>(first, 3).map(Slot::index).collect::<Vec<_>>();
+        let rotation = |first| slots_wrapping_from::<SocketSlot>(first, 3).map(Slot::index).collect::<Vec<_>>();
         assert_eq!([rotation(0), rotation(2), rotation(3)], [[0, 1, 2], [2, 0, 1], [0, 1, 2]]);
     }
 }

@@ -34,7 +34,7 @@ macro_rules! warn {
 /// Without a logging feature, `$should_warn` is not evaluated.
 macro_rules! warn_if {
     ($should_warn:expr, $($statement:tt)+) => {
-        if $crate::trace::IS_TRACING && $should_warn { warn!($($statement)+) } else { debug!($($statement)+) }
+        if $crate::trace::IS_LOGGING_ENABLED && $should_warn { warn!($($statement)+) } else { debug!($($statement)+) }
     };
 }
 
@@ -51,7 +51,7 @@ macro_rules! trace {
 }
 
 /// Whether log statements exist. Use it to skip work that only logging needs.
-pub(crate) const IS_TRACING: bool = cfg!(any(feature = "log", feature = "defmt"));
+pub(crate) const IS_LOGGING_ENABLED: bool = cfg!(any(feature = "log", feature = "defmt"));
 
 /// How long after a warning the same error is logged only at the level `debug`.
 pub(crate) const WARNING_INTERVAL_MS: u64 = 60_000;

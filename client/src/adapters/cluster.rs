@@ -30,7 +30,7 @@ impl<'m, N: Network> Cluster<'m, N> {
         config: &'m Config<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
-        memory.offer_sockets(N::SOCKETS)?;
+        memory.set_network_socket_count(N::SOCKETS)?;
         let machine = cluster::Cluster::new(config, memory, network.entropy())?;
         Ok(Cluster { network, machine, previous: None })
     }
@@ -55,11 +55,11 @@ impl<'m, N: Network> Cluster<'m, N> {
         let sent_request = SentRequest::new(socket, id);
         *previous = Some(sent_request);
         drive(network, machine, NEVER, |machine| {
-            machine.brokers.sockets[socket].connection.has_result(id).then_some(())
+            machine.brokers.sockets[socket].connection.is_response_complete_or_failed(id).then_some(())
         })
         .await;
 
-        let is_lost = sent_request.has_ended(&machine.brokers.sockets);
+        let is_lost = sent_request.is_finished_or_lost(&machine.brokers.sockets);
         let cause = machine.brokers.context.last_error_or_timeout();
         let connection = &mut machine.brokers.sockets[socket].connection;
         if is_lost {

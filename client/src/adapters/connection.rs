@@ -3,7 +3,7 @@
 use super::driver::drive;
 use super::network::Network;
 use crate::config::Config;
-use crate::connection::{self, Status, response_events};
+use crate::connection::{self, Status, chunked_response_decoder};
 use crate::error::{Error, NetworkError, ProtocolError};
 use crate::time::NEVER;
 use kafka_view::{ChunkedEvents, Request, Window};
@@ -80,7 +80,10 @@ impl<'m, N: Network> Connection<'m, N> {
         self.ready().await?;
         let id = self.machine.send_in_best_version(request)?;
         self.previous = Some(id);
-        drive(&mut self.network, &mut self.machine, NEVER, |machine| machine.has_result(id).then_some(())).await;
+        drive(&mut self.network, &mut self.machine, NEVER, |machine| {
+            machine.is_response_complete_or_failed(id).then_some(())
+        })
+        .await;
         self.machine.decode_response_and_throttle::<R>(id)
     }
 
@@ -100,8 +103,8 @@ impl<'m, N: Network> Connection<'m, N> {
         self.previous = Some(id);
         let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
         drive(&mut self.network, &mut self.machine, NEVER, check).await;
-        let Status::Arriving { version, len } = self.machine.status(id) else { return Err(self.failure()) };
-        response_events(len, version).ok_or(ProtocolError::Malformed(R::API_KEY).into())
+        let Status::Arriving { version, len } = self.machine.status(id) else { return Err(self.close_reason()) };
+        chunked_response_decoder(len, version).ok_or(ProtocolError::Malformed(R::API_KEY).into())
     }
 
     /// The received bytes of the response to [`call_chunked`](Self::call_chunked).
@@ -122,11 +125,11 @@ impl<'m, N: Network> Connection<'m, N> {
             (is_filled || !machine.is_open()).then_some(())
         };
         drive(&mut self.network, &mut self.machine, NEVER, check).await;
-        if self.machine.is_open() { Ok(()) } else { Err(self.failure()) }
+        if self.machine.is_open() { Ok(()) } else { Err(self.close_reason()) }
     }
 
     /// Why the connection is not open.
-    fn failure(&self) -> Error {
+    fn close_reason(&self) -> Error {
         self.machine.error().unwrap_or(NetworkError::Closed.into())
     }
 

@@ -43,7 +43,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// The errors of [`poll`](consumer::Consumer::poll).
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
-            self.wait(NEVER).await;
+            self.wait_for_record(NEVER).await;
         }
         self.machine.deliver_next()
     }
@@ -55,7 +55,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// The errors of `recv`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
-            self.wait(millis(timeout)).await;
+            self.wait_for_record(millis(timeout)).await;
         }
         self.machine.poll()
     }
@@ -69,7 +69,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// There is no group, the broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.await_response(commit_result).await
+        self.drive_until_result(commit_result).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): the next one to process.
@@ -79,7 +79,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// The errors of `commit`, the offset is negative, or the partition is not assigned.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.await_response(commit_result).await
+        self.drive_until_result(commit_result).await
     }
 
     /// Looks up the committed offset and the end of each assigned partition. Canceling it loses nothing.
@@ -89,7 +89,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// A topic does not exist, a broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn offsets(&mut self) -> Result<impl Iterator<Item = PartitionStatus<'_>>, Error> {
         self.machine.query_offsets();
-        self.await_response(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err)))
+        self.drive_until_result(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err)))
             .await?;
         Ok(self.machine.partitions())
     }
@@ -165,19 +165,21 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 
     /// Drives the consumer until a record or an error is ready, or until the timeout.
-    pub(crate) fn wait(&mut self, timeout_ms: u64) -> impl Future {
-        self.run(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
+    pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future {
+        self.drive_with_timeout(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
     }
 
     /// Drives the consumer until `condition` returns a request's result. Fails after twice `request_timeout_ms`, which leaves
     /// time to retry one lost request.
-    async fn await_response(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
+    async fn drive_until_result(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().last_error_or_timeout()))
+        self.drive_with_timeout(timeout_ms, condition)
+            .await
+            .unwrap_or(Err(self.machine.context().last_error_or_timeout()))
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
-    fn run(
+    fn drive_with_timeout(
         &mut self,
         timeout_ms: u64,
         condition: ConsumerWaitCondition<'m>,

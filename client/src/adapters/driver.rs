@@ -7,7 +7,7 @@
 //! Each is an uptime in milliseconds:
 //!
 //! - The call's *deadline* (`deadline_ms`) is when the loop stops waiting. The call then returns, and no connection fails.
-//! - The *cutoff* (`IoCutoff`) is when the call stops starting connects, and pauses a write that can be resumed. It equals the
+//! - The *cutoff* (`CallIoCutoff`) is when the call stops starting connects, and pauses a write that can be resumed. It equals the
 //!   deadline, except that a call with a very short timeout gets a little longer.
 //! - A socket's own *timeout* (`Socket::deadline_ms`) is when a blocked connect or write fails, and the connection with it.
 //! - The *hard limit* (`hard_limit`) makes a blocked connect or write fail before the socket's timeout. Only the producer's
@@ -30,7 +30,7 @@ const MAX_STEPS_AFTER_DEADLINE: u8 = 16;
 /// timeout of 0 would never connect.
 ///
 /// It is also the threshold for a slow write: a write that takes at least this long counts as blocked.
-const MIN_CALL_MS: u64 = 10;
+const MIN_IO_TIME_PER_CALL_MS: u64 = 10;
 
 /// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline_ms`.
 ///
@@ -48,7 +48,7 @@ pub async fn drive<'m, M: Machine<'m>, T>(
     deadline_ms: u64,
     check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    drive_within(network, machine, deadline_ms, CallPhase::First, |_| NEVER, check).await
+    drive_with_io_limits(network, machine, deadline_ms, CallPhase::First, |_| NEVER, check).await
 }
 
 /// Whether the application's current call has already run the I/O loop. Some calls run the loop several times.
@@ -64,7 +64,7 @@ pub(super) enum CallPhase {
 ///
 /// `phase` says whether a near deadline is relaxed. `hard_limit` returns the uptime at which a blocked connect or write fails at
 /// the latest, or `NEVER` to leave that to the socket's timeout.
-pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
+pub(super) async fn drive_with_io_limits<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
@@ -72,14 +72,14 @@ pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
     hard_limit: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    let mut cutoff = IoCutoff::new(network.now().uptime_ms, deadline_ms, phase);
+    let mut cutoff = CallIoCutoff::new(network.now().uptime_ms, deadline_ms, phase);
     let mut steps_after_deadline = 0;
     loop {
-        let step = run_step(network, machine, &mut cutoff, hard_limit).await;
+        let step = run_io_step(network, machine, &mut cutoff, hard_limit).await;
         if let Some(value) = check(machine) {
             return Some(value);
         }
-        if step.has_overrun {
+        if step.has_blocked_past_cutoff {
             return None;
         }
         let is_busy = step.next_step_at <= step.now || has_untried_io(machine, &step);
@@ -105,18 +105,18 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// The time at which a call stops starting connects and awaiting writes.
-struct IoCutoff {
+struct CallIoCutoff {
     at: u64,
     /// Whether the next connect may start after the cutoff. This is set for a call with a very short timeout, because on a slow
     /// device, reading and `advance` alone can last until the cutoff.
     allows_late_connect: bool,
 }
 
-impl IoCutoff {
+impl CallIoCutoff {
     fn new(now: u64, deadline_ms: u64, phase: CallPhase) -> Self {
-        let earliest = now.saturating_add(MIN_CALL_MS);
+        let earliest = now.saturating_add(MIN_IO_TIME_PER_CALL_MS);
         let is_brief = phase == CallPhase::First && deadline_ms < earliest;
-        IoCutoff { at: if is_brief { earliest } else { deadline_ms }, allows_late_connect: is_brief }
+        CallIoCutoff { at: if is_brief { earliest } else { deadline_ms }, allows_late_connect: is_brief }
     }
 
     /// Returns whether a connect may start now. Only the first connect can be allowed to start after the cutoff.
@@ -134,17 +134,17 @@ struct StepReport {
     /// When the next step is due. It is 0 if any I/O has made progress.
     next_step_at: u64,
     /// The number of reads and writes that were tried.
-    attempts: usize,
-    /// Whether a write blocked for at least `MIN_CALL_MS`, and returned at or after the cutoff. Further writes would probably
+    io_attempt_count: usize,
+    /// Whether a write blocked for at least `MIN_IO_TIME_PER_CALL_MS`, and returned at or after the cutoff. Further writes would probably
     /// block too, so the call ends without any extra steps.
-    has_overrun: bool,
+    has_blocked_past_cutoff: bool,
 }
 
 /// Reads from all sockets, advances the client, and then does what the client asks of each socket.
-async fn run_step<'m, M: Machine<'m>>(
+async fn run_io_step<'m, M: Machine<'m>>(
     network: &mut impl Network,
     machine: &mut M,
-    cutoff: &mut IoCutoff,
+    cutoff: &mut CallIoCutoff,
     hard_limit: impl Fn(&M) -> u64,
 ) -> StepReport {
     let mut attempts = 0;
@@ -155,7 +155,7 @@ async fn run_step<'m, M: Machine<'m>>(
         if !input.is_empty() {
             attempts += 1;
             let result = network.read(index, input).await;
-            has_progressed |= report_transfer(&mut socket, result, Socket::received);
+            has_progressed |= report_io_result(&mut socket, result, Socket::received);
         }
         index += 1;
     }
@@ -181,17 +181,18 @@ async fn run_step<'m, M: Machine<'m>>(
                 let pauses_at_cutoff = network.can_resume_writes() && cutoff.at < fails_at;
                 let write_until = if pauses_at_cutoff { cutoff.at } else { fails_at };
                 let mut slices = [&[][..]; MAX_WRITE_SLICES];
-                let result = network.write(index, collect_slices(socket.output(), &mut slices), write_until).await;
+                let result =
+                    network.write(index, collect_write_slices(socket.output(), &mut slices), write_until).await;
 
                 let ended_at = network.now().uptime_ms;
                 if network.has_keepalive() {
                     socket.extend_idle_time(ended_at);
                 }
                 let is_past_cutoff = ended_at >= cutoff.at;
-                has_overrun |= is_past_cutoff && ended_at.saturating_sub(started_at) >= MIN_CALL_MS;
+                has_overrun |= is_past_cutoff && ended_at.saturating_sub(started_at) >= MIN_IO_TIME_PER_CALL_MS;
                 let is_paused = pauses_at_cutoff && is_past_cutoff && result == Err(NetworkError::TimedOut);
                 if !is_paused {
-                    has_progressed |= report_transfer(&mut socket, result, Socket::written);
+                    has_progressed |= report_io_result(&mut socket, result, Socket::written);
                 }
             }
             Some(Action::Close) => {
@@ -204,15 +205,15 @@ async fn run_step<'m, M: Machine<'m>>(
         index += 1;
     }
     if has_queued_connects {
-        has_progressed |= connect_queued(network, machine, cutoff, hard_limit_ms).await;
+        has_progressed |= start_queued_connects(network, machine, cutoff, hard_limit_ms).await;
     }
 
     let next_step_at = if has_progressed { 0 } else { next_timer_at };
-    StepReport { now: now.uptime_ms, next_step_at, attempts, has_overrun }
+    StepReport { now: now.uptime_ms, next_step_at, io_attempt_count: attempts, has_blocked_past_cutoff: has_overrun }
 }
 
 /// Fills `slices` with the start of a socket's output, and returns the filled part.
-fn collect_slices<'s, 'a>(
+fn collect_write_slices<'s, 'a>(
     output: impl Iterator<Item = &'a [u8]>,
     slices: &'s mut [&'a [u8]; MAX_WRITE_SLICES],
 ) -> &'s [&'a [u8]] {
@@ -225,14 +226,14 @@ fn collect_slices<'s, 'a>(
 }
 
 /// Starts the queued connects one by one, until the cutoff. Returns whether there was an attempt.
-async fn connect_queued<'m>(
+async fn start_queued_connects<'m>(
     network: &mut impl Network,
     machine: &mut impl Machine<'m>,
-    cutoff: &mut IoCutoff,
+    cutoff: &mut CallIoCutoff,
     hard_limit_ms: u64,
 ) -> bool {
     let mut has_tried = false;
-    while let Some(index) = next_to_connect(machine) {
+    while let Some(index) = next_socket_to_connect(machine) {
         let now = network.now();
         if !cutoff.admit_connect(now.uptime_ms) {
             break;
@@ -253,7 +254,7 @@ async fn connect_queued<'m>(
 ///
 /// Going by socket number could starve the later sockets: a connect to a broker that never answers can last until the cutoff, and
 /// that broker would come first in every call.
-fn next_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
+fn next_socket_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
     let mut next = None;
     let mut earliest = NEVER;
     let mut index = 0;
@@ -268,7 +269,7 @@ fn next_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
 }
 
 /// Reports the result of a read or write to the socket. Returns whether bytes have moved or the socket has failed.
-fn report_transfer<'a, 'm>(
+fn report_io_result<'a, 'm>(
     socket: &mut Socket<'a, 'm>,
     result: Result<usize, NetworkError>,
     on_success: impl FnOnce(&mut Socket<'a, 'm>, usize),
@@ -297,5 +298,5 @@ fn has_untried_io<'m>(machine: &mut impl Machine<'m>, step: &StepReport) -> bool
     }
     // The step made no progress, so the reads and writes that it tried are still pending. If the client now wants a different
     // number of them, it has changed what it wants, and needs another step.
-    wanted != step.attempts
+    wanted != step.io_attempt_count
 }

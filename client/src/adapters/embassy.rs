@@ -1,6 +1,6 @@
 //! A [`Connector`] for the TCP sockets of embassy-net.
 
-use super::embedded::{AddressChoice, Connector};
+use super::embedded::{Connector, IpAddressChoice};
 use crate::address::Address;
 use crate::error::NetworkError;
 use core::cell::{Cell, RefCell, RefMut};
@@ -14,7 +14,7 @@ use embedded_io_async::{ErrorType, Read, Write};
 
 /// How long to wait until a TCP RST has been sent. The stack cannot send it while the link is down, or while the peer does not
 /// answer ARP.
-const RESET_TIMEOUT: Duration = Duration::from_secs(1);
+const RST_SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
 ///
@@ -27,7 +27,7 @@ const RESET_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct EmbassyConnector<'d, const SOCKETS: usize = 1> {
     stack: Stack<'d>,
     sockets: [RefCell<TcpSocket<'d>>; SOCKETS],
-    choice: Cell<AddressChoice>,
+    choice: Cell<IpAddressChoice>,
 }
 
 impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
@@ -38,17 +38,17 @@ impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
         for socket in &mut sockets {
             socket.set_nagle_enabled(false);
         }
-        EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(AddressChoice::FIRST) }
+        EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(IpAddressChoice::FIRST) }
     }
 
     /// Waits until the pending TCP resets have been sent, for at most a second per socket. Drop the client first.
     pub async fn close(self) {
         for socket in self.sockets {
-            reset(&mut socket.into_inner()).await;
+            reset_connection(&mut socket.into_inner()).await;
         }
     }
 
-    async fn resolve(&self, host: &str, choice: AddressChoice) -> Option<IpAddress> {
+    async fn resolve(&self, host: &str, choice: IpAddressChoice) -> Option<IpAddress> {
         // `cfg` cannot see embassy-net's features, so parsing an IPv6 address reveals whether `proto-ipv6` is on.
         let has_ipv6 = "::1".parse::<IpAddress>().is_ok();
         let kinds: &[_] = match (host.parse(), has_ipv6) {
@@ -76,7 +76,7 @@ impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKET
         let socket = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok());
         // The stream is created before the connect, so that its `Drop` also resets a canceled attempt.
         let mut stream = EmbassyStream { socket: socket.ok_or(NetworkError::Other)?, unconfirmed_choice: None };
-        reset(&mut stream.socket).await; // connecting would discard an RST that has not been sent yet
+        reset_connection(&mut stream.socket).await; // connecting would discard an RST that has not been sent yet
         // Assume that this attempt fails, and move on to the next choice. The stream undoes this when the peer sends data.
         let choice = self.choice.get();
         self.choice.set(choice.next());
@@ -104,7 +104,7 @@ pub struct EmbassyStream<'a, 'd> {
     socket: RefMut<'a, TcpSocket<'d>>,
     /// The connector's `choice` cell, and the choice that selected this peer's address. When the peer's first bytes arrive, the
     /// stream writes that choice back into the cell, so that the connector keeps an address that works.
-    unconfirmed_choice: Option<(&'a Cell<AddressChoice>, AddressChoice)>,
+    unconfirmed_choice: Option<(&'a Cell<IpAddressChoice>, IpAddressChoice)>,
 }
 
 impl ErrorType for EmbassyStream<'_, '_> {
@@ -148,7 +148,7 @@ impl fmt::Debug for EmbassyStream<'_, '_> {
 }
 
 /// Ends the socket's connection, if it has one, and waits until the stack has sent the RST.
-async fn reset(socket: &mut TcpSocket<'_>) {
+async fn reset_connection(socket: &mut TcpSocket<'_>) {
     socket.abort();
-    let _ = with_timeout(RESET_TIMEOUT, socket.flush()).await;
+    let _ = with_timeout(RST_SEND_TIMEOUT, socket.flush()).await;
 }

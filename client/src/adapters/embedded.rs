@@ -44,7 +44,7 @@ pub struct NalConnector<'a, T, D> {
     tcp: &'a T,
     dns: D,
     has_ipv6: bool,
-    choice: AddressChoice,
+    choice: IpAddressChoice,
 }
 
 impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
@@ -52,7 +52,7 @@ impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
     ///
     /// `dns` returns one address, so each attempt asks again. After a failure, some attempts ask for IPv4 first.
     pub const fn new(tcp: &'a T, dns: D) -> Self {
-        NalConnector { tcp, dns, has_ipv6: true, choice: AddressChoice::FIRST }
+        NalConnector { tcp, dns, has_ipv6: true, choice: IpAddressChoice::FIRST }
     }
 
     /// Makes an IPv6 address fail with [`NetworkError::Resolve`], for a stack that would panic on it.
@@ -62,7 +62,7 @@ impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
         self
     }
 
-    async fn resolve(&self, host: &str, choice: AddressChoice) -> Option<IpAddr> {
+    async fn resolve(&self, host: &str, choice: IpAddressChoice) -> Option<IpAddr> {
         if let Ok(ip) = host.parse() {
             return Some(ip);
         }
@@ -86,7 +86,7 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
         self.choice = choice.next();
         let ip = self.resolve(address.host, choice).await;
         let ip = ip.filter(|ip| self.has_ipv6 || ip.is_ipv4()).ok_or(NetworkError::Resolve)?;
-        let stream = T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify)?;
+        let stream = T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify_stream_error)?;
         self.choice = choice;
         Ok(stream)
     }
@@ -97,13 +97,13 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
 /// After a failure, the next choice is pseudorandom. A counter would not do: all hosts share one sequence, so when the client
 /// tries its hosts in turn, each host could get the same address at every attempt.
 #[derive(Clone, Copy)]
-pub(super) struct AddressChoice(u32);
+pub(super) struct IpAddressChoice(u32);
 
-impl AddressChoice {
-    pub const FIRST: Self = AddressChoice(0);
+impl IpAddressChoice {
+    pub const FIRST: Self = IpAddressChoice(0);
 
     pub fn next(self) -> Self {
-        AddressChoice(oorandom::Rand32::new(self.0.into()).rand_u32())
+        IpAddressChoice(oorandom::Rand32::new(self.0.into()).rand_u32())
     }
 
     /// Whether to start with the address family that is otherwise the fallback.
@@ -118,7 +118,7 @@ impl AddressChoice {
 }
 
 /// This is part of the `Debug` output of [`NalConnector`].
-impl fmt::Debug for AddressChoice {
+impl fmt::Debug for IpAddressChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Choice").field(&self.0).finish()
     }
@@ -191,15 +191,16 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let entry = self.sockets.get_mut(socket).ok_or(NetworkError::Other)?;
         *entry = None;
-        let stream =
-            or_timed_out(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline_ms)).await)?;
+        let stream = result_or_timed_out(
+            select(self.connector.connect(socket, address), self.clock.sleep_until(deadline_ms)).await,
+        )?;
         *entry = Some(EmbeddedSocket { stream, peeked: None, has_unfinished_write: false });
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
         let entry = usable_socket(&mut self.sockets, socket)?;
-        or_timed_out(select(entry.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
+        result_or_timed_out(select(entry.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
     }
 
     fn can_resume_writes(&self) -> bool {
@@ -215,7 +216,7 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         }
         // The second future is ready at once, so the read is polled only once.
         match select(entry.stream.read(buffer), async {}).await {
-            Either::First(result) => transferred_len(result),
+            Either::First(result) => transferred_len_or_closed(result),
             Either::Second(()) => Ok(0),
         }
     }
@@ -240,7 +241,7 @@ impl<S: Write> EmbeddedSocket<S> {
         self.has_unfinished_write = !is_unbuffered;
         let mut total = 0;
         for piece in pieces {
-            let len = transferred_len(self.stream.write(piece).await)?;
+            let len = transferred_len_or_closed(self.stream.write(piece).await)?;
             if is_unbuffered {
                 return Ok(len); // if a second write were canceled, the caller would never learn of these bytes
             }
@@ -249,7 +250,7 @@ impl<S: Write> EmbeddedSocket<S> {
                 break;
             }
         }
-        self.stream.flush().await.map_err(classify)?;
+        self.stream.flush().await.map_err(classify_stream_error)?;
         self.has_unfinished_write = false;
         Ok(total)
     }
@@ -261,7 +262,7 @@ async fn peek_byte<S: Read>(entry: &mut Option<EmbeddedSocket<S>>) {
     let Some(entry @ EmbeddedSocket { peeked: None, .. }) = entry else { return pending().await };
     let mut byte = 0;
     let result = entry.stream.read(core::slice::from_mut(&mut byte)).await;
-    entry.peeked = Some(transferred_len(result).map(|_| byte));
+    entry.peeked = Some(transferred_len_or_closed(result).map(|_| byte));
 }
 
 fn usable_socket<S>(
@@ -276,7 +277,7 @@ fn usable_socket<S>(
 }
 
 /// Converts the result of a `select` between an operation and its timer. If the timer came first, the result is `TimedOut`.
-fn or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
+fn result_or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
     match raced {
         Either::First(result) => result,
         Either::Second(()) => Err(NetworkError::TimedOut),
@@ -284,14 +285,14 @@ fn or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, Netw
 }
 
 /// Converts the result of a read or write. A length of 0 means that the peer has closed the stream.
-fn transferred_len(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
-    match result.map_err(classify)? {
+fn transferred_len_or_closed(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
+    match result.map_err(classify_stream_error)? {
         0 => Err(NetworkError::Closed),
         len => Ok(len),
     }
 }
 
-fn classify(error: impl embedded_io_async::Error) -> NetworkError {
+fn classify_stream_error(error: impl embedded_io_async::Error) -> NetworkError {
     match error.kind() {
         ErrorKind::ConnectionRefused => NetworkError::Refused,
         ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::BrokenPipe => NetworkError::Closed,

@@ -15,7 +15,7 @@ use std::{format, vec};
 const SECTOR_LEN: u32 = 2 << 20;
 
 /// The size of the chunks in which a new file is filled with zeros, and in which an unfinished file is checked.
-const FILL_LEN: usize = 64 << 10;
+const ZERO_FILL_CHUNK_LEN: usize = 64 << 10;
 
 /// A locked file of fixed size, as the storage of an outbox. Its calls block, also in an async outbox.
 ///
@@ -63,7 +63,7 @@ impl FileStorage {
     fn open_or_create(path: &Path, new_len: u64) -> io::Result<Self> {
         let is_new = !path.try_exists()?;
         let file = open_locked(path)?;
-        if is_unfinished(&file)? {
+        if is_creation_unfinished(&file)? {
             // The path may be a symbolic link.
             let target = fs::canonicalize(path)?;
             if let Err(error) = fill_with_zeros(&file, &target, new_len) {
@@ -89,18 +89,18 @@ impl FileStorage {
     /// The bytes of the file.
     #[must_use]
     pub fn size(&self) -> u64 {
-        position(self.sectors, 0)
+        file_position(self.sectors, 0)
     }
 
     /// Returns the result of a write or sync unchanged. After a failure, it notes that the page cache may differ from the disk.
-    fn track_failure(&mut self, result: io::Result<()>) -> io::Result<()> {
+    fn mark_cache_doubtful_on_error(&mut self, result: io::Result<()>) -> io::Result<()> {
         self.has_doubtful_cache |= result.is_err();
         result
     }
 }
 
 /// The position in the file of an offset in a sector.
-fn position(sector: u32, offset: u32) -> u64 {
+fn file_position(sector: u32, offset: u32) -> u64 {
     u64::from(sector) * FileStorage::SECTOR_LEN + u64::from(offset)
 }
 
@@ -142,11 +142,11 @@ fn is_unfinished_len(len: u64) -> bool {
 }
 
 /// Whether a file is empty, or a crash has interrupted its creation.
-fn is_unfinished(file: &File) -> io::Result<bool> {
+fn is_creation_unfinished(file: &File) -> io::Result<bool> {
     if !is_unfinished_len(file.metadata()?.len()) {
         return Ok(false);
     }
-    let mut chunk = vec![0; FILL_LEN];
+    let mut chunk = vec![0; ZERO_FILL_CHUNK_LEN];
     let mut position = 0;
     loop {
         let len = file.read_at(&mut chunk, position)?;
@@ -171,8 +171,8 @@ fn fill_with_zeros(file: &File, path: &Path, len: u64) -> io::Result<()> {
     file.set_len(len + 1)?;
     file.sync_all()?;
     File::open(path.parent().unwrap_or(path))?.sync_all()?;
-    let zeros = vec![0; FILL_LEN];
-    for position in (0..len).step_by(FILL_LEN) {
+    let zeros = vec![0; ZERO_FILL_CHUNK_LEN];
+    for position in (0..len).step_by(ZERO_FILL_CHUNK_LEN) {
         file.write_all_at(&zeros, position)?;
     }
     file.sync_all()?;
@@ -196,7 +196,7 @@ impl Storage for FileStorage {
             let advice = if self.reads_ahead { rustix::fs::Advice::Normal } else { rustix::fs::Advice::Random };
             let _ = rustix::fs::fadvise(&self.file, 0, None, advice);
         }
-        self.file.read_exact_at(bytes, position(sector, offset))
+        self.file.read_exact_at(bytes, file_position(sector, offset))
     }
 
     async fn write(&mut self, sector: u32, offset: u32, bytes: &[u8]) -> io::Result<()> {
@@ -204,9 +204,9 @@ impl Storage for FileStorage {
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if offset == 0 {
             let len = core::num::NonZeroU64::new(Self::SECTOR_LEN);
-            let _ = rustix::fs::fadvise(&self.file, position(sector, 0), len, rustix::fs::Advice::WillNeed);
+            let _ = rustix::fs::fadvise(&self.file, file_position(sector, 0), len, rustix::fs::Advice::WillNeed);
         }
-        self.track_failure(self.file.write_all_at(bytes, position(sector, offset)))
+        self.mark_cache_doubtful_on_error(self.file.write_all_at(bytes, file_position(sector, offset)))
     }
 
     async fn erase(&mut self, _: u32) -> io::Result<()> {
@@ -214,7 +214,7 @@ impl Storage for FileStorage {
     }
 
     async fn sync(&mut self) -> io::Result<()> {
-        self.track_failure(self.file.sync_data())?;
+        self.mark_cache_doubtful_on_error(self.file.sync_data())?;
         if is_deleted(&self.file)? {
             return Err(io::Error::new(ErrorKind::NotFound, "the outbox's file has been deleted"));
         }

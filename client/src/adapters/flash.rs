@@ -14,7 +14,7 @@ use embedded_storage_async::nor_flash as asynchronous;
 const MIN_SECTOR_LEN: u32 = 1024;
 
 /// The size of the stack buffer through which a write is read back for verification, and through which unaligned reads go.
-const PIECE_LEN: usize = 32;
+const READ_BUFFER_LEN: usize = 32;
 
 /// Why an operation on flash failed. `E` is the driver's error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Region {
         let len = range.end.saturating_sub(range.start);
         let sectors = match len.checked_div(sector_len) {
             None => Err(Invalid::Geometry),
-            Some(_) if PIECE_LEN.checked_rem(read_len) != Some(0) => Err(Invalid::FlashReadSize),
+            Some(_) if READ_BUFFER_LEN.checked_rem(read_len) != Some(0) => Err(Invalid::FlashReadSize),
             Some(_) if range.end as usize > capacity => Err(Invalid::FlashCapacity),
             Some(_) if range.start.checked_rem(page_len) != Some(0) => Err(Invalid::FlashStart),
             Some(..4) => Err(Invalid::FlashTooShort),
@@ -91,7 +91,7 @@ const fn unit_len(write_len: usize) -> u32 {
 
 /// A buffer for one read. Some drivers need it to be aligned to a word.
 #[repr(align(4))]
-struct AlignedPiece([u8; PIECE_LEN]);
+struct AlignedReadBuffer([u8; READ_BUFFER_LEN]);
 
 macro_rules! flash {
     ($(#[$doc:meta])* $name:ident, $traits:ident $(, $await:ident)?) => {
@@ -137,12 +137,12 @@ macro_rules! flash {
                 &mut self,
                 address: u32,
                 len: usize,
-                piece: &'p mut AlignedPiece,
+                piece: &'p mut AlignedReadBuffer,
             ) -> Result<&'p [u8], FlashError<F::Error>> {
                 // The read size is a power of two, so the mask rounds to whole words.
                 let mask = const { unit_len(F::READ_SIZE).saturating_sub(1) };
                 let start = (address & mask) as usize;
-                let end = PIECE_LEN.min(start + len);
+                let end = READ_BUFFER_LEN.min(start + len);
                 let aligned_end = (end + mask as usize) & !(mask as usize);
                 let words = piece.0.get_mut(..aligned_end).unwrap_or_default();
                 self.flash.read(address & !mask, words)$(.$await)?.map_err(FlashError::Driver)?;
@@ -168,7 +168,7 @@ macro_rules! flash {
                 if is_aligned {
                     return self.flash.read(address, bytes)$(.$await)?.map_err(FlashError::Driver);
                 }
-                let mut piece = AlignedPiece([0; PIECE_LEN]);
+                let mut piece = AlignedReadBuffer([0; READ_BUFFER_LEN]);
                 while !bytes.is_empty() {
                     let read = self.read_piece(address, bytes.len(), &mut piece).await?;
                     crate::bytes::copy(bytes, read);
@@ -181,7 +181,7 @@ macro_rules! flash {
             async fn write(&mut self, sector: u32, offset: u32, mut bytes: &[u8]) -> Result<(), Self::Error> {
                 let mut address = self.region.address(sector, offset);
                 self.flash.write(address, bytes)$(.$await)?.map_err(FlashError::Driver)?;
-                let mut piece = AlignedPiece([0; PIECE_LEN]);
+                let mut piece = AlignedReadBuffer([0; READ_BUFFER_LEN]);
                 // A piece that differs is read once more, because the read may have been wrong.
                 let mut is_second_read = false;
                 while !bytes.is_empty() {

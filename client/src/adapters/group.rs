@@ -74,7 +74,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The login fails, the broker lacks KIP-848 or refuses the member, or it takes longer than
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        self.await_response(JOIN_TIMEOUT_FACTOR, |machine| match machine.member_epoch() {
+        self.drive_until_result(JOIN_TIMEOUT_FACTOR, |machine| match machine.member_epoch() {
             0 => machine.context().take_error().map(Err),
             _ => Some(Ok(())),
         })
@@ -87,7 +87,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// The errors of [`poll`](group::GroupConsumer::poll).
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        if !self.has_record() {
+        if !self.has_record_without_step() {
             self.wait_for_record(NEVER).await;
         }
         self.machine.take_record()
@@ -99,7 +99,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// The errors of `recv`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
-        if self.has_record() || self.wait_for_record(millis(timeout)).await.is_some() {
+        if self.has_record_without_step() || self.wait_for_record(millis(timeout)).await.is_some() {
             return self.machine.take_record().map(Some);
         }
         Ok(None)
@@ -111,7 +111,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// The errors of `recv`.
     pub async fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
-        if !self.has_event() {
+        if !self.has_event_without_step() {
             self.wait_for_event(NEVER).await;
         }
         self.machine.take_event()
@@ -123,7 +123,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// The errors of `recv`.
     pub async fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
-        if self.has_event() || self.wait_for_event(millis(timeout)).await.is_some() {
+        if self.has_event_without_step() || self.wait_for_event(millis(timeout)).await.is_some() {
             return self.machine.take_event().map(Some);
         }
         Ok(None)
@@ -140,14 +140,14 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// closed, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
     /// Like [`commit`](Self::commit), but does not count the latest record as finished.
     #[cfg(feature = "alloc")]
     pub(crate) async fn commit_finished(&mut self) -> Result<(), Error> {
         self.machine.commit_finished()?;
-        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](group::GroupConsumer::commit_offset): the next one to process.
@@ -157,7 +157,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The errors of `commit`, the offset is negative, or the member does not own the partition.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
     /// Sends heartbeats and commits for a time, and asks for no records. The latest record stays unfinished, and a revoked
@@ -168,7 +168,9 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.stop_fetching();
-        self.run(millis(duration), |machine| machine.context().take_error().map(Err)).await.unwrap_or(Ok(()))
+        self.drive_with_timeout(millis(duration), |machine| machine.context().take_error().map(Err))
+            .await
+            .unwrap_or(Ok(()))
     }
 
     /// Commits the finished records, unless commits are manual, and leaves the group. A canceled call can be repeated.
@@ -181,7 +183,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The commit has failed, or it takes longer than twice `request_timeout_ms`.
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
-        self.await_response(COMMIT_TIMEOUT_FACTOR, close_result).await
+        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, close_result).await
     }
 
     /// Continues a partition at another position. See [`group::GroupConsumer::seek`].
@@ -233,12 +235,12 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
 
     /// Whether a record or an error can be returned without running a step first.
     #[inline]
-    pub(crate) fn has_record(&mut self) -> bool {
+    pub(crate) fn has_record_without_step(&mut self) -> bool {
         self.machine.poll_record_ready().is_ready() && self.has_stepped_recently()
     }
 
     /// Whether an event or an error can be returned without running a step first.
-    pub(crate) fn has_event(&mut self) -> bool {
+    pub(crate) fn has_event_without_step(&mut self) -> bool {
         self.machine.poll_ready().is_ready() && self.has_stepped_recently()
     }
 
@@ -249,21 +251,27 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     }
 
     pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.run(timeout_ms, |machine| ok_if_ready(machine.poll_record_ready()))
+        self.drive_with_timeout(timeout_ms, |machine| ok_if_ready(machine.poll_record_ready()))
     }
 
     pub(crate) fn wait_for_event(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.run(timeout_ms, |machine| ok_if_ready(machine.poll_ready()))
+        self.drive_with_timeout(timeout_ms, |machine| ok_if_ready(machine.poll_ready()))
     }
 
     /// Drives the consumer until the condition holds, for at most `timeout_factor` times `request_timeout_ms`.
-    async fn await_response(&mut self, timeout_factor: u64, condition: GroupWaitCondition<'m>) -> Result<(), Error> {
+    async fn drive_until_result(
+        &mut self,
+        timeout_factor: u64,
+        condition: GroupWaitCondition<'m>,
+    ) -> Result<(), Error> {
         let timeout_ms = timeout_factor * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().last_error_or_timeout()))
+        self.drive_with_timeout(timeout_ms, condition)
+            .await
+            .unwrap_or(Err(self.machine.context().last_error_or_timeout()))
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
-    fn run(
+    fn drive_with_timeout(
         &mut self,
         timeout_ms: u64,
         condition: GroupWaitCondition<'m>,

@@ -22,10 +22,10 @@ const MIN_HEALTHY_CONNECTION_MS: u64 = 60_000;
 /// The number of sockets that a host's network offers. It is more than any client uses.
 pub(super) const SOCKETS: usize = u16::MAX as usize;
 
-const MAX_SUSPECTS: usize = 64;
+const MAX_SUSPECT_ADDRESSES: usize = 64;
 
 /// The parts of a host's network that do not depend on its kind of socket.
-pub(super) struct HostServices {
+pub(super) struct HostNetworkCore {
     pub clock: HostClock,
     #[cfg(feature = "rustls")]
     pub tls: Option<super::tls::Tls>,
@@ -34,16 +34,16 @@ pub(super) struct HostServices {
     pub suspects: SuspectAddresses,
     /// The text and uptime of each recent warning.
     #[cfg(feature = "log")]
-    warnings: Vec<(String, u64)>,
+    recent_warnings: Vec<(String, u64)>,
 }
 
 /// The wall clock and the uptime of a network. A clone counts its uptime from the same start.
 #[derive(Clone)]
 pub(crate) struct HostClock {
     start: Instant,
-    latest: Time,
+    cached_time: Time,
     /// The wall-clock times during which `latest` is reused: from its reading until the end of that millisecond.
-    valid_during: core::ops::Range<SystemTime>,
+    cache_valid_during: core::ops::Range<SystemTime>,
 }
 
 /// Without rustls, no connection has a TLS session.
@@ -71,7 +71,7 @@ pub(super) struct SuspectAddresses(Vec<SocketAddr>);
 
 /// The facts about a connection that decide, when it ends, whether its IP address becomes a suspect.
 #[derive(Default)]
-pub(super) struct ConnectionHistory {
+pub(super) struct ConnectionHealth {
     /// The peer's IP address, once the socket is connected.
     pub address: Option<SocketAddr>,
     pub started_at: u64,
@@ -80,7 +80,7 @@ pub(super) struct ConnectionHistory {
 
 impl SuspectAddresses {
     /// Returns a host's addresses in the order in which to try them: the resolver's order, but with the suspects last.
-    pub fn sort(&self, addresses: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
+    pub fn sort_suspects_last(&self, addresses: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
         let mut addresses = Vec::from_iter(addresses);
         addresses.sort_by_key(|address| self.0.iter().position(|suspect| suspect == address));
         addresses
@@ -90,7 +90,7 @@ impl SuspectAddresses {
     fn insert(&mut self, address: SocketAddr) {
         self.remove(address);
         self.0.push(address);
-        let excess = self.0.len().saturating_sub(MAX_SUSPECTS);
+        let excess = self.0.len().saturating_sub(MAX_SUSPECT_ADDRESSES);
         self.0.drain(..excess);
     }
 
@@ -104,43 +104,47 @@ impl HostClock {
     #[inline]
     pub fn now(&mut self) -> Time {
         let wall = SystemTime::now();
-        if !self.valid_during.contains(&wall) {
+        if !self.cache_valid_during.contains(&wall) {
             self.read_clocks(wall);
         }
-        self.latest
+        self.cached_time
     }
 
     fn read_clocks(&mut self, wall: SystemTime) {
         let unix = wall.duration_since(SystemTime::UNIX_EPOCH).ok();
         let nanos_left = 1_000_000 - unix.map_or(0, |unix| unix.subsec_nanos() % 1_000_000);
-        self.valid_during = wall..wall.checked_add(Duration::from_nanos(nanos_left.into())).unwrap_or(wall);
+        self.cache_valid_during = wall..wall.checked_add(Duration::from_nanos(nanos_left.into())).unwrap_or(wall);
         let uptime_ms = self.start.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
-        self.latest = Time::new(uptime_ms, unix.and_then(|unix| unix.as_millis().try_into().ok()));
+        self.cached_time = Time::new(uptime_ms, unix.and_then(|unix| unix.as_millis().try_into().ok()));
     }
 
     /// Returns how long to wait for a deadline, at most `MAX_WAIT_MS`. It also makes the next `now` read both clocks.
     pub fn time_until(&mut self, deadline_ms: u64) -> Duration {
         self.read_clocks(SystemTime::now());
         // The next `now` must see the time that the wait took, even if the wall clock is stopped.
-        self.valid_during.end = self.valid_during.start;
-        Duration::from_millis(deadline_ms.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
+        self.cache_valid_during.end = self.cache_valid_during.start;
+        Duration::from_millis(deadline_ms.saturating_sub(self.cached_time.uptime_ms).min(MAX_WAIT_MS))
     }
 }
 
-impl HostServices {
+impl HostNetworkCore {
     pub fn new() -> io::Result<Self> {
         let mut entropy = [0; 32];
         getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
         let valid_during = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
-        Ok(HostServices {
-            clock: HostClock { start: Instant::now(), latest: Time::new(0, None), valid_during },
+        Ok(HostNetworkCore {
+            clock: HostClock {
+                start: Instant::now(),
+                cached_time: Time::new(0, None),
+                cache_valid_during: valid_during,
+            },
             #[cfg(feature = "rustls")]
             tls: None,
             entropy,
             last_error: None,
             suspects: SuspectAddresses::default(),
             #[cfg(feature = "log")]
-            warnings: Vec::new(),
+            recent_warnings: Vec::new(),
         })
     }
 
@@ -149,7 +153,7 @@ impl HostServices {
     pub fn start_tls(&self, name: &str) -> io::Result<Option<TlsSession>> {
         #[cfg(feature = "rustls")]
         if let Some(tls) = &self.tls {
-            return tls.connect(name).map(|connection| Some(TlsSession::new(connection)));
+            return tls.start_handshake(name).map(|connection| Some(TlsSession::new(connection)));
         }
         Ok(None)
     }
@@ -166,7 +170,7 @@ impl HostServices {
 
     /// Judges a connection that has ended. Its IP address is cleared if the connection was healthy, and otherwise becomes a
     /// suspect.
-    pub fn on_closed(&mut self, history: &ConnectionHistory) {
+    pub fn update_suspects_on_close(&mut self, history: &ConnectionHealth) {
         let Some(address) = history.address else { return };
         let was_healthy =
             history.has_received && self.clock.now().uptime_ms >= history.started_at + MIN_HEALTHY_CONNECTION_MS;
@@ -184,29 +188,29 @@ impl HostServices {
         let error = PeerError { peer: peer.into(), source: error };
         // The client's own warning names only the `NetworkError`, which says little for these three variants.
         #[cfg(feature = "log")]
-        if matches!(classify(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
+        if matches!(classify_io_error(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
             let text = std::format!("{error}");
             let level = if self.admit_warning(&text) { log::Level::Warn } else { log::Level::Debug };
             log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
         }
         self.last_error = Some(io::Error::new(kind, error));
-        classify(kind)
+        classify_io_error(kind)
     }
 
     /// Returns whether to log this text as a warning, which is allowed once per `WARNING_INTERVAL_MS` for each text.
     #[cfg(feature = "log")]
     fn admit_warning(&mut self, text: &str) -> bool {
         let now = self.clock.now().uptime_ms;
-        self.warnings.retain(|(_, at)| now < at + crate::trace::WARNING_INTERVAL_MS);
-        let is_new = self.warnings.iter().all(|(known, _)| known != text);
+        self.recent_warnings.retain(|(_, at)| now < at + crate::trace::WARNING_INTERVAL_MS);
+        let is_new = self.recent_warnings.iter().all(|(known, _)| known != text);
         if is_new {
-            self.warnings.push((text.into(), now));
+            self.recent_warnings.push((text.into(), now));
         }
         is_new
     }
 }
 
-fn classify(kind: ErrorKind) -> NetworkError {
+fn classify_io_error(kind: ErrorKind) -> NetworkError {
     match kind {
         ErrorKind::NotFound => NetworkError::Resolve,
         ErrorKind::ConnectionRefused => NetworkError::Refused,
@@ -240,12 +244,12 @@ impl core::error::Error for PeerError {
 }
 
 /// Wraps a DNS error, which has no kind of its own, so that it is classified as [`NetworkError::Resolve`].
-pub(super) fn resolver_error(error: io::Error) -> io::Error {
+pub(super) fn tag_as_resolve_error(error: io::Error) -> io::Error {
     io::Error::new(ErrorKind::NotFound, error)
 }
 
 /// Turns a read or write of 0 bytes into an error.
-pub(super) fn fail_if_zero(len: usize) -> io::Result<usize> {
+pub(super) fn zero_len_as_eof(len: usize) -> io::Result<usize> {
     if len == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(len) }
 }
 
@@ -267,7 +271,7 @@ mod tests {
 
     #[test]
     fn the_details_of_a_failure_are_a_warning_only_once() {
-        let mut host = HostServices::new().unwrap();
+        let mut host = HostNetworkCore::new().unwrap();
         assert_eq!(["a", "b", "a", "b"].map(|text| host.admit_warning(text)), [true, true, false, false]);
     }
 }

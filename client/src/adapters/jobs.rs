@@ -40,7 +40,7 @@ struct RunningJob {
 }
 
 /// The event that wakes the loop of [`ShareConsumer::serve`].
-enum ServeEvent {
+enum ServeLoopEvent {
     JobFinished(Receipt, AcknowledgeType),
     /// The application has asked to stop, or the consumer has failed.
     Stop(Result<(), ConsumeError>),
@@ -98,29 +98,29 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 let record = self.recv_timeout(timeout).await?;
                 Ok(record.map(|record| (record.receipt, start(record))))
             };
-            let poll_job_end_or_stop = |context: &mut Context<'_>| match jobs.poll_finished(context) {
-                Poll::Pending if !is_stopping => stop.as_mut().poll(context).map(|_| ServeEvent::Stop(Ok(()))),
+            let poll_job_end_or_stop = |context: &mut Context<'_>| match jobs.poll_finished_job(context) {
+                Poll::Pending if !is_stopping => stop.as_mut().poll(context).map(|_| ServeLoopEvent::Stop(Ok(()))),
                 finished => finished,
             };
-            let event = match run_unless_interrupted(poll_job_end_or_stop, next_job).await {
+            let event = match race_with_interruption(poll_job_end_or_stop, next_job).await {
                 Ok(Ok(Some((receipt, job)))) => {
                     let renew_at = Some(Instant::now() + self.lock_duration() / FIRST_RENEWAL_DIVISOR);
                     let task = jobs.tasks.spawn(job).id();
                     jobs.running.push(RunningJob { task, receipt, renew_at });
-                    ServeEvent::Continue
+                    ServeLoopEvent::Continue
                 }
-                Ok(Ok(None)) => ServeEvent::Continue,
-                Ok(Err(error)) => ServeEvent::Stop(Err(error)),
+                Ok(Ok(None)) => ServeLoopEvent::Continue,
+                Ok(Err(error)) => ServeLoopEvent::Stop(Err(error)),
                 Err(event) => event,
             };
 
             let result = match event {
-                ServeEvent::JobFinished(receipt, kind) => match self.acknowledge(receipt, kind).await {
+                ServeLoopEvent::JobFinished(receipt, kind) => match self.acknowledge(receipt, kind).await {
                     Ok(()) => continue,
                     Err(error) => Err(error.into()),
                 },
-                ServeEvent::Stop(result) => result,
-                ServeEvent::Continue => continue,
+                ServeLoopEvent::Stop(result) => result,
+                ServeLoopEvent::Continue => continue,
             };
             // The first error is the one to return.
             if !matches!(final_result, Some(Err(_))) {
@@ -137,7 +137,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
             return;
         }
         let receipts = Vec::from_iter(due.iter().map(|job| job.receipt));
-        let are_all_renewed = self.renew_all(receipts).await.is_ok();
+        let are_all_renewed = self.renew_locks(receipts).await.is_ok();
         for job in due {
             // One lost lock fails all renewals of its partition. So after a failure, each lock is renewed separately.
             let result = if are_all_renewed { Ok(()) } else { self.renew(job.receipt).await };
@@ -164,14 +164,14 @@ impl RunningJobs {
     }
 
     /// Removes one finished job, and returns how to acknowledge its record. The record of a job that panicked is to be released.
-    fn poll_finished(&mut self, context: &mut Context<'_>) -> Poll<ServeEvent> {
+    fn poll_finished_job(&mut self, context: &mut Context<'_>) -> Poll<ServeLoopEvent> {
         let Poll::Ready(Some(result)) = self.tasks.poll_join_next_with_id(context) else { return Poll::Pending };
         let (task, kind) = result.unwrap_or_else(|error| (error.id(), AcknowledgeType::RELEASE));
         let Some(index) = self.running.iter().position(|job| job.task == task) else {
-            return Poll::Ready(ServeEvent::Continue);
+            return Poll::Ready(ServeLoopEvent::Continue);
         };
         let job = self.running.swap_remove(index);
-        Poll::Ready(ServeEvent::JobFinished(job.receipt, kind))
+        Poll::Ready(ServeLoopEvent::JobFinished(job.receipt, kind))
     }
 }
 
@@ -179,7 +179,7 @@ impl RunningJobs {
 ///
 /// On each wake-up, `poll_interruption` is polled first. If it is ready, `future` is dropped, and the interruption's value is
 /// returned as `Err`, which does not mean a failure. If `future` finishes first, its output is returned as `Ok`.
-async fn run_unless_interrupted<T, E>(
+async fn race_with_interruption<T, E>(
     mut poll_interruption: impl FnMut(&mut Context<'_>) -> Poll<E>,
     future: impl Future<Output = T>,
 ) -> Result<T, E> {

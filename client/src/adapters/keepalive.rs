@@ -5,7 +5,7 @@ use std::io;
 
 /// Whether the system lets a socket choose its keepalive times. With the system's default times, the first probe comes after
 /// hours.
-pub(super) const IS_SUPPORTED: bool =
+pub(super) const IS_KEEPALIVE_TUNABLE: bool =
     cfg!(any(target_os = "android", target_os = "freebsd", target_os = "linux", target_os = "macos", windows));
 
 /// Turns on TCP keepalive as the built-in networks do, for a [connector](super::TokioNetwork::with_connector) of your own.

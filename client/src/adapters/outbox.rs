@@ -1,6 +1,6 @@
 //! The async outbox. Its calls alternate between work on the storage and I/O on the network, until a condition holds.
 
-use super::driver::{CallPhase, drive_within};
+use super::driver::{CallPhase, drive_with_io_limits};
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
@@ -106,7 +106,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 Err(OutboxError::Full) => {}
                 result => return result,
             }
-            self.run(OutboxWaitCondition::StorageWork, NEVER, &mut held_since).await?;
+            self.forward_until(OutboxWaitCondition::StorageWork, NEVER, &mut held_since).await?;
         }
     }
 
@@ -144,7 +144,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
         let mut held_since = NEVER;
-        self.run(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
+        self.forward_until(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
     }
 
     /// Confirms the accepted records, and forwards until no record is left. It waits through any outage.
@@ -157,7 +157,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.sync().await?;
         self.machine.flush();
         let mut held_since = NEVER;
-        self.run(OutboxWaitCondition::Empty, NEVER, &mut held_since).await?;
+        self.forward_until(OutboxWaitCondition::Empty, NEVER, &mut held_since).await?;
         self.machine.take_refused().map_or(Ok(()), Err)
     }
 
@@ -172,7 +172,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     pub async fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
         let mut held_since = NEVER;
-        self.run(OutboxWaitCondition::Settled, deadline, &mut held_since).await?;
+        self.forward_until(OutboxWaitCondition::Settled, deadline, &mut held_since).await?;
         Ok(self.machine.is_settled())
     }
 
@@ -223,7 +223,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// `held_since` is the uptime at which the application's call first saw an obstacle that needs an operator, or `NEVER`. The
     /// caller owns it, because `send_record` calls this function repeatedly, and the grace period must not restart each time.
-    async fn run(
+    async fn forward_until(
         &mut self,
         condition: OutboxWaitCondition,
         deadline: u64,
@@ -252,15 +252,23 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 return Ok(());
             }
 
-            let gives_up_at = if fails_when_held { check_obstacle(&self.machine, held_since, now)? } else { NEVER };
+            let gives_up_at =
+                if fails_when_held { fail_if_held_too_long(&self.machine, held_since, now)? } else { NEVER };
             let is_held = gives_up_at != NEVER;
 
             let check = move |machine: &mut outbox::Outbox<'m, S, H>| {
                 let has_changed = fails_when_held && operator_obstacle(machine).is_some() != is_held;
-                (has_changed || machine.was_due()).then_some(())
+                (has_changed || machine.was_work_due()).then_some(())
             };
-            drive_within(&mut self.network, &mut self.machine, deadline.min(gives_up_at), phase, |_| NEVER, check)
-                .await;
+            drive_with_io_limits(
+                &mut self.network,
+                &mut self.machine,
+                deadline.min(gives_up_at),
+                phase,
+                |_| NEVER,
+                check,
+            )
+            .await;
             phase = CallPhase::Later;
             // `now` was read before the storage work, so both the storage and the network get one turn after the deadline.
             if now.uptime_ms >= deadline {
@@ -274,7 +282,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 /// over.
 ///
 /// Otherwise returns the uptime at which the grace period ends, or `NEVER` if there is no such obstacle.
-fn check_obstacle<S: Storage>(
+fn fail_if_held_too_long<S: Storage>(
     outbox: &outbox::Outbox<'_, S, impl Handler>,
     held_since: &mut u64,
     now: Time,

@@ -1,6 +1,6 @@
 //! The async producer. Each call drives the sans-IO producer until a condition holds, and reports the outcomes that arrive.
 
-use super::driver::{CallPhase, drive_within};
+use super::driver::{CallPhase, drive_with_io_limits};
 use super::network::Network;
 use crate::error::Error;
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
@@ -94,7 +94,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.machine.brokers().request_metadata_refresh();
         let deadline =
             self.network.now().uptime() + u64::from(self.machine.brokers().context.config().request_timeout_ms);
-        match self.run(ProducerWaitCondition::Metadata, deadline).await {
+        match self.drive_until(ProducerWaitCondition::Metadata, deadline).await {
             Err(ProduceError::Client(error)) => Err(error),
             _ if self.machine.brokers().is_refreshing_metadata() => {
                 Err(self.machine.brokers().context.last_error_or_timeout())
@@ -111,7 +111,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
         let mut record = Record::new(topic, value);
         record.key = key;
-        self.send_when_possible(|machine, now| machine.send(&record, now)).await
+        self.send_with_backpressure(|machine, now| machine.send(&record, now)).await
     }
 
     /// Does the I/O that is due, waits while the memory is full, and queues a record. A later call sends it.
@@ -123,7 +123,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
     /// retrying is unlikely to fix. The producer stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-        self.send_when_possible(|machine, now| machine.send(record, now)).await
+        self.send_with_backpressure(|machine, now| machine.send(record, now)).await
     }
 
     /// Queues records that are already available, and reads the clock once per batch instead of once per record.
@@ -158,7 +158,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         batch: RecordBatch<'_>,
         id: u32,
     ) -> Result<(), ProduceError> {
-        self.send_when_possible(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
+        self.send_with_backpressure(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
     }
 
     /// Waits until every accepted record has its outcome, which takes at most the delivery timeout. Canceling it loses
@@ -169,7 +169,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// Records were not delivered, or the client has an error that retrying is unlikely to fix.
     pub async fn flush(&mut self) -> Result<(), ProduceError> {
         self.machine.flush();
-        self.run(ProducerWaitCondition::Empty, NEVER).await
+        self.drive_until(ProducerWaitCondition::Empty, NEVER).await
     }
 
     /// Sends and receives for a time. Canceling it loses nothing, so `run_for(Duration::MAX)` can wait in a `select!`.
@@ -179,7 +179,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// It ends early with the errors of [`flush`](Self::flush).
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), ProduceError> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
-        self.run(ProducerWaitCondition::Deadline, deadline).await
+        self.drive_until(ProducerWaitCondition::Deadline, deadline).await
     }
 
     /// Queues a record without any I/O, for a program that must not wait for memory.
@@ -205,7 +205,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// again.
     ///
     /// All waiting comes before the record is accepted, so a canceled call has never queued its record.
-    async fn send_when_possible(
+    async fn send_with_backpressure(
         &mut self,
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
     ) -> Result<(), ProduceError> {
@@ -213,7 +213,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         let mut wait = self.machine.is_step_due(now).then_some((ProducerWaitCondition::Deadline, 0));
         loop {
             if let Some((condition, deadline)) = wait {
-                self.run(condition, deadline).await?;
+                self.drive_until(condition, deadline).await?;
                 now = self.network.now();
             }
             match send(&mut self.machine, now) {
@@ -224,7 +224,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     }
 
     /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
-    async fn run(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
+    async fn drive_until(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
         let Producer { machine, network, reporter } = self;
         let dequeued = machine.dequeued_batch_count();
         let is_flush = matches!(condition, ProducerWaitCondition::Empty);
@@ -257,7 +257,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         // finish, because later records need the connection.
         let hard_limit =
             move |machine: &producer::Producer<'m>| if is_flush { machine.last_delivery_deadline() } else { NEVER };
-        drive_within(network, machine, deadline, CallPhase::First, hard_limit, check).await.unwrap_or(Ok(()))
+        drive_with_io_limits(network, machine, deadline, CallPhase::First, hard_limit, check).await.unwrap_or(Ok(()))
     }
 }
 

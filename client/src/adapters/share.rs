@@ -1,7 +1,7 @@
 //! The async share consumer. Each call drives the sans-IO consumer until a condition holds, and reports the results of
 //! acknowledgements as they arrive.
 
-use super::driver::{CallPhase, drive, drive_within};
+use super::driver::{CallPhase, drive, drive_with_io_limits};
 use super::network::Network;
 use crate::error::{Error, Invalid};
 use crate::share::{
@@ -34,7 +34,7 @@ struct AcknowledgeFailures {
 
 impl AcknowledgeFailures {
     /// Clears both errors. Returns `other` if it was set, and otherwise `renewal`.
-    fn take(&mut self) -> Option<Error> {
+    fn take_error(&mut self) -> Option<Error> {
         self.other.take().or(self.renewal.take())
     }
 }
@@ -128,17 +128,17 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// This lock is not renewed: it has expired, its session has ended, or the broker cannot renew. Failures of other
     /// records are kept for [`flush`](Self::flush).
     pub async fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
-        self.renew_all([receipt]).await
+        self.renew_locks([receipt]).await
     }
 
     /// Renews several locks together. Fails if any of them is not renewed.
-    pub(super) async fn renew_all(&mut self, receipts: impl IntoIterator<Item = Receipt>) -> Result<(), Error> {
+    pub(super) async fn renew_locks(&mut self, receipts: impl IntoIterator<Item = Receipt>) -> Result<(), Error> {
         // A broker fails all acknowledgements of a partition together. So the queued ones are sent first, separately from the
         // renewals.
         self.await_acknowledge_results().await;
         // Move an earlier renewal's error to `other`, where `flush` reports it, so that it is not mistaken for this renewal's
         // result.
-        self.failures.other = self.failures.take();
+        self.failures.other = self.failures.take_error();
         for receipt in receipts {
             self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
         }
@@ -171,7 +171,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// An acknowledgement has failed since the last flush, so its records may be delivered again.
     pub async fn flush(&mut self) -> Result<(), Error> {
         self.await_acknowledge_results().await;
-        self.failures.take().map_or(Ok(()), Err)
+        self.failures.take_error().map_or(Ok(()), Err)
     }
 
     /// Sends heartbeats and acknowledgements for a time, and asks for no records. Canceling it loses nothing.
@@ -181,7 +181,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.flush();
-        self.run(millis(duration), |machine| machine.context().has_unreported_error()).await;
+        self.drive_with_timeout(millis(duration), |machine| machine.context().has_unreported_error()).await;
         self.machine.context().take_error().map_or(Ok(()), Err)
     }
 
@@ -193,10 +193,10 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, |machine| machine.is_closed())
+        self.drive_with_timeout(timeout_ms, |machine| machine.is_closed())
             .await
             .ok_or(self.machine.context().last_error_or_timeout())?;
-        self.failures.take().map_or(Ok(()), Err)
+        self.failures.take_error().map_or(Ok(()), Err)
     }
 
     /// Hands over the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
@@ -220,7 +220,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     }
 
     /// Whether a record or an error can be returned without running a step first.
-    pub(crate) fn is_ready(&mut self) -> bool {
+    pub(crate) fn has_record_without_step(&mut self) -> bool {
         !self.is_step_due() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
     }
 
@@ -240,27 +240,31 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         let mut phase = CallPhase::First;
         if self.is_step_due() {
             self.machine.set_wants_records(true);
-            self.run(0, |_| false).await;
+            self.drive_with_timeout(0, |_| false).await;
             phase = CallPhase::Later;
         }
         let is_ready: ShareWaitCondition<'m> = |machine| machine.poll_ready().is_ready();
-        is_ready(&mut self.machine) || self.run_until(deadline, phase, is_ready).await.is_some()
+        is_ready(&mut self.machine) || self.drive_with_deadline(deadline, phase, is_ready).await.is_some()
     }
 
     /// Sends the queued acknowledgements, and waits until each has its result.
     fn await_acknowledge_results(&mut self) -> impl Future<Output = Option<()>> {
         self.machine.flush();
-        self.run(NEVER, |machine| machine.is_flushed())
+        self.drive_with_timeout(NEVER, |machine| machine.is_flushed())
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
-    fn run(&mut self, timeout_ms: u64, condition: ShareWaitCondition<'m>) -> impl Future<Output = Option<()>> {
+    fn drive_with_timeout(
+        &mut self,
+        timeout_ms: u64,
+        condition: ShareWaitCondition<'m>,
+    ) -> impl Future<Output = Option<()>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        self.run_until(deadline, CallPhase::First, condition)
+        self.drive_with_deadline(deadline, CallPhase::First, condition)
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the deadline.
-    fn run_until(
+    fn drive_with_deadline(
         &mut self,
         deadline: u64,
         phase: CallPhase,
@@ -271,7 +275,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
             drain_acknowledge_results(machine, handler, failures);
             condition(machine).then_some(())
         };
-        drive_within(network, machine, deadline, phase, |_| NEVER, check)
+        drive_with_io_limits(network, machine, deadline, phase, |_| NEVER, check)
     }
 }
 

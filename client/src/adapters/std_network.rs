@@ -4,7 +4,7 @@
 //! `wait` and DNS lookups block.
 
 use super::host::{
-    ConnectionHistory, HostServices, TlsSession, fail_if_zero, insert_socket, io_slices, resolver_error,
+    ConnectionHealth, HostNetworkCore, TlsSession, insert_socket, io_slices, tag_as_resolve_error, zero_len_as_eof,
 };
 use super::keepalive;
 use super::network::{Blocking, Network};
@@ -30,18 +30,18 @@ type StreamWrapper<S> = Box<dyn FnMut(&str, StdStream) -> io::Result<S> + Send>;
 ///
 /// A slow broker does not delay the others. A slow DNS lookup does, because `std` has only a blocking resolver.
 pub struct StdNetwork<S = StdStream> {
-    host: HostServices,
+    host: HostNetworkCore,
     poll: Poll,
     events: Events,
-    wrap: StreamWrapper<S>,
+    wrap_stream: StreamWrapper<S>,
     /// Whether reads from a drained socket can be skipped until mio reports an event for it. This is false for the application's
     /// own streams, which may buffer bytes that mio does not know about.
-    trusts_events: bool,
+    can_skip_drained_reads: bool,
     /// The number of times that mio has been polled for events.
-    polls: u64,
+    poll_count: u64,
     /// Whether a read has collected events from mio since the last `wait`. mio reports an event only once, so the next `wait`
     /// must not block.
-    has_events: bool,
+    should_skip_next_wait: bool,
     sockets: Vec<Option<StdSocket<S>>>,
 }
 
@@ -50,7 +50,7 @@ pub struct StdNetwork<S = StdStream> {
 #[derive(Clone, Copy, PartialEq)]
 enum ReadReadiness {
     MaybeReadable,
-    /// The socket's latest read found nothing. The number is the value of `StdNetwork::polls` at that read.
+    /// The socket's latest read found nothing. The number is the value of `StdNetwork::poll_count` at that read.
     Drained(u64),
 }
 
@@ -60,16 +60,16 @@ struct StdSocket<S> {
     /// The broker's host and port, for error messages.
     peer: String,
     /// The TCP socket while it is connecting. Once it is connected, it is wrapped and moves to `stream`.
-    attempt: Option<TcpStream>,
+    connecting_tcp: Option<TcpStream>,
     stream: Option<S>,
-    other_addresses: IntoIter<SocketAddr>,
+    untried_addresses: IntoIter<SocketAddr>,
     /// When to try the next address.
     next_address_at: u64,
     ms_per_address: u64,
     needs_flush: bool,
     readiness: ReadReadiness,
-    session: Option<TlsSession>,
-    history: ConnectionHistory,
+    tls_session: Option<TlsSession>,
+    history: ConnectionHealth,
 }
 
 impl StdNetwork {
@@ -79,7 +79,7 @@ impl StdNetwork {
     ///
     /// The system has no entropy or file descriptors.
     pub fn new() -> io::Result<Self> {
-        Ok(StdNetwork { trusts_events: true, ..Self::with_streams(|_, tcp| Ok(tcp))? })
+        Ok(StdNetwork { can_skip_drained_reads: true, ..Self::with_streams(|_, tcp| Ok(tcp))? })
     }
 }
 
@@ -93,13 +93,13 @@ impl<S: Read + Write> StdNetwork<S> {
     /// The system has no entropy or file descriptors.
     pub fn with_streams(wrap: impl FnMut(&str, StdStream) -> io::Result<S> + Send + 'static) -> io::Result<Self> {
         Ok(StdNetwork {
-            host: HostServices::new()?,
+            host: HostNetworkCore::new()?,
             poll: Poll::new()?,
             events: Events::with_capacity(256),
-            wrap: Box::new(wrap),
-            trusts_events: false,
-            polls: 0,
-            has_events: false,
+            wrap_stream: Box::new(wrap),
+            can_skip_drained_reads: false,
+            poll_count: 0,
+            should_skip_next_wait: false,
             sockets: Vec::new(),
         })
     }
@@ -122,7 +122,7 @@ impl<S: Read + Write> StdNetwork<S> {
     /// Removes a connected socket from the network, and returns its stream, which is non-blocking. Returns `None` if
     /// `with_tls` encrypts the socket.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        self.sockets.get_mut(socket)?.take_if(|entry| entry.session.is_none())?.stream
+        self.sockets.get_mut(socket)?.take_if(|entry| entry.tls_session.is_none())?.stream
     }
 
     /// Starts to connect to one of the broker's IP addresses, which are in `resolved`. Each of them gets an equal share of the
@@ -134,21 +134,26 @@ impl<S: Read + Write> StdNetwork<S> {
         resolved: IntoIter<SocketAddr>,
         deadline_ms: u64,
     ) -> io::Result<StdSocket<S>> {
-        let mut addresses = self.host.suspects.sort(resolved).into_iter();
+        let mut addresses = self.host.suspects.sort_suspects_last(resolved).into_iter();
         let now = self.host.clock.now().uptime_ms;
         let ms_per_address = deadline_ms.saturating_sub(now) / addresses.len().max(1) as u64;
         Ok(StdSocket {
             host_name: address.host.into(),
             peer: address.to_string(),
-            attempt: Some(connect_next(&self.poll, socket, &mut addresses, ErrorKind::NotFound.into())?),
+            connecting_tcp: Some(connect_to_next_address(
+                &self.poll,
+                socket,
+                &mut addresses,
+                ErrorKind::NotFound.into(),
+            )?),
             stream: None,
-            other_addresses: addresses,
+            untried_addresses: addresses,
             next_address_at: now + ms_per_address,
             ms_per_address,
             needs_flush: false,
             readiness: ReadReadiness::MaybeReadable,
-            session: self.host.start_tls(address.host)?,
-            history: ConnectionHistory { started_at: now, ..ConnectionHistory::default() },
+            tls_session: self.host.start_tls(address.host)?,
+            history: ConnectionHealth { started_at: now, ..ConnectionHealth::default() },
         })
     }
 
@@ -157,7 +162,7 @@ impl<S: Read + Write> StdNetwork<S> {
     fn collect_events(&mut self, timeout: Duration) -> bool {
         // An error can be ignored: if a signal interrupts this poll, the next poll returns the events.
         let _ = self.poll.poll(&mut self.events, Some(timeout));
-        self.polls += 1;
+        self.poll_count += 1;
         for event in &self.events {
             if let Some(Some(entry)) = self.sockets.get_mut(event.token().0) {
                 entry.readiness = ReadReadiness::MaybeReadable;
@@ -167,31 +172,38 @@ impl<S: Read + Write> StdNetwork<S> {
     }
 
     /// The read readiness of a socket, or `None` if the socket is not connected.
-    fn readiness(&mut self, socket: usize) -> Option<&mut ReadReadiness> {
+    fn read_readiness_mut(&mut self, socket: usize) -> Option<&mut ReadReadiness> {
         self.sockets.get_mut(socket)?.as_mut().filter(|entry| entry.stream.is_some()).map(|entry| &mut entry.readiness)
     }
 
     /// Whether a read would find nothing, and can be skipped. This may poll mio, but one poll serves all sockets of a step.
     fn is_drained(&mut self, socket: usize) -> bool {
         // If mio has not been polled since the socket was drained, bytes may have arrived unnoticed.
-        if self.readiness(socket).copied() == Some(ReadReadiness::Drained(self.polls)) {
-            self.has_events |= self.collect_events(Duration::ZERO);
+        if self.read_readiness_mut(socket).copied() == Some(ReadReadiness::Drained(self.poll_count)) {
+            self.should_skip_next_wait |= self.collect_events(Duration::ZERO);
         }
-        self.readiness(socket).is_some_and(|readiness| *readiness != ReadReadiness::MaybeReadable)
+        self.read_readiness_mut(socket).is_some_and(|readiness| *readiness != ReadReadiness::MaybeReadable)
     }
 
     /// Runs the read or write in `transfer`, after completing the connect if necessary. Returns 0 if the socket is not ready.
-    fn transfer(
+    fn try_read_or_write(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(&mut S, Option<&mut TlsSession>, &mut bool, &mut ConnectionHistory) -> io::Result<usize>,
+        mut transfer: impl FnMut(&mut S, Option<&mut TlsSession>, &mut bool, &mut ConnectionHealth) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
         let entry = self.sockets.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         loop {
             let result = match &mut entry.stream {
-                Some(stream) => transfer(stream, entry.session.as_mut(), &mut entry.needs_flush, &mut entry.history),
+                Some(stream) => {
+                    transfer(stream, entry.tls_session.as_mut(), &mut entry.needs_flush, &mut entry.history)
+                }
                 None => {
-                    match entry.advance_connect(&self.poll, socket, &mut self.wrap, self.host.clock.now().uptime_ms) {
+                    match entry.advance_connect(
+                        &self.poll,
+                        socket,
+                        &mut self.wrap_stream,
+                        self.host.clock.now().uptime_ms,
+                    ) {
                         Ok(()) => continue,
                         Err(error) => Err(error),
                     }
@@ -211,7 +223,7 @@ impl<S> StdSocket<S> {
     /// Checks a pending connect. If it has succeeded, this creates the stream. If it has failed or timed out, this starts to
     /// connect to the next IP address, or fails if none is left. If it is still in progress, this returns `WouldBlock`.
     fn advance_connect(&mut self, poll: &Poll, socket: usize, wrap: &mut StreamWrapper<S>, now: u64) -> io::Result<()> {
-        let tcp = self.attempt.take().ok_or(ErrorKind::NotConnected)?;
+        let tcp = self.connecting_tcp.take().ok_or(ErrorKind::NotConnected)?;
         let error = match tcp.take_error()? {
             Some(error) => error,
             None if tcp.peer_addr().is_ok() => {
@@ -221,20 +233,22 @@ impl<S> StdSocket<S> {
                 self.stream = Some(wrap(&self.host_name, StdStream(tcp))?);
                 return Ok(());
             }
-            None if self.deadline_ms().is_some_and(|deadline_ms| now >= deadline_ms) => ErrorKind::TimedOut.into(),
+            None if self.address_failover_at().is_some_and(|deadline_ms| now >= deadline_ms) => {
+                ErrorKind::TimedOut.into()
+            }
             None => {
-                self.attempt = Some(tcp);
+                self.connecting_tcp = Some(tcp);
                 return Err(ErrorKind::WouldBlock.into());
             }
         };
-        self.attempt = Some(connect_next(poll, socket, &mut self.other_addresses, error)?);
+        self.connecting_tcp = Some(connect_to_next_address(poll, socket, &mut self.untried_addresses, error)?);
         self.next_address_at = now.saturating_add(self.ms_per_address);
         Ok(())
     }
 
     /// When to give up the current IP address, if the socket is connecting and there is another.
-    fn deadline_ms(&self) -> Option<u64> {
-        (self.stream.is_none() && self.other_addresses.len() > 0).then_some(self.next_address_at)
+    fn address_failover_at(&self) -> Option<u64> {
+        (self.stream.is_none() && self.untried_addresses.len() > 0).then_some(self.next_address_at)
     }
 }
 
@@ -250,7 +264,7 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let resolved = (address.host, address.port).to_socket_addrs().map_err(resolver_error);
+        let resolved = (address.host, address.port).to_socket_addrs().map_err(tag_as_resolve_error);
         let entry = resolved.and_then(|resolved| self.start_connect(socket, address, resolved, deadline_ms));
         let entry = entry.map_err(|error| self.host.record_error(&address.to_string(), error))?;
         insert_socket(&mut self.sockets, socket, entry);
@@ -258,9 +272,9 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, session, needs_flush, _| {
+        self.try_read_or_write(socket, |stream, session, needs_flush, _| {
             flush_if_needed(stream, needs_flush)?;
-            let len = fail_if_zero(match session {
+            let len = zero_len_as_eof(match session {
                 Some(session) => session.write(stream, &io_slices(pieces))?,
                 None => stream.write_vectored(&io_slices(pieces))?,
             })?;
@@ -270,29 +284,29 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     fn has_keepalive(&self) -> bool {
-        keepalive::IS_SUPPORTED
+        keepalive::IS_KEEPALIVE_TUNABLE
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
         let read = |stream: &mut S,
                     session: Option<&mut TlsSession>,
                     needs_flush: &mut bool,
-                    history: &mut ConnectionHistory| {
+                    history: &mut ConnectionHealth| {
             match flush_if_needed(stream, needs_flush) {
                 Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
                 _ => {}
             }
-            let len = fail_if_zero(match session {
+            let len = zero_len_as_eof(match session {
                 Some(session) => session.read(stream, buffer)?,
                 None => stream.read(buffer)?,
             })?;
             history.has_received = true;
             Ok(len)
         };
-        let len = if self.is_drained(socket) { 0 } else { self.transfer(socket, read)? };
-        if len == 0 && self.trusts_events {
-            let polls = self.polls;
-            if let Some(readiness) = self.readiness(socket) {
+        let len = if self.is_drained(socket) { 0 } else { self.try_read_or_write(socket, read)? };
+        if len == 0 && self.can_skip_drained_reads {
+            let polls = self.poll_count;
+            if let Some(readiness) = self.read_readiness_mut(socket) {
                 *readiness = ReadReadiness::Drained(polls);
             }
         }
@@ -301,14 +315,15 @@ impl<S: Read + Write> Network for StdNetwork<S> {
 
     fn close(&mut self, socket: usize) {
         if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
-            self.host.on_closed(&entry.history);
+            self.host.update_suspects_on_close(&entry.history);
         }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
-        let deadline_ms = self.sockets.iter().flatten().filter_map(StdSocket::deadline_ms).fold(deadline_ms, u64::min);
+        let deadline_ms =
+            self.sockets.iter().flatten().filter_map(StdSocket::address_failover_at).fold(deadline_ms, u64::min);
         let timeout = self.host.clock.time_until(deadline_ms);
-        let has_events = core::mem::take(&mut self.has_events);
+        let has_events = core::mem::take(&mut self.should_skip_next_wait);
         self.collect_events(if has_events { Duration::ZERO } else { timeout });
     }
 }
@@ -353,7 +368,7 @@ impl From<StdStream> for std::net::TcpStream {
 
 /// Starts to connect to the next IP address, and registers the socket with mio. If no address is left, this returns the error of
 /// the latest attempt. `error` is the error of the attempt before this call.
-fn connect_next(
+fn connect_to_next_address(
     poll: &Poll,
     socket: usize,
     addresses: &mut IntoIter<SocketAddr>,
@@ -429,10 +444,13 @@ mod tests {
         for _ in 0..4 {
             assert_eq!(read_all(&mut network), []);
         }
-        let polls = network.polls;
+        let polls = network.poll_count;
         assert_eq!(read_all(&mut network), []);
-        assert_eq!(network.polls, polls + 1);
-        assert!((0..300).all(|socket| network.readiness(socket).copied() == Some(ReadReadiness::Drained(polls + 1))));
+        assert_eq!(network.poll_count, polls + 1);
+        assert!(
+            (0..300)
+                .all(|socket| network.read_readiness_mut(socket).copied() == Some(ReadReadiness::Drained(polls + 1)))
+        );
 
         // A busy client never waits.
         peers[299].write_all(b"ab").unwrap();

@@ -53,12 +53,12 @@ impl Tls {
     pub fn from_ca_file(path: impl AsRef<Path>) -> io::Result<Self> {
         let path = path.as_ref();
         if !path.is_dir() {
-            return Self::from_ca_pem(&read_file(path)?).map_err(|error| with_path(path, &error));
+            return Self::from_ca_pem(&read_file(path)?).map_err(|error| add_path_to_error(path, &error));
         }
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_certs_from_paths(None, Some(path)).certs);
         if roots.is_empty() {
-            Err(with_path(path, &tls_error("no PEM file has a certificate")))
+            Err(add_path_to_error(path, &tls_error("no PEM file has a certificate")))
         } else {
             Self::from_roots(roots)
         }
@@ -85,8 +85,9 @@ impl Tls {
     pub fn with_identity_files(self, certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> io::Result<Self> {
         let certificate = certificate.as_ref();
         let key = key.as_ref();
-        let chain = parse_certificates(&read_file(certificate)?).map_err(|error| with_path(certificate, &error))?;
-        self.with_identity(chain, &read_file(key)?).map_err(|error| with_path(key, &error))
+        let chain =
+            parse_certificates(&read_file(certificate)?).map_err(|error| add_path_to_error(certificate, &error))?;
+        self.with_identity(chain, &read_file(key)?).map_err(|error| add_path_to_error(key, &error))
     }
 
     /// Adds a client certificate (mTLS), followed by its intermediate CAs, and its key.
@@ -122,7 +123,7 @@ impl Tls {
     }
 
     /// Starts a handshake with the broker of this name or IP address.
-    pub(super) fn connect(&self, name: &str) -> io::Result<ClientConnection> {
+    pub(super) fn start_handshake(&self, name: &str) -> io::Result<ClientConnection> {
         let name = ServerName::try_from(String::from(name)).map_err(tls_error)?;
         ClientConnection::new(Arc::clone(&self.0), name).map_err(tls_error)
     }
@@ -172,11 +173,11 @@ fn normalize_pem(pem: &[u8]) -> String {
 
 /// Reads a file. An error names the file.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    fs::read(path).map_err(|error| with_path(path, &error))
+    fs::read(path).map_err(|error| add_path_to_error(path, &error))
 }
 
 /// Adds the path to an error's message. If PEM text was passed in place of a path, it is left out, because it may contain a key.
-fn with_path(path: &Path, error: &io::Error) -> io::Error {
+fn add_path_to_error(path: &Path, error: &io::Error) -> io::Error {
     let name = path.to_string_lossy();
     let name = if name.contains("-----BEGIN") { "PEM text in place of a path" } else { &name };
     io::Error::new(error.kind(), format!("{name}: {error}"))

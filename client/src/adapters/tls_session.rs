@@ -32,13 +32,13 @@ impl TlsSession {
     /// Encrypts and sends a prefix of `pieces`, and returns its length. Fails with `WouldBlock` until the handshake is complete
     /// and all earlier TLS records have been sent.
     pub fn write(&mut self, stream: &mut (impl Read + Write), pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        self.send_records(stream)?;
+        self.send_all_tls_records(stream)?;
         while self.0.is_handshaking() {
-            self.receive_records(stream)?;
-            self.send_records(stream)?;
+            self.receive_tls_records(stream)?;
+            self.send_all_tls_records(stream)?;
         }
         let len = self.0.writer().write_vectored(pieces)?;
-        self.send_without_blocking(stream)?;
+        self.try_send_tls_records(stream)?;
         Ok(len)
     }
 
@@ -47,12 +47,12 @@ impl TlsSession {
         loop {
             // A write error is reported only if there is nothing to read. If the broker has closed the connection, its TLS alert
             // explains more than the write error does.
-            let sent = self.send_without_blocking(stream);
+            let sent = self.try_send_tls_records(stream);
             match self.0.reader().read(buffer) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 result => return result,
             }
-            match self.receive_records(stream) {
+            match self.receive_tls_records(stream) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return sent.and(Err(error)),
                 result => result?,
             }
@@ -60,17 +60,17 @@ impl TlsSession {
     }
 
     /// Reads from the stream once, and decrypts the complete TLS records.
-    fn receive_records(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
+    fn receive_tls_records(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let len = self.0.read_tls(stream);
         if let Err(error) = self.0.process_new_packets() {
-            let _ = self.send_records(stream); // sends the TLS alert, so that the broker can log the cause
+            let _ = self.send_all_tls_records(stream); // sends the TLS alert, so that the broker can log the cause
             return Err(tls_error(error));
         }
         if len? == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
     }
 
     /// Writes all queued TLS records to the stream, or fails with `WouldBlock`.
-    fn send_records(&mut self, stream: &mut impl Write) -> io::Result<()> {
+    fn send_all_tls_records(&mut self, stream: &mut impl Write) -> io::Result<()> {
         while self.0.wants_write() {
             if self.0.write_tls(stream)? == 0 {
                 return Err(ErrorKind::BrokenPipe.into());
@@ -80,8 +80,8 @@ impl TlsSession {
     }
 
     /// Writes as many of the queued TLS records as the stream accepts.
-    fn send_without_blocking(&mut self, stream: &mut impl Write) -> io::Result<()> {
-        match self.send_records(stream) {
+    fn try_send_tls_records(&mut self, stream: &mut impl Write) -> io::Result<()> {
+        match self.send_all_tls_records(stream) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(()),
             result => result,
         }

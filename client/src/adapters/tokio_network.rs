@@ -4,8 +4,8 @@
 //! ready, and any wake-up ends `wait`. `connect` only starts an attempt, which later reads and writes poll to completion.
 
 use super::host::{
-    ConnectionHistory, HostClock, HostServices, SuspectAddresses, TlsSession, fail_if_zero, insert_socket, io_slices,
-    resolver_error,
+    ConnectionHealth, HostClock, HostNetworkCore, SuspectAddresses, TlsSession, insert_socket, io_slices,
+    tag_as_resolve_error, zero_len_as_eof,
 };
 use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
@@ -40,7 +40,7 @@ type BoxedConnector<S> = Box<dyn FnMut(Address<'_>, Duration, &SuspectAddresses)
 
 /// The network of the async clients on tokio. It spawns no tasks, and a slow broker does not delay the others.
 pub struct TokioNetwork<S = TcpStream> {
-    host: HostServices,
+    host: HostNetworkCore,
     connect: BoxedConnector<S>,
     sockets: Vec<Option<TokioSocket<S>>>,
     /// The uptime at which the task yields to the runtime, unless it calls `wait` before then. It is `None` during a yield, and
@@ -57,8 +57,8 @@ struct TokioSocket<S> {
     /// The broker's host and port, for error messages.
     peer: String,
     state: TokioSocketState<S>,
-    session: Option<TlsSession>,
-    history: ConnectionHistory,
+    tls_session: Option<TlsSession>,
+    history: ConnectionHealth,
 }
 
 enum TokioSocketState<S> {
@@ -77,11 +77,11 @@ impl TokioNetwork {
             let target = (String::from(address.host), address.port);
             let suspects = suspects.clone();
             Box::pin(async move {
-                let resolved = lookup_host(target).await.map_err(resolver_error)?;
-                connect_tcp(suspects.sort(resolved), limit).await
+                let resolved = lookup_host(target).await.map_err(tag_as_resolve_error)?;
+                connect_tcp(suspects.sort_suspects_last(resolved), limit).await
             })
         }))?;
-        Ok(TokioNetwork { has_keepalive: keepalive::IS_SUPPORTED, ..network })
+        Ok(TokioNetwork { has_keepalive: keepalive::IS_KEEPALIVE_TUNABLE, ..network })
     }
 }
 
@@ -117,7 +117,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 
     fn with_boxed_connector(connect: BoxedConnector<S>) -> io::Result<Self> {
         Ok(TokioNetwork {
-            host: HostServices::new()?,
+            host: HostNetworkCore::new()?,
             connect,
             sockets: Vec::new(),
             yield_at: Some(0),
@@ -143,7 +143,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 
     /// Removes a connected socket from the network, and returns its stream. Returns `None` if `with_tls` encrypts the socket.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        match self.sockets.get_mut(socket)?.take_if(|entry| entry.session.is_none())?.state {
+        match self.sockets.get_mut(socket)?.take_if(|entry| entry.tls_session.is_none())?.state {
             TokioSocketState::Connected(stream) => Some(stream),
             TokioSocketState::Connecting(_) => None,
         }
@@ -176,7 +176,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     /// Polls a read or write once, after completing the connect if necessary. A failure closes the socket.
     ///
     /// Returns 0 if the stream is not ready. The stream later wakes the task, which ends `wait`.
-    async fn transfer(
+    async fn try_read_or_write(
         &mut self,
         socket: usize,
         mut transfer: impl FnMut(&mut NonBlockingStream<'_, '_, S>, Option<&mut TlsSession>) -> io::Result<usize>,
@@ -190,7 +190,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
                     entry.history.address = address;
                 }
                 TokioSocketState::Connected(stream) => {
-                    return match transfer(&mut NonBlockingStream { stream, context }, entry.session.as_mut()) {
+                    return match transfer(&mut NonBlockingStream { stream, context }, entry.tls_session.as_mut()) {
                         Err(error) if error.kind() == ErrorKind::WouldBlock => Poll::Pending,
                         result => Poll::Ready(result),
                     };
@@ -198,7 +198,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
             }
         };
         let Poll::Ready(result) = poll_fn(|context| Poll::Ready(poll(context))).await else { return Ok(0) };
-        let result = result.and_then(fail_if_zero).map_err(|error| self.host.record_error(&entry.peer, error));
+        let result = result.and_then(zero_len_as_eof).map_err(|error| self.host.record_error(&entry.peer, error));
         if result.is_err() {
             self.close(socket);
         }
@@ -221,17 +221,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         let peer = address.to_string();
         let session = self.host.start_tls(address.host).map_err(|error| self.host.record_error(&peer, error))?;
         let attempt = (self.connect)(address, self.host.clock.time_until(deadline_ms), &self.host.suspects);
-        let history = ConnectionHistory { started_at: self.now().uptime_ms, ..ConnectionHistory::default() };
+        let history = ConnectionHealth { started_at: self.now().uptime_ms, ..ConnectionHealth::default() };
         insert_socket(
             &mut self.sockets,
             socket,
-            TokioSocket { peer, state: TokioSocketState::Connecting(attempt), session, history },
+            TokioSocket { peer, state: TokioSocketState::Connecting(attempt), tls_session: session, history },
         );
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, session| {
+        self.try_read_or_write(socket, |stream, session| {
             let len = match session {
                 Some(session) => session.write(stream, &io_slices(pieces))?,
                 None => stream.write_vectored(&io_slices(pieces))?,
@@ -249,7 +249,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
         self.yield_if_due().await;
         let len = self
-            .transfer(socket, |stream, session| {
+            .try_read_or_write(socket, |stream, session| {
                 stream.flush()?;
                 match session {
                     Some(session) => session.read(stream, buffer),
@@ -265,7 +265,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
 
     fn close(&mut self, socket: usize) {
         if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
-            self.host.on_closed(&entry.history);
+            self.host.update_suspects_on_close(&entry.history);
         }
     }
 
@@ -300,7 +300,7 @@ struct NonBlockingStream<'a, 'c, S> {
 impl<S: AsyncRead + Unpin> Read for NonBlockingStream<'_, '_, S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
-        or_would_block(Pin::new(&mut *self.stream).poll_read(self.context, &mut buffer))?;
+        pending_as_would_block(Pin::new(&mut *self.stream).poll_read(self.context, &mut buffer))?;
         Ok(buffer.filled().len())
     }
 }
@@ -311,7 +311,7 @@ impl<S: AsyncWrite + Unpin> Write for NonBlockingStream<'_, '_, S> {
     }
 
     fn write_vectored(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        or_would_block(Pin::new(&mut *self.stream).poll_write_vectored(self.context, pieces))
+        pending_as_would_block(Pin::new(&mut *self.stream).poll_write_vectored(self.context, pieces))
     }
 
     /// Starts a flush. If it is pending, the next read continues it.
@@ -323,7 +323,7 @@ impl<S: AsyncWrite + Unpin> Write for NonBlockingStream<'_, '_, S> {
     }
 }
 
-fn or_would_block<T>(poll: Poll<io::Result<T>>) -> io::Result<T> {
+fn pending_as_would_block<T>(poll: Poll<io::Result<T>>) -> io::Result<T> {
     match poll {
         Poll::Ready(result) => result,
         Poll::Pending => Err(ErrorKind::WouldBlock.into()),
@@ -371,8 +371,9 @@ mod tests {
     fn an_address_that_accepts_connections_in_vain_goes_last() {
         let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let resolved = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
-        let connect: BoxedConnector<_> =
-            Box::new(move |_, limit, suspects| Box::pin(connect_tcp(suspects.sort(resolved.into_iter()), limit)));
+        let connect: BoxedConnector<_> = Box::new(move |_, limit, suspects| {
+            Box::pin(connect_tcp(suspects.sort_suspects_last(resolved.into_iter()), limit))
+        });
         let mut network = TokioNetwork::with_boxed_connector(connect).unwrap();
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             for expected in [0, 1, 2, 0] {

@@ -25,7 +25,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if self.0.machine.poll_ready().is_pending() {
-            block_on(self.0.wait(NEVER));
+            block_on(self.0.wait_for_record(NEVER));
         }
         self.0.machine.deliver_next()
     }
@@ -34,7 +34,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.0.machine.poll_ready().is_pending() {
-            block_on(self.0.wait(millis(timeout)));
+            block_on(self.0.wait_for_record(millis(timeout)));
         }
         self.0.machine.poll()
     }

@@ -38,7 +38,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
     /// Finishes the previous record, and waits for the next. See [`adapters::GroupConsumer::recv`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        if !self.0.has_record() {
+        if !self.0.has_record_without_step() {
             block_on(self.0.wait_for_record(NEVER));
         }
         self.0.machine.take_record()
@@ -47,7 +47,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
     /// Waits for the next record, with a timeout. See [`adapters::GroupConsumer::recv_timeout`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
-        if self.0.has_record() || block_on(self.0.wait_for_record(millis(timeout))).is_some() {
+        if self.0.has_record_without_step() || block_on(self.0.wait_for_record(millis(timeout))).is_some() {
             return self.0.machine.take_record().map(Some);
         }
         Ok(None)
@@ -55,7 +55,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
 
     /// Waits for the next record or change of partitions. See [`adapters::GroupConsumer::recv_event`].
     pub fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
-        if !self.0.has_event() {
+        if !self.0.has_event_without_step() {
             block_on(self.0.wait_for_event(NEVER));
         }
         self.0.machine.take_event()
@@ -63,7 +63,7 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
 
     /// Waits for the next event, with a timeout. See [`adapters::GroupConsumer::recv_event_timeout`].
     pub fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
-        if self.0.has_event() || block_on(self.0.wait_for_event(millis(timeout))).is_some() {
+        if self.0.has_event_without_step() || block_on(self.0.wait_for_event(millis(timeout))).is_some() {
             return self.0.machine.take_event().map(Some);
         }
         Ok(None)

@@ -33,12 +33,16 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
     /// Waits for the next record. See [`adapters::ShareConsumer::recv`].
     pub fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         // A buffered record is returned without creating a future, which would cost about as much as decoding the record.
-        if self.0.is_ready() { self.0.machine.take_record() } else { block_on(self.0.recv()) }
+        if self.0.has_record_without_step() { self.0.machine.take_record() } else { block_on(self.0.recv()) }
     }
 
     /// Waits for the next record, with a timeout. See [`adapters::ShareConsumer::recv_timeout`].
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        if self.0.is_ready() { self.0.machine.take_record().map(Some) } else { block_on(self.0.recv_timeout(timeout)) }
+        if self.0.has_record_without_step() {
+            self.0.machine.take_record().map(Some)
+        } else {
+            block_on(self.0.recv_timeout(timeout))
+        }
     }
 
     /// Streams a record that is too large for the memory. See [`adapters::ShareConsumer::read_in_pieces`].

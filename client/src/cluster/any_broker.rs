@@ -4,9 +4,9 @@
 //! or the client has to change brokers, it opens an *any-broker connection*. These connections rotate through the known
 //! brokers and the bootstrap list.
 
-use super::connect_queue::{ConnectQueue, ConnectState, ConnectionKind};
+use super::connect_queue::{BrokerConnectState, ConnectQueue, ConnectionKind};
 use super::context::Context;
-use super::nodes::{Nodes, SocketPeer};
+use super::nodes::{KnownBrokers, SocketPeer};
 use super::pooled_socket::PooledSocket;
 use super::socket_pool::SocketPool;
 use crate::config::Config;
@@ -25,11 +25,11 @@ pub(super) struct AnyBrokerSelector {
     last_used_peer: SocketPeer,
     /// The position in the rotation of addresses, which starts at random. Once known brokers are used, odd positions are
     /// brokers and even positions are bootstrap servers.
-    rotation: usize,
-    bootstrap_len: usize,
+    rotation_position: usize,
+    bootstrap_server_count: usize,
     /// When to try another address in parallel, if the latest connection attempt has not completed by then.
-    attempt_overdue_at: u64,
-    connect_state: ConnectState,
+    try_next_address_at: u64,
+    connect_state: BrokerConnectState,
     /// Whether the known brokers are in the rotation. They join once the cluster ID is known, because only that ID can reveal
     /// that another cluster has taken over a broker's address.
     uses_known_brokers: bool,
@@ -40,16 +40,16 @@ impl AnyBrokerSelector {
         AnyBrokerSelector {
             is_changing_broker: false,
             last_used_peer: SocketPeer::Retired,
-            rotation: random as usize,
-            bootstrap_len,
-            attempt_overdue_at: 0,
-            connect_state: ConnectState::NEW,
+            rotation_position: random as usize,
+            bootstrap_server_count: bootstrap_len,
+            try_next_address_at: 0,
+            connect_state: BrokerConnectState::NEW,
             uses_known_brokers: false,
         }
     }
 
     /// The reconnect backoff of the any-broker connections, and their place in the queue for sockets.
-    pub fn connect_state(&mut self) -> &mut ConnectState {
+    pub fn connect_state(&mut self) -> &mut BrokerConnectState {
         &mut self.connect_state
     }
 
@@ -74,13 +74,13 @@ impl AnyBrokerSelector {
     pub fn least_loaded_socket(
         &mut self,
         sockets: &mut SocketPool<'_>,
-        nodes: &Nodes<'_>,
+        nodes: &KnownBrokers<'_>,
         context: &mut Context<'_>,
     ) -> Option<SocketSlot> {
-        let attempts = sockets.iter().filter(|pooled| is_any_broker_attempt(pooled)).count();
+        let attempts = sockets.iter().filter(|pooled| is_opening_for_any_broker(pooled)).count();
         // A silent address must not hold up the connected brokers, or the other addresses.
-        let is_overdue = attempts > 0 && context.poll_timer(self.attempt_overdue_at).is_ready();
-        let has_untried_address = attempts < self.bootstrap_len + nodes.len();
+        let is_overdue = attempts > 0 && context.poll_timer(self.try_next_address_at).is_ready();
+        let has_untried_address = attempts < self.bootstrap_server_count + nodes.len();
         let can_start_attempt = attempts == 0 || (is_overdue && sockets.has_free_socket() && has_untried_address);
 
         let mut has_eligible_socket = false;
@@ -94,8 +94,9 @@ impl AnyBrokerSelector {
             }
             has_eligible_socket = true;
             // A socket with an idle poll is the last resort, because the poll would have to be interrupted.
-            let load = if pooled.has_idle_poll() { usize::MAX - 1 } else { pooled.connection.in_flight_count() };
-            if pooled.is_ready() && load < least_load {
+            let load =
+                if pooled.has_idle_poll_in_flight() { usize::MAX - 1 } else { pooled.connection.in_flight_count() };
+            if pooled.accepts_requests() && load < least_load {
                 least_loaded = Some(socket);
                 least_load = load;
                 self.last_used_peer = pooled.peer();
@@ -111,7 +112,12 @@ impl AnyBrokerSelector {
 
     /// Joins the connect queue for a connection to the next peer in the rotation. If that peer is already connected, its socket
     /// is used instead. If there is no suitable peer, the change of broker is given up.
-    fn request_connection(&mut self, sockets: &mut SocketPool<'_>, nodes: &Nodes<'_>, context: &mut Context<'_>) {
+    fn request_connection(
+        &mut self,
+        sockets: &mut SocketPool<'_>,
+        nodes: &KnownBrokers<'_>,
+        context: &mut Context<'_>,
+    ) {
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, context.config());
         let open_socket = peer.and_then(|peer| open_socket_to_broker(sockets, peer));
         match open_socket {
@@ -121,7 +127,7 @@ impl AnyBrokerSelector {
             }
             Some(socket) if !sockets[socket].is_for_any_broker() => {
                 sockets[socket].use_for_any_broker();
-                self.rotation = rotation;
+                self.rotation_position = rotation;
             }
             // There is no other broker, or the other broker does not answer, so the client keeps using the last used broker.
             _ => self.is_changing_broker = false,
@@ -130,16 +136,16 @@ impl AnyBrokerSelector {
     }
 
     /// Advances the rotation when a socket is free for a new connection. Returns the peer to connect to, if any.
-    pub fn start_attempt(
+    pub fn start_connection_attempt(
         &mut self,
         sockets: &SocketPool<'_>,
-        nodes: &Nodes<'_>,
+        nodes: &KnownBrokers<'_>,
         context: &mut Context<'_>,
     ) -> Option<SocketPeer> {
         let config = context.config();
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, config);
-        self.rotation = rotation;
-        self.attempt_overdue_at = context.time_after_ms(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
+        self.rotation_position = rotation;
+        self.try_next_address_at = context.time_after_ms(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
         let peer = peer?;
         context.wake_now();
         // A broker that was given a socket earlier in this step does not need a second one.
@@ -153,18 +159,18 @@ impl AnyBrokerSelector {
     fn peek_next_peer(
         &self,
         sockets: &SocketPool<'_>,
-        nodes: &Nodes<'_>,
+        nodes: &KnownBrokers<'_>,
         config: &Config<'_>,
     ) -> (Option<SocketPeer>, usize) {
         let has_known_brokers = self.uses_known_brokers && nodes.len() > 0;
-        let mut rotation = self.rotation;
+        let mut rotation = self.rotation_position;
         for _ in 0..MAX_CONSIDERED_ADDRESSES {
             rotation = rotation.wrapping_add(if has_known_brokers { 1 } else { 2 });
             let position = rotation / 2;
             let node = if has_known_brokers && rotation % 2 == 1 { nodes.nth_wrapping(position) } else { None };
             let peer = match node {
                 Some((id, _)) => SocketPeer::Node(id, ConnectionKind::Data),
-                None => SocketPeer::Bootstrap(position.checked_rem(self.bootstrap_len).unwrap_or(0)),
+                None => SocketPeer::Bootstrap(position.checked_rem(self.bootstrap_server_count).unwrap_or(0)),
             };
             let should_skip = if self.is_changing_broker {
                 nodes.address(peer, config) == nodes.address(self.last_used_peer, config)
@@ -207,7 +213,7 @@ impl AnyBrokerSelector {
 }
 
 /// Whether a socket is an any-broker connection that is still connecting or logging in.
-fn is_any_broker_attempt(pooled: &PooledSocket<'_>) -> bool {
+fn is_opening_for_any_broker(pooled: &PooledSocket<'_>) -> bool {
     pooled.is_for_any_broker() && pooled.connection.is_open() && !pooled.is_established()
 }
 
@@ -221,8 +227,8 @@ fn open_socket_to_broker(sockets: &SocketPool<'_>, peer: SocketPeer) -> Option<S
 
 #[cfg(test)]
 mod tests {
-    use super::super::nodes::{AdvertisedNode, NodesStorage};
-    use super::super::socket_pool::{SocketPoolStorage, SocketSettings};
+    use super::super::nodes::{AdvertisedBroker, KnownBrokersStorage};
+    use super::super::socket_pool::{SocketInitializer, SocketPoolStorage};
     use super::super::topics::TopicCacheStorage;
     use super::*;
     use crate::slot::InvalidSlotFlag;
@@ -231,25 +237,25 @@ mod tests {
     fn attempts_alternate_between_brokers_and_the_bootstrap_list_and_skip_the_last_used_address() {
         let mut context = Context::at(0);
         let mut socket_storage = SocketPoolStorage::<1>::new();
-        let settings = SocketSettings { config: context.config(), buffer_len: 0, secret: [0; 16] };
-        let mut sockets = socket_storage.pool(settings, &mut [], 1, InvalidSlotFlag::for_test()).unwrap();
-        let mut node_storage = NodesStorage::<1>::new();
+        let settings = SocketInitializer { config: context.config(), buffer_len: 0, secret: [0; 16] };
+        let mut sockets = socket_storage.build_pool(settings, &mut [], 1, InvalidSlotFlag::for_test()).unwrap();
+        let mut node_storage = KnownBrokersStorage::<1>::new();
         let mut nodes = node_storage.nodes();
-        let advertised = AdvertisedNode { id: 7, host: "a".into(), port: 9092 };
-        nodes.store(&advertised, &TopicCacheStorage::<0, 0>::new().topics()).unwrap();
+        let advertised = AdvertisedBroker { id: 7, host: "a".into(), port: 9092 };
+        nodes.insert_or_update(&advertised, &TopicCacheStorage::<0, 0>::new().topics()).unwrap();
         let node = SocketPeer::Node(7, ConnectionKind::Data);
 
         let mut selector = AnyBrokerSelector::new(2, 0);
-        let peers = [(); 2].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        let peers = [(); 2].map(|()| selector.start_connection_attempt(&sockets, &nodes, &mut context).unwrap());
         assert_eq!(peers, [SocketPeer::Bootstrap(1), SocketPeer::Bootstrap(0)], "the cluster ID is unknown");
         selector.on_cluster_id_known();
-        let peers = [(); 4].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        let peers = [(); 4].map(|()| selector.start_connection_attempt(&sockets, &nodes, &mut context).unwrap());
         assert_eq!(peers, [node, SocketPeer::Bootstrap(1), node, SocketPeer::Bootstrap(0)]);
 
         // The broker has the address of the first bootstrap server.
         selector.last_used_peer = node;
         selector.change_broker(&mut sockets, &ConnectQueue::NEW);
-        let peers = [(); 2].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        let peers = [(); 2].map(|()| selector.start_connection_attempt(&sockets, &nodes, &mut context).unwrap());
         assert_eq!(peers, [SocketPeer::Bootstrap(1); 2]);
     }
 }

@@ -8,7 +8,7 @@ pub(crate) const FAILURES_UNTIL_STUCK: u8 = 4;
 /// The pause after consecutive failures.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Backoff {
-    until: u64,
+    ends_at: u64,
     /// The number of failures since the last reset. Each one doubles the next pause.
     failures: u32,
     /// Like `failures`, but `reset_failures` does not clear it, so that a retry loop with long gaps is also noticed as stuck.
@@ -17,11 +17,11 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
-    pub const NONE: Self = Backoff { until: 0, failures: 0, total_failures: 0 };
+    pub const NONE: Self = Backoff { ends_at: 0, failures: 0, total_failures: 0 };
 
     /// When the pause ends.
-    pub fn until(&self) -> u64 {
-        self.until
+    pub fn ends_at(&self) -> u64 {
+        self.ends_at
     }
 
     pub fn failures(&self) -> u32 {
@@ -30,23 +30,23 @@ impl Backoff {
 
     /// Whether the retry loop should change its connection or its broker, because the failure that is about to be counted
     /// completes another run of `FAILURES_UNTIL_STUCK`.
-    pub fn is_stuck(&self) -> bool {
+    pub fn has_failed_repeatedly(&self) -> bool {
         self.total_failures % FAILURES_UNTIL_STUCK == FAILURES_UNTIL_STUCK - 1
     }
 
     /// Counts a failure, and starts the next pause. The pause is never 0, so that a failure cannot cause a busy loop.
-    pub(super) fn extend(&mut self, now: u64, config: &Config<'_>, random: u32) {
+    pub(super) fn start_next_pause(&mut self, now: u64, config: &Config<'_>, random: u32) {
         let exponential_ms = config.backoff_ms.saturating_mul(1 << self.failures.min(20));
         let pause_ms = exponential_ms.min(config.max_backoff_ms).max(1);
         let jitter_ms = random % (pause_ms / 2 + 1);
-        self.until = now + u64::from(pause_ms - jitter_ms);
+        self.ends_at = now + u64::from(pause_ms - jitter_ms);
         self.failures = self.failures.wrapping_add(1);
         self.total_failures = self.total_failures.wrapping_add(1);
     }
 
     /// Lengthens or shortens the current pause.
     pub fn pause_until(&mut self, time: u64) {
-        self.until = time;
+        self.ends_at = time;
     }
 
     /// Makes the next pause the shortest one. The current pause is unchanged.
@@ -55,8 +55,8 @@ impl Backoff {
     }
 
     /// Makes the next pause the shortest one if the latest pause ended more than `quiet_ms` ago.
-    pub fn reset_failures_after(&mut self, quiet_ms: u64, now: u64) {
-        if now > self.until + quiet_ms {
+    pub fn reset_failures_if_quiet(&mut self, quiet_ms: u64, now: u64) {
+        if now > self.ends_at + quiet_ms {
             self.reset_failures();
         }
     }
@@ -74,8 +74,8 @@ mod tests {
     fn pauses<const N: usize>(config: &Config<'_>, random: impl Fn(u32) -> u32) -> [u64; N] {
         let mut backoff = Backoff::NONE;
         core::array::from_fn(|_| {
-            backoff.extend(0, config, random(backoff.failures()));
-            backoff.until()
+            backoff.start_next_pause(0, config, random(backoff.failures()));
+            backoff.ends_at()
         })
     }
 
@@ -91,8 +91,8 @@ mod tests {
         let mut backoff = Backoff::NONE;
         let stuck: [_; 5] = core::array::from_fn(|_| {
             backoff.reset_failures();
-            backoff.extend(0, &Config::new(""), 0);
-            backoff.is_stuck()
+            backoff.start_next_pause(0, &Config::new(""), 0);
+            backoff.has_failed_repeatedly()
         });
         assert_eq!(stuck, [false, false, true, false, false]);
     }

@@ -59,7 +59,7 @@ impl BrokerError {
 
     /// Logs the error of a whole response, and stores it as the last error. If retrying is unlikely to help, the error is also
     /// kept for the application to take.
-    pub fn report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
+    pub fn log_and_report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         self.log(brokers, socket);
         if self.is_transient() {
             brokers.context.set_last_error(self.error())

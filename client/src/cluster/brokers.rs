@@ -9,15 +9,15 @@ mod recovery;
 use super::any_broker::AnyBrokerSelector;
 use super::connect_queue::{ConnectQueue, ConnectionKind};
 use super::context::Context;
-use super::nodes::{NodeUpdate, Nodes, SocketPeer};
-use super::refresh::RefreshSchedule;
+use super::nodes::{BrokerStoreOutcome, KnownBrokers, SocketPeer};
+use super::refresh::MetadataRefreshSchedule;
 use super::socket_pool::SocketPool;
 use super::topics::TopicCache;
 use super::warnings::WarningLimiter;
 use crate::error::Error;
 use crate::machine::Socket;
 use crate::slot::SocketSlot;
-use crate::trace::IS_TRACING;
+use crate::trace::IS_LOGGING_ENABLED;
 
 /// Everything that the parts of a client share for talking to the cluster. It corresponds to Java's `NetworkClient` and
 /// `Metadata` together, and holds:
@@ -30,8 +30,8 @@ pub(crate) struct Brokers<'m> {
     pub context: Context<'m>,
     pub sockets: SocketPool<'m>,
     pub topics: TopicCache<'m>,
-    pub(super) nodes: Nodes<'m>,
-    pub(super) refresh_schedule: RefreshSchedule,
+    pub(super) nodes: KnownBrokers<'m>,
+    pub(super) refresh_schedule: MetadataRefreshSchedule,
     cluster_id: ClusterIdState,
     /// Whether another cluster has replaced the previous one in this step.
     has_cluster_changed: bool,
@@ -39,7 +39,7 @@ pub(crate) struct Brokers<'m> {
     has_new_metadata: bool,
     /// Whether a known broker has joined the connect queue in this step. If no connection was asked for, the end of the step
     /// skips its scans of the brokers.
-    has_waiting_node: bool,
+    is_node_waiting_for_socket: bool,
     /// The broker that the application's latest [`Route`](super::Route) led to.
     last_routed_node: Option<i32>,
     connect_queue: ConnectQueue,
@@ -64,7 +64,7 @@ impl<'m> Brokers<'m> {
         mut context: Context<'m>,
         sockets: SocketPool<'m>,
         topics: TopicCache<'m>,
-        nodes: Nodes<'m>,
+        nodes: KnownBrokers<'m>,
         bootstrap_len: usize,
     ) -> Self {
         let any_broker = AnyBrokerSelector::new(bootstrap_len, context.random());
@@ -73,11 +73,11 @@ impl<'m> Brokers<'m> {
             sockets,
             topics,
             nodes,
-            refresh_schedule: RefreshSchedule::NEW,
+            refresh_schedule: MetadataRefreshSchedule::NEW,
             cluster_id: ClusterIdState::Unknown,
             has_cluster_changed: false,
             has_new_metadata: false,
-            has_waiting_node: false,
+            is_node_waiting_for_socket: false,
             last_routed_node: None,
             connect_queue: ConnectQueue::NEW,
             any_broker,
@@ -96,7 +96,7 @@ impl<'m> Brokers<'m> {
     /// the socket's idle poll, and starts a metadata refresh if one is due.
     pub fn socket_to(&mut self, node: i32, kind: ConnectionKind) -> Option<SocketSlot> {
         if self.refresh_schedule.is_due(self.context.now()) {
-            self.start_refresh();
+            self.start_metadata_refresh();
         }
         // The known brokers are not used until the bootstrap list has confirmed their cluster.
         self.cluster_id()?;
@@ -110,7 +110,7 @@ impl<'m> Brokers<'m> {
         }
         let pooled = &mut self.sockets[socket];
         pooled.mark_wanted();
-        pooled.is_ready().then_some(socket)
+        pooled.accepts_requests().then_some(socket)
     }
 
     /// Puts a broker into the connect queue, or asks for metadata if its address is unknown.
@@ -118,7 +118,7 @@ impl<'m> Brokers<'m> {
         match self.nodes.connect_state_mut(node) {
             Some(state) => {
                 state.wait_for_socket(kind);
-                self.has_waiting_node = true;
+                self.is_node_waiting_for_socket = true;
             }
             None => self.request_metadata_refresh(),
         }
@@ -127,29 +127,29 @@ impl<'m> Brokers<'m> {
     /// Like `socket_to`, for a coordinator. If there are more sockets than leaders, the coordinator gets a connection of its
     /// own, so that its requests do not wait for long polls.
     pub fn socket_to_coordinator(&mut self, node: i32) -> Option<SocketSlot> {
-        let kind = if self.has_spare_socket() { ConnectionKind::Control } else { ConnectionKind::Data };
+        let kind = if self.has_more_sockets_than_leaders() { ConnectionKind::Control } else { ConnectionKind::Data };
         self.socket_to(node, kind)
     }
 
     /// Whether there are more sockets than leaders.
-    pub(super) fn has_spare_socket(&self) -> bool {
+    pub(super) fn has_more_sockets_than_leaders(&self) -> bool {
         let max_sockets = self.sockets.max_sockets();
         // There cannot be more leaders than known brokers, so the leaders need not be counted.
         if self.nodes.len().max(1) < max_sockets {
             return true;
         }
-        let leaders = self.nodes.ids().filter(|id| self.topics.is_leader(*id)).count();
+        let leaders = self.nodes.ids().filter(|id| self.topics.leads_any_partition(*id)).count();
         leaders.max(1) < max_sockets
     }
 
     /// Records which broker gets the application's own request.
-    pub(super) fn on_routed_to(&mut self, node: i32) {
+    pub(super) fn set_last_routed_node(&mut self, node: i32) {
         self.last_routed_node = Some(node);
     }
 
     /// When the backoff after a broker's failed connection ends, if the broker is known.
     pub(super) fn reconnect_backoff_until(&self, node: i32) -> Option<u64> {
-        self.nodes.connect_state(node).map(|state| state.backoff().until())
+        self.nodes.connect_state(node).map(|state| state.backoff().ends_at())
     }
 
     /// Whether a broker is known, and has not failed recently. A failure stops counting after the request timeout, because
@@ -161,9 +161,9 @@ impl<'m> Brokers<'m> {
     }
 
     /// The view of a socket for the code that performs the I/O.
-    pub(super) fn io_socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
+    pub(super) fn socket_for_io(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
         let pooled = &mut self.sockets[socket];
-        if self.context.is_corrupt() {
+        if self.context.are_tables_corrupt() {
             pooled.connection.fail(Error::Internal);
         }
         let peer = pooled.peer();
@@ -180,12 +180,12 @@ impl<'m> Brokers<'m> {
         if !self.is_refreshing_metadata() {
             self.refresh_schedule.on_incomplete_metadata();
         }
-        self.start_refresh();
+        self.start_metadata_refresh();
     }
 
     /// Asks for new metadata. Unlike `request_metadata_refresh`, this does not count toward a change of broker.
     #[inline(never)]
-    pub(super) fn start_refresh(&mut self) {
+    pub(super) fn start_metadata_refresh(&mut self) {
         if !self.is_refreshing_metadata() {
             self.refresh_schedule.start();
             self.context.wake_now();
@@ -201,13 +201,13 @@ impl<'m> Brokers<'m> {
     }
 
     pub fn is_refreshing_metadata(&self) -> bool {
-        self.refresh_schedule.is_running(self.topics.len())
+        self.refresh_schedule.is_running(self.topics.topic_slot_count())
     }
 
     /// Clears the partition counts once they are past their maximum age, so that records wait for new counts.
     pub fn expire_partition_counts(&mut self, now: u64) {
-        if self.refresh_schedule.have_counts_expired(now) {
-            self.refresh_schedule.on_counts_cleared();
+        if self.refresh_schedule.have_partition_counts_expired(now) {
+            self.refresh_schedule.on_partition_counts_cleared();
             self.topics.clear_partition_counts();
         }
     }
@@ -238,7 +238,7 @@ impl<'m> Brokers<'m> {
     ///
     /// The ID comes after the list of brokers in the response, so that list is complete by now. This therefore also removes the
     /// brokers that were not listed, and retires their sockets.
-    pub(super) fn on_cluster_id(&mut self, id: u32) {
+    pub(super) fn apply_cluster_id_and_broker_list(&mut self, id: u32) {
         debug_assert!(self.cluster_id().is_none_or(|known| known == id), "another cluster needs a new bootstrap");
         self.any_broker.on_cluster_id_known();
         if matches!(self.cluster_id, ClusterIdState::Rebootstrapping { previous } if previous != id) {
@@ -256,15 +256,15 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Updates the sockets after [`Nodes::store`] has returned `result` for a broker, or reports the error.
+    /// Updates the sockets after [`Nodes::insert_or_update`] has returned `result` for a broker, or reports the error.
     ///
     /// If the broker has moved, the connections to its old address are retired. If the broker has no connection, and a
     /// bootstrap connection leads to the same address, that connection becomes the broker's.
-    pub(super) fn on_node_stored(&mut self, id: i32, result: Result<NodeUpdate, Error>) {
+    pub(super) fn update_sockets_for_stored_node(&mut self, id: i32, result: Result<BrokerStoreOutcome, Error>) {
         let has_moved = match result {
-            Ok(NodeUpdate::Skipped) => return,
-            Ok(NodeUpdate::Stored) => false,
-            Ok(NodeUpdate::AddressChanged) => true,
+            Ok(BrokerStoreOutcome::Skipped) => return,
+            Ok(BrokerStoreOutcome::Stored) => false,
+            Ok(BrokerStoreOutcome::AddressChanged) => true,
             Err(error) => {
                 warn!("broker {} cannot be used: {}", id, error);
                 self.context.report_error(error);
@@ -288,7 +288,7 @@ impl<'m> Brokers<'m> {
                 bootstrap @ SocketPeer::Bootstrap(_) if pooled.is_for_any_broker() && !is_connected => {
                     let is_same_address = self.nodes.address(node, config) == self.nodes.address(bootstrap, config);
                     if is_same_address {
-                        pooled.identify_as(node);
+                        pooled.identify_bootstrap_peer(node);
                         is_connected = true;
                     }
                 }
@@ -309,19 +309,19 @@ impl<'m> Brokers<'m> {
     }
 
     /// Puts a socket into use after its login and the check of its cluster ID.
-    pub(super) fn establish(&mut self, socket: SocketSlot) {
+    pub(super) fn mark_socket_established(&mut self, socket: SocketSlot) {
         debug!("connected to {}", self.peer_name(socket));
         if self.sockets[socket].is_for_any_broker() {
             self.sockets.release_any_broker_sockets(Some(socket));
         }
-        self.sockets[socket].establish(self.context.now());
+        self.sockets[socket].mark_established(self.context.now());
     }
 
     /// Extends the reconnect backoff if a socket has failed, and resets it if the socket has answered a request. A failure is
     /// also logged and reported, and makes a metadata refresh due.
-    pub(super) fn process_connection_outcome(&mut self, socket: SocketSlot) {
+    pub(super) fn update_reconnect_backoff(&mut self, socket: SocketSlot) {
         let pooled = &mut self.sockets[socket];
-        let Some(outcome) = pooled.connection.take_outcome() else { return };
+        let Some(outcome) = pooled.connection.take_success_or_failure() else { return };
         if pooled.is_for_any_broker() {
             self.any_broker.on_connection_outcome(&outcome, &mut self.context);
         }
@@ -330,7 +330,7 @@ impl<'m> Brokers<'m> {
                 state.on_connection_outcome(&outcome, &mut self.context);
             }
         }
-        if IS_TRACING {
+        if IS_LOGGING_ENABLED {
             self.log_connection_outcome(socket, outcome);
         }
         if let Err(error) = outcome {
@@ -342,7 +342,7 @@ impl<'m> Brokers<'m> {
     /// Opens the connections that were asked for, and frees a socket if a broker is left waiting. Returns the uptime at which
     /// the next step is due.
     pub(super) fn end_step(&mut self) -> u64 {
-        let mut is_broker_waiting = self.has_waiting_node || self.any_broker.connect_state().is_waiting();
+        let mut is_broker_waiting = self.is_node_waiting_for_socket || self.any_broker.connect_state().is_waiting();
         if is_broker_waiting {
             is_broker_waiting = self.open_requested_connections();
         }
@@ -370,7 +370,7 @@ impl<'m> Brokers<'m> {
             self.connect_queue.on_socket_granted(state);
             let peer = match node {
                 Some(id) => Some(SocketPeer::Node(id, kind)),
-                None => self.any_broker.start_attempt(&self.sockets, &self.nodes, &mut self.context),
+                None => self.any_broker.start_connection_attempt(&self.sockets, &self.nodes, &mut self.context),
             };
             let Some(peer) = peer else { continue };
             let pooled = &mut self.sockets[socket];
@@ -386,8 +386,8 @@ impl<'m> Brokers<'m> {
     /// Empties the queue. A part that still needs a socket asks again in the next step.
     fn clear_connect_queue(&mut self) {
         self.any_broker.connect_state().stop_waiting();
-        if self.has_waiting_node {
-            self.has_waiting_node = false;
+        if self.is_node_waiting_for_socket {
+            self.is_node_waiting_for_socket = false;
             for (_, state) in self.nodes.connect_states() {
                 state.stop_waiting();
             }

@@ -1,6 +1,6 @@
 //! The queue of brokers that need a socket.
 //!
-//! The queue stores no entries. Each broker's [`ConnectState`] remembers the number of its latest connection attempt, and
+//! The queue stores no entries. Each broker's [`BrokerConnectState`] remembers the number of its latest connection attempt, and
 //! the waiting broker with the oldest attempt gets the next free socket.
 
 use super::backoff::Backoff;
@@ -20,16 +20,16 @@ pub(crate) enum ConnectionKind {
 
 /// A broker's reconnect backoff, and its place in the queue for sockets. All any-broker connections share one such state.
 #[derive(Clone, Copy)]
-pub(super) struct ConnectState {
+pub(super) struct BrokerConnectState {
     backoff: Backoff,
     /// The value of [`ConnectQueue::attempts`] after the broker's latest connection attempt.
-    last_attempt: u32,
+    last_attempt_number: u32,
     /// The kind of connection that was asked for in this step, if the broker is waiting for a socket.
     waiting_for: Option<ConnectionKind>,
 }
 
-impl ConnectState {
-    pub const NEW: Self = ConnectState { backoff: Backoff::NONE, last_attempt: 0, waiting_for: None };
+impl BrokerConnectState {
+    pub const NEW: Self = BrokerConnectState { backoff: Backoff::NONE, last_attempt_number: 0, waiting_for: None };
 
     /// The backoff after failed connections.
     pub fn backoff(&self) -> &Backoff {
@@ -73,17 +73,17 @@ impl ConnectQueue {
     /// The broker that has waited longest, among those that want a socket and are not backing off. `T` identifies a broker.
     pub fn longest_waiting<'s, T>(
         &self,
-        brokers: impl Iterator<Item = (T, &'s mut ConnectState)>,
+        brokers: impl Iterator<Item = (T, &'s mut BrokerConnectState)>,
         context: &mut Context<'_>,
-    ) -> Option<(T, ConnectionKind, &'s mut ConnectState)> {
+    ) -> Option<(T, ConnectionKind, &'s mut BrokerConnectState)> {
         let mut chosen = None;
         let mut longest_wait = 0;
         for (broker, state) in brokers {
             let Some(kind) = state.waiting_for else { continue };
-            if context.poll_timer(state.backoff.until()).is_pending() {
+            if context.poll_timer(state.backoff.ends_at()).is_pending() {
                 continue;
             }
-            let wait = self.attempts.wrapping_sub(state.last_attempt);
+            let wait = self.attempts.wrapping_sub(state.last_attempt_number);
             if chosen.is_none() || wait > longest_wait {
                 chosen = Some((broker, kind, state));
                 longest_wait = wait;
@@ -93,15 +93,15 @@ impl ConnectQueue {
     }
 
     /// Moves a broker that has been given a socket to the back of the queue.
-    pub fn on_socket_granted(&mut self, state: &mut ConnectState) {
+    pub fn on_socket_granted(&mut self, state: &mut BrokerConnectState) {
         self.attempts = self.attempts.wrapping_add(1);
-        state.last_attempt = self.attempts;
+        state.last_attempt_number = self.attempts;
         state.stop_waiting();
     }
 
-    pub fn move_to_front(&self, state: &mut ConnectState) {
-        // The wait is `attempts - last_attempt`, which now wraps around to the largest possible value.
-        state.last_attempt = self.attempts.wrapping_add(1);
+    pub fn move_to_front(&self, state: &mut BrokerConnectState) {
+        // The wait is `attempts - last_attempt_number`, which now wraps around to the largest possible value.
+        state.last_attempt_number = self.attempts.wrapping_add(1);
     }
 }
 
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     /// Lets all brokers ask for a socket, and returns the index of the one that gets it.
-    fn grant(queue: &mut ConnectQueue, brokers: &mut [ConnectState], context: &mut Context<'_>) -> Option<usize> {
+    fn grant(queue: &mut ConnectQueue, brokers: &mut [BrokerConnectState], context: &mut Context<'_>) -> Option<usize> {
         for state in brokers.iter_mut() {
             state.wait_for_socket(ConnectionKind::Data);
         }
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn brokers_take_turns_unless_one_is_moved_to_the_front() {
         let mut queue = ConnectQueue::NEW;
-        let mut brokers = [ConnectState::NEW; 3];
+        let mut brokers = [BrokerConnectState::NEW; 3];
         let mut context = Context::at(0);
         assert_eq!([(); 4].map(|()| grant(&mut queue, &mut brokers, &mut context).unwrap()), [0, 1, 2, 0]);
         queue.move_to_front(&mut brokers[0]);
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn a_failed_broker_waits_until_its_backoff_ends() {
         let mut queue = ConnectQueue::NEW;
-        let mut brokers = [ConnectState::NEW];
+        let mut brokers = [BrokerConnectState::NEW];
         let mut context = Context::at(0);
         brokers[0].on_connection_outcome(&Err(Error::TimedOut), &mut context);
         assert_eq!(grant(&mut queue, &mut brokers, &mut context), None);

@@ -22,12 +22,20 @@ pub(crate) struct Context<'m> {
     last_error: Option<Error>,
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
-    invalid_slot: &'m InvalidSlotFlag,
+    invalid_slot_flag: &'m InvalidSlotFlag,
 }
 
 impl<'m> Context<'m> {
     pub(super) fn new(config: &'m Config<'m>, random: Rand32, invalid_slot: &'m InvalidSlotFlag) -> Self {
-        Context { now: 0, wake_at: 0, config, random, last_error: None, unreported_error: None, invalid_slot }
+        Context {
+            now: 0,
+            wake_at: 0,
+            config,
+            random,
+            last_error: None,
+            unreported_error: None,
+            invalid_slot_flag: invalid_slot,
+        }
     }
 
     pub(super) fn begin_step(&mut self, now: u64) {
@@ -77,12 +85,12 @@ impl<'m> Context<'m> {
     /// Counts a failure, and asks for a step at the end of the backoff.
     pub fn back_off(&mut self, backoff: &mut Backoff) {
         self.extend_backoff(backoff);
-        self.wake_at(backoff.until());
+        self.wake_at(backoff.ends_at());
     }
 
     /// Counts a failure without asking for a step, for something that is only retried on demand.
     pub(super) fn extend_backoff(&mut self, backoff: &mut Backoff) {
-        backoff.extend(self.now, self.config, self.random.rand_u32());
+        backoff.start_next_pause(self.now, self.config, self.random.rand_u32());
     }
 
     #[inline(never)]
@@ -103,28 +111,28 @@ impl<'m> Context<'m> {
         }
     }
 
-    pub fn invalid_slot(&self) -> &'m InvalidSlotFlag {
-        self.invalid_slot
+    pub fn invalid_slot_flag(&self) -> &'m InvalidSlotFlag {
+        self.invalid_slot_flag
     }
 
     /// Whether a bug may have corrupted the client's tables. See [`InvalidSlotFlag`].
-    pub fn is_corrupt(&self) -> bool {
-        self.invalid_slot.is_raised()
+    pub fn are_tables_corrupt(&self) -> bool {
+        self.invalid_slot_flag.is_raised()
     }
 
     #[cfg(test)]
     pub fn corrupt(&self) {
-        self.invalid_slot.raise_by_indexing();
+        self.invalid_slot_flag.raise_by_indexing();
     }
 
     /// Whether [`take_error`](Self::take_error) would return an error.
     pub fn has_unreported_error(&self) -> bool {
-        self.unreported_error.is_some() || self.is_corrupt()
+        self.unreported_error.is_some() || self.are_tables_corrupt()
     }
 
     /// Returns and clears the error for the application. A corrupt client keeps returning [`Error::Internal`].
     pub fn take_error(&mut self) -> Option<Error> {
-        if self.is_corrupt() { Some(Error::Internal) } else { self.unreported_error.take() }
+        if self.are_tables_corrupt() { Some(Error::Internal) } else { self.unreported_error.take() }
     }
 
     pub fn last_error(&self) -> Option<Error> {

@@ -9,7 +9,7 @@ use super::socket_pool::SocketPool;
 use crate::slot::SocketSlot;
 
 /// The default of the consumers' `max_wait_ms`.
-pub(crate) const DEFAULT_WAIT_MS: u32 = 500;
+pub(crate) const DEFAULT_MAX_WAIT_MS: u32 = 500;
 /// The default of the consumers' `idle_wait_ms`.
 pub(crate) const DEFAULT_IDLE_WAIT_MS: u32 = 20_000;
 
@@ -34,14 +34,15 @@ impl Brokers<'_> {
         let wait_ms = self.capped_idle_wait_ms(idle_wait_ms);
         let quiet_period_ms =
             if self.sockets.has_interrupted_idle_poll() { QUIET_PERIOD_AFTER_INTERRUPT_MS } else { QUIET_PERIOD_MS };
-        let is_quiet = pooled.connection.was_poll_empty()
+        let is_quiet = pooled.connection.was_long_poll_empty()
             && pooled.connection.is_idle()
             && pooled.quiet_since() + quiet_period_ms <= self.context.now();
-        let is_worthwhile = wait_ms >= 2 * DEFAULT_WAIT_MS;
+        let is_worthwhile = wait_ms >= 2 * DEFAULT_MAX_WAIT_MS;
         if !is_quiet || !is_worthwhile {
             return None;
         }
-        let would_be_interrupted = self.is_refreshing_metadata() || (group.is_some() && !self.has_spare_socket());
+        let would_be_interrupted =
+            self.is_refreshing_metadata() || (group.is_some() && !self.has_more_sockets_than_leaders());
         (!would_be_interrupted).then_some(wait_ms)
     }
 }

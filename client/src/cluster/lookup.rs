@@ -1,6 +1,6 @@
 //! Finds the rows of a table by a key.
 //!
-//! After [`LookupStorage::reserve`], a hash index narrows the search down to the rows with that key. Without an index,
+//! After [`RowLookupStorage::reserve`], a hash index narrows the search down to the rows with that key. Without an index,
 //! every row is checked.
 
 #[cfg(feature = "alloc")]
@@ -15,13 +15,13 @@ use hash_index::HashIndex;
 const MAX_SCANNED_ROWS: usize = 4;
 
 /// The storage for a [`Lookup`]. It is empty until [`reserve`](Self::reserve) allocates a hash index.
-pub(super) struct LookupStorage {
+pub(super) struct RowLookupStorage {
     index: HostOnly<HashIndex>,
 }
 
-impl LookupStorage {
+impl RowLookupStorage {
     pub const fn new() -> Self {
-        LookupStorage { index: HostOnly::NONE }
+        RowLookupStorage { index: HostOnly::NONE }
     }
 
     /// On a host, reserves an index on the heap for a table of `rows` rows, which have at most `keys` different keys.
@@ -30,27 +30,27 @@ impl LookupStorage {
         self.index = HostOnly::new(|| HashIndex::new(rows, keys));
     }
 
-    pub fn lookup<K: ?Sized>(&mut self) -> Lookup<'_, K> {
-        Lookup { index: self.index.as_mut(), key: PhantomData }
+    pub fn lookup<K: ?Sized>(&mut self) -> RowLookup<'_, K> {
+        RowLookup { index: self.index.as_mut(), key: PhantomData }
     }
 }
 
 /// Finds rows by a key of type `K`, which any number of rows can share. The table has to report each change of a row's key.
-pub(super) struct Lookup<'m, K: ?Sized> {
+pub(super) struct RowLookup<'m, K: ?Sized> {
     index: HostOnly<&'m mut HashIndex>,
     key: PhantomData<fn(&K)>,
 }
 
-impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
+impl<'m, K: Hash + ?Sized> RowLookup<'m, K> {
     /// Sets or replaces the key of a row.
-    pub fn set(&mut self, row: usize, key: &K) {
+    pub fn set_key(&mut self, row: usize, key: &K) {
         if let Some(index) = self.index.get_mut() {
             index.set(row, index.hash(key));
         }
     }
 
     /// Sets the keys of consecutive rows, starting at row 0.
-    pub fn set_all(&mut self, keys: impl Iterator<Item = K>)
+    pub fn set_all_keys(&mut self, keys: impl Iterator<Item = K>)
     where
         K: Sized,
     {
@@ -62,20 +62,20 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     }
 
     /// Removes the key of a row.
-    pub fn remove(&mut self, row: usize) {
+    pub fn remove_key(&mut self, row: usize) {
         if let Some(index) = self.index.get_mut() {
             index.remove(row);
         }
     }
 
     /// The rows that may have `key`, in a table of `table_len` rows. The caller has to check each row.
-    pub fn candidates<'a>(&'a self, key: &K, table_len: usize) -> impl Iterator<Item = usize> + use<'a, 'm, K> {
-        let (mut next_row, count) = match self.index_for(table_len) {
+    pub fn candidate_rows<'a>(&'a self, key: &K, table_len: usize) -> impl Iterator<Item = usize> + use<'a, 'm, K> {
+        let (mut next_row, count) = match self.index_if_worthwhile(table_len) {
             Some(index) => index.first_row_and_count(index.hash(key)),
             None => (0, table_len),
         };
         (0..count).map(move |position| {
-            let Some(index) = self.index_for(table_len) else { return position };
+            let Some(index) = self.index_if_worthwhile(table_len) else { return position };
             let row = next_row;
             next_row = index.row_after(row);
             row
@@ -83,15 +83,15 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     }
 
     /// The position of a row for which `has_key` returns `true`.
-    pub fn position<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
-        match self.index_for(rows.len()) {
-            Some(_) => self.candidates(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key)),
+    pub fn find_row<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
+        match self.index_if_worthwhile(rows.len()) {
+            Some(_) => self.candidate_rows(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key)),
             None => rows.iter().position(has_key),
         }
     }
 
     /// The index, if there is one and the table is too long to scan.
-    fn index_for(&self, table_len: usize) -> Option<&HashIndex> {
+    fn index_if_worthwhile(&self, table_len: usize) -> Option<&HashIndex> {
         self.index.get().map(|index| &**index).filter(|_| table_len > MAX_SCANNED_ROWS)
     }
 }

@@ -5,8 +5,8 @@
 
 use super::brokers::Brokers;
 use super::context::Context;
-use super::nodes::NodesStorage;
-use super::socket_pool::{SocketPoolStorage, SocketSettings};
+use super::nodes::KnownBrokersStorage;
+use super::socket_pool::{SocketInitializer, SocketPoolStorage};
 use super::state::Cluster;
 use super::topics::TopicCacheStorage;
 use crate::config::Config;
@@ -42,8 +42,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Tells the client how many sockets its network has. Fewer than `S` are an error.
-    pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.tables.offer_sockets(sockets)
+    pub(crate) fn set_network_socket_count(&mut self, sockets: usize) -> Result<(), Error> {
+        self.tables.set_network_socket_count(sockets)
     }
 
     /// On a host, reserves room on the heap up to the [`limits`](crate::limits). The client's other tables must
@@ -59,13 +59,13 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         self.tables.max_sockets = Some(sockets);
     }
 
-    pub(crate) fn parts(&'m mut self) -> MemoryParts<'m, S, P, T, N> {
-        MemoryParts { tables: &mut self.tables, invalid_slot: &self.invalid_slot, bytes: self.bytes.as_mut() }
+    pub(crate) fn parts(&'m mut self) -> BorrowedClusterMemory<'m, S, P, T, N> {
+        BorrowedClusterMemory { tables: &mut self.tables, invalid_slot: &self.invalid_slot, bytes: self.bytes.as_mut() }
     }
 }
 
 /// The fields of a cluster's [`Memory`], borrowed for the client's lifetime. Every client is built from these.
-pub(crate) struct MemoryParts<'m, const S: usize, const P: usize, const T: usize, const N: usize> {
+pub(crate) struct BorrowedClusterMemory<'m, const S: usize, const P: usize, const T: usize, const N: usize> {
     tables: &'m mut ClusterStorage<'m, S, P, T, N>,
     /// All tables of the client share this flag.
     pub invalid_slot: &'m InvalidSlotFlag,
@@ -73,9 +73,9 @@ pub(crate) struct MemoryParts<'m, const S: usize, const P: usize, const T: usize
     pub bytes: &'m mut [u8],
 }
 
-impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> MemoryParts<'m, S, P, T, N> {
+impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> BorrowedClusterMemory<'m, S, P, T, N> {
     pub fn into_cluster(self, config: &'m Config<'m>, entropy: [u8; 32]) -> Result<Cluster<'m>, Error> {
-        let brokers = self.tables.brokers(config, self.bytes, self.invalid_slot, entropy)?;
+        let brokers = self.tables.build_brokers(config, self.bytes, self.invalid_slot, entropy)?;
         Ok(Cluster::with_brokers(brokers))
     }
 }
@@ -130,7 +130,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
 struct ClusterStorage<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
     sockets: SocketPoolStorage<'m, SOCKETS>,
     topics: TopicCacheStorage<TOPICS, PARTITIONS>,
-    nodes: NodesStorage<BROKERS>,
+    nodes: KnownBrokersStorage<BROKERS>,
     /// The number of sockets that the pool may grow to. `None` means `SOCKETS`, because the caller may not have more.
     max_sockets: Option<usize>,
 }
@@ -141,7 +141,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Cluster
         ClusterStorage {
             sockets: SocketPoolStorage::new(),
             topics: TopicCacheStorage::new(),
-            nodes: NodesStorage::new(),
+            nodes: KnownBrokersStorage::new(),
             max_sockets: None,
         }
     }
@@ -158,29 +158,29 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Cluster
     /// # Errors
     ///
     /// The network has fewer than `SOCKETS`.
-    pub fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
+    pub fn set_network_socket_count(&mut self, sockets: usize) -> Result<(), Error> {
         // A network that does not state its number of sockets may have only `SOCKETS`.
         if sockets != usize::MAX {
             self.max_sockets = Some(self.max_sockets.map_or(sockets, |allowed| allowed.min(sockets)));
         }
-        Resource::Sockets.check(sockets, S)
+        Resource::Sockets.check_capacity(sockets, S)
     }
 
     /// Checks the settings, divides `bytes` among the sockets, and builds the `Brokers` on these tables.
-    fn brokers(
+    fn build_brokers(
         &'m mut self,
         config: &'m Config<'m>,
         bytes: &'m mut [u8],
         invalid_slot: &'m InvalidSlotFlag,
         entropy: [u8; 32],
     ) -> Result<Brokers<'m>, Error> {
-        let bootstrap_len = config.check(S, bytes.len())?;
+        let bootstrap_len = config.validate_and_count_servers(S, bytes.len())?;
         // Member IDs come from the random number generator, so they reveal its seed. The seed is the sum of both halves of the
         // entropy, so it says nothing about the half that is kept secret for SCRAM nonces.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
-        let settings = SocketSettings { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
-        let sockets = self.sockets.pool(settings, bytes, self.max_sockets.unwrap_or(S), invalid_slot)?;
+        let settings = SocketInitializer { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
+        let sockets = self.sockets.build_pool(settings, bytes, self.max_sockets.unwrap_or(S), invalid_slot)?;
         let context = Context::new(config, Rand32::new_inc(seed, stream), invalid_slot);
         Ok(Brokers::new(context, sockets, self.topics.topics(), self.nodes.nodes(), bootstrap_len))
     }
@@ -192,7 +192,7 @@ pub(crate) fn with_brokers<T>(test: impl FnOnce(&mut Brokers<'_>) -> T) -> T {
     let config = Config::new("bootstrap");
     let mut tables = ClusterStorage::<1, 4, 2, 2>::new();
     let mut bytes = std::vec![0; 2 * config.request_buffer_len];
-    let mut brokers = tables.brokers(&config, &mut bytes, InvalidSlotFlag::for_test(), [0; 32]).unwrap();
+    let mut brokers = tables.build_brokers(&config, &mut bytes, InvalidSlotFlag::for_test(), [0; 32]).unwrap();
     brokers.begin_step(0);
     test(&mut brokers)
 }

@@ -4,7 +4,7 @@
 //! pass through the socket's window, so they can have any size.
 
 use super::brokers::Brokers;
-use super::nodes::{AdvertisedNode, SocketPeer};
+use super::nodes::{AdvertisedBroker, SocketPeer};
 use super::pooled_socket::PooledSocket;
 use super::request::{RequestSender, RetryingRequest, SentRequest};
 use crate::error::{Error, ProtocolError};
@@ -26,24 +26,24 @@ const TOPIC_OVERHEAD: usize = 20;
 
 /// After this many consecutive refreshes have reported an older leader epoch than the cached one, the client accepts the older
 /// epoch. It assumes that the cluster's state was rolled back, for example by a restore.
-const MAX_STALE_REFRESHES: u8 = 16;
+const MAX_STALE_EPOCH_REFRESHES: u8 = 16;
 
 /// Keeps the metadata up to date, like the Java class of the same name.
 pub(super) struct MetadataUpdater {
     request: RetryingRequest,
     /// The number of topics that are up to date once the request in flight has succeeded.
     requested_topics: usize,
-    reader: MetadataReader,
+    reader: MetadataResponseReader,
 }
 
 /// Applies the parts of a Metadata response as they arrive.
-struct MetadataReader {
+struct MetadataResponseReader {
     /// The topic whose partitions are arriving, if the client uses it.
     current_topic: Option<TopicSlot>,
     /// Whether a leader has been ignored in this refresh, because its epoch was older than the cached one.
     has_stale_epoch: bool,
     /// The number of consecutive earlier refreshes in which a leader was ignored for its older epoch.
-    stale_refreshes: u8,
+    stale_epoch_refreshes: u8,
 }
 
 /// Why a Metadata request was sent.
@@ -58,18 +58,19 @@ impl MetadataUpdater {
     pub const NEW: Self = MetadataUpdater {
         request: RetryingRequest::NEW,
         requested_topics: 0,
-        reader: MetadataReader { current_topic: None, has_stale_epoch: false, stale_refreshes: 0 },
+        reader: MetadataResponseReader { current_topic: None, has_stale_epoch: false, stale_epoch_refreshes: 0 },
     };
 
     /// Reads the response of a refresh, and sends the refresh's next request.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
-        self.receive_refresh(brokers);
-        self.send_refresh(brokers);
+        self.read_refresh_response(brokers);
+        self.send_refresh_request(brokers);
     }
 
-    fn receive_refresh(&mut self, brokers: &mut Brokers<'_>) {
-        let response =
-            self.request.poll_attempt(|sent_request| self.reader.poll(brokers, sent_request, MetadataPurpose::Refresh));
+    fn read_refresh_response(&mut self, brokers: &mut Brokers<'_>) {
+        let response = self
+            .request
+            .poll_attempt(|sent_request| self.reader.poll_response(brokers, sent_request, MetadataPurpose::Refresh));
         let Poll::Ready((_, has_succeeded)) = response else { return };
         if !has_succeeded {
             brokers.refresh_schedule.on_request_failed();
@@ -81,21 +82,23 @@ impl MetadataUpdater {
         let is_first_response = brokers.refresh_schedule.on_response(self.requested_topics, now, max_age_ms);
         if is_first_response {
             brokers.on_refresh_attempt_ended(self.request.backoff());
-            self.reader.count_stale_refresh(brokers);
+            self.reader.track_stale_epoch_refreshes(brokers);
         }
     }
 
-    fn send_refresh(&mut self, brokers: &mut Brokers<'_>) {
+    fn send_refresh_request(&mut self, brokers: &mut Brokers<'_>) {
         if self.request.sent_request().is_some() || !brokers.is_refreshing_metadata() {
             return;
         }
         // Only the first request of a refresh waits for the backoff. Its other requests, and those for new topics, do not.
-        if brokers.refresh_schedule.is_starting() && self.request.poll_can_send(&mut brokers.context).is_pending() {
+        if brokers.refresh_schedule.awaits_first_response()
+            && self.request.poll_can_send(&mut brokers.context).is_pending()
+        {
             return;
         }
         let Some(socket) = brokers.least_loaded_socket() else { return };
         self.requested_topics = brokers.refresh_schedule.refreshed_topics();
-        let sent_request = send_request(brokers, socket, &mut self.requested_topics);
+        let sent_request = send_metadata_request(brokers, socket, &mut self.requested_topics);
         self.request.start_attempt(sent_request);
     }
 
@@ -106,18 +109,18 @@ impl MetadataUpdater {
             Some((sent_request, _)) => Some(sent_request),
             None => {
                 // The request starts after the last topic, so it lists none.
-                let mut next_topic = brokers.topics.len();
-                send_request(brokers, socket, &mut next_topic)
+                let mut next_topic = brokers.topics.topic_slot_count();
+                send_metadata_request(brokers, socket, &mut next_topic)
             }
         };
         let Some(sent_request) = sent_request else { return Poll::Pending };
-        let has_matched = ready!(self.reader.poll(brokers, sent_request, MetadataPurpose::ClusterIdCheck));
+        let has_matched = ready!(self.reader.poll_response(brokers, sent_request, MetadataPurpose::ClusterIdCheck));
         if has_matched { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
 /// Asks for as many topics as fit into one request, starting at the index `next_topic`, and advances `next_topic` past them.
-fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut usize) -> Option<SentRequest> {
+fn send_metadata_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut usize) -> Option<SentRequest> {
     if !brokers.sockets[socket].connection.is_ready() {
         return None;
     }
@@ -146,14 +149,19 @@ fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut 
     sender.send(&mut brokers.sockets, &request, 0)
 }
 
-impl MetadataReader {
+impl MetadataResponseReader {
     /// Reads the part of the response that has arrived. Ready when the request has ended, with `true` if the response was
     /// complete and came from the client's cluster.
-    fn poll(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest, purpose: MetadataPurpose) -> Poll<bool> {
+    fn poll_response(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sent_request: SentRequest,
+        purpose: MetadataPurpose,
+    ) -> Poll<bool> {
         let socket = sent_request.socket();
         let result = ready!(sent_request.poll_response(brokers, |brokers, response| {
             brokers.sockets[socket].begin_metadata_response(response.version, response.len);
-            let result = ready!(self.read_parts(brokers, sent_request, purpose));
+            let result = ready!(self.apply_received_parts(brokers, sent_request, purpose));
             brokers.sockets[socket].end_metadata_response();
             if let Err(error) = result {
                 rebootstrap_if_needed(brokers, socket, purpose, error);
@@ -164,7 +172,7 @@ impl MetadataReader {
     }
 
     /// Decodes and applies the parts of the response that are in the window.
-    fn read_parts(
+    fn apply_received_parts(
         &mut self,
         brokers: &mut Brokers<'_>,
         sent_request: SentRequest,
@@ -195,16 +203,16 @@ impl MetadataReader {
                         return Poll::Ready(Err(OTHER_CLUSTER));
                     }
                     if is_refresh {
-                        brokers.on_cluster_id(id);
+                        brokers.apply_cluster_id_and_broker_list(id);
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponseBroker(part)), _)) => {
                     let broker = part.whole().ok_or(MALFORMED)?;
                     if is_refresh {
                         let id = broker.node_id;
-                        let advertised = AdvertisedNode { id, host: broker.host, port: broker.port };
-                        let result = brokers.nodes.store(&advertised, &brokers.topics);
-                        brokers.on_node_stored(id, result);
+                        let advertised = AdvertisedBroker { id, host: broker.host, port: broker.port };
+                        let result = brokers.nodes.insert_or_update(&advertised, &brokers.topics);
+                        brokers.update_sockets_for_stored_node(id, result);
                     }
                     brokers.sockets[socket].on_broker_listed();
                 }
@@ -215,7 +223,7 @@ impl MetadataReader {
                     self.current_topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));
                     if let (Some(code), Some(id), Some(count)) = (part.error_code(), part.topic_id(), part.partitions())
                     {
-                        self.on_topic(brokers, code, id, count);
+                        self.store_topic_metadata(brokers, code, id, count);
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponsePartition(part)), _)) => {
@@ -223,7 +231,7 @@ impl MetadataReader {
                     let index = partition.partition_index;
                     let leader = partition.leader_id;
                     let epoch = partition.leader_epoch;
-                    self.on_partition(brokers, index, leader, epoch);
+                    self.store_partition_leader(brokers, index, leader, epoch);
                 }
                 Ok((Next::More, _)) => return Poll::Pending,
                 Ok((Next::End, _)) => return Poll::Ready(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
@@ -234,7 +242,7 @@ impl MetadataReader {
     }
 
     /// Stores the current topic's error code, ID and partition count.
-    fn on_topic(&self, brokers: &mut Brokers<'_>, code: ErrorCode, id: Uuid, partition_count: usize) {
+    fn store_topic_metadata(&self, brokers: &mut Brokers<'_>, code: ErrorCode, id: Uuid, partition_count: usize) {
         let Some(topic) = self.current_topic else { return };
         brokers.topics.update_topic(topic, code, id, partition_count);
         if let Some(error) = brokers.topics.error(topic) {
@@ -246,13 +254,13 @@ impl MetadataReader {
     ///
     /// An epoch older than the cached one usually comes from a broker with outdated metadata (KIP-320). The former leader that
     /// it names could reject a consumer's valid position as out of range. So an older epoch is accepted only after
-    /// [`MAX_STALE_REFRESHES`] refreshes. Refreshes do not count toward that limit while the cached leader is unreachable.
-    fn on_partition(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
+    /// [`MAX_STALE_EPOCH_REFRESHES`] refreshes. Refreshes do not count toward that limit while the cached leader is unreachable.
+    fn store_partition_leader(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
         let Some(topic) = self.current_topic else { return };
         let Some(slot) = brokers.topics.find_partition(topic, index) else { return };
         let cached = &brokers.topics[slot];
         let is_stale = (0..cached.leader_epoch).contains(&epoch);
-        if is_stale && self.stale_refreshes < MAX_STALE_REFRESHES {
+        if is_stale && self.stale_epoch_refreshes < MAX_STALE_EPOCH_REFRESHES {
             let cached_leader = brokers.nodes.connect_state(cached.leader);
             let is_cached_leader_unreachable = cached_leader.is_some_and(|state| state.backoff().failures() > 0);
             if !is_cached_leader_unreachable {
@@ -278,15 +286,15 @@ impl MetadataReader {
     }
 
     /// Counts the consecutive refreshes that had an older leader epoch, and changes the broker after every second one.
-    fn count_stale_refresh(&mut self, brokers: &mut Brokers<'_>) {
+    fn track_stale_epoch_refreshes(&mut self, brokers: &mut Brokers<'_>) {
         if !self.has_stale_epoch {
-            self.stale_refreshes = 0;
+            self.stale_epoch_refreshes = 0;
             return;
         }
         self.has_stale_epoch = false;
-        self.stale_refreshes += 1;
-        if self.stale_refreshes % 2 == 0 {
-            brokers.change_broker();
+        self.stale_epoch_refreshes += 1;
+        if self.stale_epoch_refreshes % 2 == 0 {
+            brokers.switch_to_another_broker();
         }
     }
 }

@@ -1,31 +1,31 @@
 //! One socket of a cluster: its connection, the broker that it leads to, and when it may be given to another broker.
 
 use super::nodes::SocketPeer;
-use crate::connection::{Connection, ConnectionPhase, Status, response_events};
+use crate::connection::{Connection, ConnectionPhase, Status, chunked_response_decoder};
 use crate::time::NEVER;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::{ChunkedEvents, Window};
 
 /// The length of a socket's *turn*: how long a newly established connection keeps its socket while another broker waits for
 /// one.
-const TURN_MS: u64 = 200;
+const SOCKET_TURN_MS: u64 = 200;
 
 type MetadataDecoder = ChunkedEvents<MetadataResponseView<'static>>;
 
 /// A socket of the pool, with what the cluster knows about its current connection.
 pub(crate) struct PooledSocket<'m> {
     peer: SocketPeer,
-    stage: SocketStage,
+    stage: SocketAvailability,
     /// Whether the socket was chosen for the requests that any broker can answer.
     is_for_any_broker: bool,
     /// Whether a part of the client has asked for the socket in this step.
-    is_wanted: bool,
+    is_wanted_in_this_step: bool,
     /// Whether closing the socket would release a share consumer's acquired records.
     is_pinned: bool,
     /// Whether the socket's latest Metadata response has listed a broker.
     has_listed_brokers: bool,
     /// When the socket may be given to another broker.
-    turn_ends_at: u64,
+    reassignable_at: u64,
     /// When the connection was established, or last had work that an idle poll would have delayed. The quiet period before an
     /// idle poll starts then.
     quiet_since: u64,
@@ -38,7 +38,7 @@ pub(crate) struct PooledSocket<'m> {
 
 /// Whether the cluster lets the client's parts use an open socket.
 #[derive(Clone, Copy, PartialEq)]
-enum SocketStage {
+enum SocketAvailability {
     /// The login is not complete, or the cluster ID has not been checked.
     Opening,
     Established,
@@ -51,12 +51,12 @@ impl<'m> PooledSocket<'m> {
     pub(super) fn unused() -> Self {
         PooledSocket {
             peer: SocketPeer::Retired,
-            stage: SocketStage::Opening,
+            stage: SocketAvailability::Opening,
             is_for_any_broker: false,
-            is_wanted: false,
+            is_wanted_in_this_step: false,
             is_pinned: false,
             has_listed_brokers: false,
-            turn_ends_at: 0,
+            reassignable_at: 0,
             quiet_since: 0,
             idle_poll_id: None,
             connection: Connection::unused(),
@@ -68,9 +68,9 @@ impl<'m> PooledSocket<'m> {
     pub(super) fn open(&mut self, peer: SocketPeer) {
         debug_assert!(self.connection.is_closed(), "the socket should be free");
         self.peer = peer;
-        self.stage = SocketStage::Opening;
+        self.stage = SocketAvailability::Opening;
         self.is_for_any_broker = false;
-        self.is_wanted = false;
+        self.is_wanted_in_this_step = false;
         self.is_pinned = false;
         self.has_listed_brokers = false;
         self.metadata_decoder = None;
@@ -86,7 +86,7 @@ impl<'m> PooledSocket<'m> {
     }
 
     /// Records which broker a bootstrap address has turned out to be.
-    pub(super) fn identify_as(&mut self, node: SocketPeer) {
+    pub(super) fn identify_bootstrap_peer(&mut self, node: SocketPeer) {
         debug_assert!(matches!((self.peer, node), (SocketPeer::Bootstrap(_), SocketPeer::Node(..))));
         self.peer = node;
     }
@@ -116,43 +116,43 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the login is complete, and the socket is not yet in use.
     pub(super) fn has_just_logged_in(&self) -> bool {
-        self.stage == SocketStage::Opening && self.connection.phase() == ConnectionPhase::Ready
+        self.stage == SocketAvailability::Opening && self.connection.phase() == ConnectionPhase::Ready
     }
 
     /// Puts the socket into use, and starts its turn.
-    pub(super) fn establish(&mut self, now: u64) {
-        self.stage = SocketStage::Established;
-        self.extend_turn(now);
+    pub(super) fn mark_established(&mut self, now: u64) {
+        self.stage = SocketAvailability::Established;
+        self.postpone_reassignment(now);
         self.postpone_idle_poll(now);
         // An answer to the cluster ID check does not prove that the broker serves other requests, so it must not reset the
         // reconnect backoff.
-        self.connection.clear_answered();
+        self.connection.clear_has_answered();
     }
 
     /// Restarts the socket's turn, during which no other broker gets the socket. Call this when the next request has to use the
     /// same connection.
-    pub fn extend_turn(&mut self, now: u64) {
-        self.turn_ends_at = now + TURN_MS;
+    pub fn postpone_reassignment(&mut self, now: u64) {
+        self.reassignable_at = now + SOCKET_TURN_MS;
     }
 
     /// Whether the socket is open and has been put into use. It may be draining.
     pub(super) fn is_established(&self) -> bool {
-        self.connection.is_open() && self.stage != SocketStage::Opening
+        self.connection.is_open() && self.stage != SocketAvailability::Opening
     }
 
     /// Whether the socket accepts a request.
-    pub(super) fn is_ready(&self) -> bool {
-        self.connection.is_ready() && self.stage == SocketStage::Established
+    pub(super) fn accepts_requests(&self) -> bool {
+        self.connection.is_ready() && self.stage == SocketAvailability::Established
     }
 
     /// Whether another broker is waiting for the socket.
     pub fn is_draining(&self) -> bool {
-        self.stage == SocketStage::Draining
+        self.stage == SocketAvailability::Draining
     }
 
     /// Keeps the socket from counting as unused in this step.
     pub(super) fn mark_wanted(&mut self) {
-        self.is_wanted = true;
+        self.is_wanted_in_this_step = true;
     }
 
     pub(super) fn quiet_since(&self) -> u64 {
@@ -170,7 +170,7 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the broker is holding back the response to an idle poll.
     #[inline(never)]
-    pub fn has_idle_poll(&self) -> bool {
+    pub fn has_idle_poll_in_flight(&self) -> bool {
         self.idle_poll_id.is_some_and(|id| self.connection.status(id) == Status::Pending)
     }
 
@@ -188,12 +188,12 @@ impl<'m> PooledSocket<'m> {
     /// Returns the uptime from which the socket may be given to another broker: 0 if the socket is unused, and [`NEVER`] if it
     /// is pinned or not established.
     pub(super) fn end_step(&mut self) -> u64 {
-        let is_unused = !self.is_wanted && self.connection.is_idle();
-        self.is_wanted = false;
+        let is_unused = !self.is_wanted_in_this_step && self.connection.is_idle();
+        self.is_wanted_in_this_step = false;
         if self.is_draining() {
-            self.stage = SocketStage::Established;
+            self.stage = SocketAvailability::Established;
         }
-        if self.peer == SocketPeer::Retired && (is_unused || !self.is_established() || self.has_idle_poll()) {
+        if self.peer == SocketPeer::Retired && (is_unused || !self.is_established() || self.has_idle_poll_in_flight()) {
             self.connection.close();
         }
         if !self.is_established() || self.is_pinned {
@@ -201,14 +201,14 @@ impl<'m> PooledSocket<'m> {
         } else if is_unused {
             0
         } else {
-            self.turn_ends_at
+            self.reassignable_at
         }
     }
 
     /// Makes the socket refuse requests in the next step, and closes it if nothing but an idle poll is in flight.
-    pub(super) fn drain(&mut self) {
-        self.stage = SocketStage::Draining;
-        if self.connection.is_idle() || self.has_idle_poll() {
+    pub(super) fn drain_for_reassignment(&mut self) {
+        self.stage = SocketAvailability::Draining;
+        if self.connection.is_idle() || self.has_idle_poll_in_flight() {
             self.connection.close();
         }
     }
@@ -216,7 +216,7 @@ impl<'m> PooledSocket<'m> {
     /// Creates the decoder for an arriving Metadata response, unless the socket already has one.
     pub(super) fn begin_metadata_response(&mut self, version: i16, len: usize) {
         if self.metadata_decoder.is_none() {
-            self.metadata_decoder = response_events(len, version);
+            self.metadata_decoder = chunked_response_decoder(len, version);
             self.has_listed_brokers = false;
         }
     }

@@ -12,10 +12,10 @@
 use super::backoff::Backoff;
 use super::brokers::Brokers;
 use super::context::Context;
-use super::nodes::Nodes;
+use super::nodes::KnownBrokers;
 use super::socket_pool::SocketPool;
 use super::topics::TopicCache;
-use crate::connection::{Splice, Status};
+use crate::connection::{RecordsSplice, Status};
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::ops::RangeInclusive;
@@ -65,7 +65,7 @@ impl RequestSender {
         self,
         sockets: &mut SocketPool<'_>,
         request: &R,
-        splices: &mut [Splice],
+        splices: &mut [RecordsSplice],
         wait_ms: u32,
     ) -> Option<SentRequest> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
@@ -103,17 +103,17 @@ pub(crate) struct ArrivingResponse {
 /// the response borrows one of its sockets.
 pub(crate) struct MetadataTables<'a, 'm> {
     pub topics: &'a mut TopicCache<'m>,
-    pub nodes: &'a mut Nodes<'m>,
+    pub nodes: &'a mut KnownBrokers<'m>,
 }
 
 /// A request whose response is decoded in one piece, rather than streamed through the window.
-pub(crate) trait WholeResponse: Request {
+pub(crate) trait RequestWithWholeResponse: Request {
     fn throttle_time_ms(response: &Self::Response<'_>) -> i32;
 }
 
 macro_rules! whole_responses {
     ($($module:ident::$request:ident,)+) => { $(
-        impl WholeResponse for kafka_view::messages::$module::$request<'_> {
+        impl RequestWithWholeResponse for kafka_view::messages::$module::$request<'_> {
             fn throttle_time_ms(response: &Self::Response<'_>) -> i32 {
                 response.throttle_time_ms
             }
@@ -152,7 +152,7 @@ impl SentRequest {
     }
 
     /// Whether the request has been finished, or its connection has closed.
-    pub fn has_ended(self, sockets: &SocketPool<'_>) -> bool {
+    pub fn is_finished_or_lost(self, sockets: &SocketPool<'_>) -> bool {
         sockets[self.socket].connection.status(self.id) == Status::Lost
     }
 
@@ -168,7 +168,7 @@ impl SentRequest {
     pub fn is_being_written(self, sockets: &SocketPool<'_>) -> bool {
         // Only the latest request on a socket can be partly written.
         let next_request = SentRequest { id: self.id.wrapping_add(1), ..self };
-        let is_latest = next_request.has_ended(sockets);
+        let is_latest = next_request.is_finished_or_lost(sockets);
         is_latest && sockets[self.socket].connection.is_writing()
     }
 
@@ -188,13 +188,13 @@ impl SentRequest {
             Status::Lost => Err(brokers.context.last_error_or_timeout()),
             Status::Arriving { version, len } => ready!(read(brokers, ArrivingResponse { version, len })),
         };
-        self.end(&mut brokers.sockets, result.as_ref().err());
+        self.finish_or_fail_connection(&mut brokers.sockets, result.as_ref().err());
         Poll::Ready(result)
     }
 
     /// Decodes a response that fits into the window once all of it has arrived, and passes it to `read`. Applies the
     /// response's throttle time.
-    pub fn poll_whole_response<R: WholeResponse, T>(
+    pub fn poll_whole_response<R: RequestWithWholeResponse, T>(
         self,
         brokers: &mut Brokers<'_>,
         read: impl FnOnce(&R::Response<'_>, MetadataTables<'_, '_>) -> T,
@@ -209,9 +209,9 @@ impl SentRequest {
     }
 
     /// Finishes the request, or fails its connection with `error`.
-    fn end(self, sockets: &mut SocketPool<'_>, error: Option<&Error>) {
+    fn finish_or_fail_connection(self, sockets: &mut SocketPool<'_>, error: Option<&Error>) {
         // If the request is lost, its socket may already carry a new connection, which must not be affected.
-        if !self.has_ended(sockets) {
+        if !self.is_finished_or_lost(sockets) {
             let connection = &mut sockets[self.socket].connection;
             match error {
                 Some(error) => connection.fail(*error),
@@ -238,7 +238,7 @@ impl SentRequest {
 
     /// Ends the request. The unread part of its response is skipped whenever it arrives.
     pub fn abandon(self, sockets: &mut SocketPool<'_>) {
-        self.end(sockets, None);
+        self.finish_or_fail_connection(sockets, None);
     }
 }
 
@@ -259,7 +259,7 @@ impl RetryingRequest {
 
     /// Ready when no attempt is in flight, and the backoff has ended.
     pub fn poll_can_send(&self, context: &mut Context<'_>) -> Poll<()> {
-        if self.sent_request.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.until()) }
+        if self.sent_request.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.ends_at()) }
     }
 
     /// Stores the result of [`RequestSender::send`]. Returns whether an attempt has started.
@@ -318,19 +318,19 @@ mod tests {
 
     /// Writes the pending request, and receives `body` as its response.
     fn answer(brokers: &mut Brokers<'_>, id: u8, body: &[u8]) {
-        let mut socket = brokers.io_socket(SOCKET);
+        let mut socket = brokers.socket_for_io(SOCKET);
         socket.written(usize::MAX);
         let frame = [&[0, 0, 0, 4 + body.len() as u8, 0, 0, 0, id], body].concat();
         socket.input()[..frame.len()].copy_from_slice(&frame);
         socket.received(frame.len());
-        brokers.sockets[SOCKET].connection.update(0);
+        brokers.sockets[SOCKET].connection.advance_login_and_timers(0);
     }
 
     /// Connects to a broker that has only version 0 of the API. Its ApiVersions request has the correlation ID `id`.
     fn connect(brokers: &mut Brokers<'_>, id: u8) {
         brokers.sockets[SOCKET].open(SocketPeer::Bootstrap(0));
-        brokers.io_socket(SOCKET).connected();
-        brokers.sockets[SOCKET].connection.update(0);
+        brokers.socket_for_io(SOCKET).connected();
+        brokers.sockets[SOCKET].connection.advance_login_and_timers(0);
         answer(brokers, id, &[0, 0, 0, 0, 0, 1, 0, API.0 as u8, 0, 0, 0, 0]);
     }
 
@@ -359,7 +359,7 @@ mod tests {
             assert_eq!([(); 2].map(|()| poll(&mut request, brokers)), [Poll::Ready(Ok(7)), Poll::Pending]);
             let connection = &mut brokers.sockets[SOCKET].connection;
             let is_ready = [49, 50].map(|now| {
-                connection.update(now);
+                connection.advance_login_and_timers(now);
                 connection.is_ready()
             });
             assert_eq!(is_ready, [false, true]);
@@ -388,8 +388,8 @@ mod tests {
         with_brokers(|brokers| {
             connect(brokers, 0);
             let mut request = send(brokers);
-            brokers.io_socket(SOCKET).closed();
-            brokers.process_connection_outcome(SOCKET);
+            brokers.socket_for_io(SOCKET).closed();
+            brokers.update_reconnect_backoff(SOCKET);
             connect(brokers, 2);
             assert_eq!(poll(&mut request, brokers), Poll::Ready(Err(NetworkError::Closed.into())));
             assert!(brokers.sockets[SOCKET].connection.is_ready());

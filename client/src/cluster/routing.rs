@@ -53,31 +53,31 @@ impl<'a, 'm> Route<'a, 'm> {
     }
 
     /// Returns the socket to the target, or `None` while the search has to continue.
-    fn search(&mut self) -> Result<Option<SocketSlot>, Error> {
+    fn find_target_socket(&mut self) -> Result<Option<SocketSlot>, Error> {
         if let Some(error) = self.cluster.take_error() {
             return Err(error);
         }
         let node = match self.target {
             Target::Any => return Ok(self.cluster.brokers.least_loaded_socket()),
             Target::Node(id) => {
-                self.cluster.brokers.nodes.mark_needed(id);
+                self.cluster.brokers.nodes.protect_from_eviction(id);
                 Some(id)
             }
             Target::Leader(topic, index) => self.find_leader(topic, index)?,
             Target::Coordinator(group) => self.coordinator.find_node(&mut self.cluster.brokers, group),
         };
         let Some(node) = node else { return Ok(None) };
-        self.cluster.brokers.on_routed_to(node);
+        self.cluster.brokers.set_last_routed_node(node);
         Ok(self.cluster.brokers.socket_to(node, ConnectionKind::Data))
     }
 
     /// Returns the node ID of a partition's leader, or `None` while metadata is on its way.
     fn find_leader(&mut self, name: &str, index: i32) -> Result<Option<i32>, Error> {
         let brokers = &mut self.cluster.brokers;
-        let old_topic_count = brokers.topics.len();
-        let topic = brokers.topics.add_evicting(name, &mut ())?;
+        let old_topic_count = brokers.topics.topic_slot_count();
+        let topic = brokers.topics.add_topic_evicting_idle(name, &mut ())?;
         brokers.topics.mark_used(topic, brokers.context.now());
-        if brokers.topics.len() > old_topic_count {
+        if brokers.topics.topic_slot_count() > old_topic_count {
             brokers.context.wake_now();
         }
         if brokers.is_refreshing_metadata() {
@@ -113,7 +113,7 @@ impl<'m> Machine<'m> for Route<'_, 'm> {
         let brokers = &mut self.cluster.brokers;
         brokers.topics.evict_idle_topics(now.uptime(), brokers.context.config().topic_idle_ms(), &mut ());
         self.cluster.begin_step(now);
-        self.result = self.search().transpose();
+        self.result = self.find_target_socket().transpose();
         let wake_at = self.cluster.end_step();
         // Ending the step may have closed the socket.
         if let Some(Ok(socket)) = self.result {
@@ -132,7 +132,7 @@ impl<'m> Machine<'m> for Route<'_, 'm> {
 impl Drop for Route<'_, '_> {
     fn drop(&mut self) {
         let brokers = &mut self.cluster.brokers;
-        self.coordinator.abandon(brokers);
+        self.coordinator.abandon_request(brokers);
         if let Target::Leader(name, _) = self.target {
             if let Some(topic) = brokers.topics.find_by_name(name.as_bytes()) {
                 brokers.topics.retire_if_unknown(topic);

@@ -5,13 +5,13 @@
 
 use super::connect_queue::ConnectionKind;
 use super::context::Context;
-use super::lookup::{Lookup, LookupStorage};
+use super::lookup::{RowLookup, RowLookupStorage};
 use super::nodes::SocketPeer;
 use super::pooled_socket::PooledSocket;
-use crate::bytes::take;
+use crate::bytes::split_off_front;
 use crate::config::Config;
 use crate::error::Error;
-use crate::slot::{InvalidSlotFlag, ListStorage, Reserved, Slot, SocketSlot, Table, TableStorage, slots};
+use crate::slot::{FixedCapacityVec, InvalidSlotFlag, ListStorage, Slot, SocketSlot, Table, TableStorage, slots};
 use crate::time::NEVER;
 use core::ops::{Deref, DerefMut};
 
@@ -19,17 +19,17 @@ use core::ops::{Deref, DerefMut};
 pub(crate) struct SocketPool<'m> {
     table: Table<'m, SocketSlot, PooledSocket<'m>>,
     /// Finds a socket by the peer that it was last connected to.
-    by_peer: Lookup<'m, SocketPeer>,
+    by_peer: RowLookup<'m, SocketPeer>,
     /// One buffer for each socket that can still be added. A buffer is allocated only when its socket is added, because all of
     /// them together would take up a lot of address space.
-    spare_buffers: &'m mut [Reserved<u8>],
-    settings: SocketSettings<'m>,
+    spare_buffers: &'m mut [FixedCapacityVec<u8>],
+    settings: SocketInitializer<'m>,
     has_interrupted_idle_poll: bool,
 }
 
 /// Initializes each socket of a pool with the settings, a buffer, and a seed for SCRAM nonces.
 #[derive(Clone, Copy)]
-pub(super) struct SocketSettings<'m> {
+pub(super) struct SocketInitializer<'m> {
     pub config: &'m Config<'m>,
     /// The bytes for the socket's request buffer and receive window together.
     pub buffer_len: usize,
@@ -37,7 +37,7 @@ pub(super) struct SocketSettings<'m> {
     pub secret: [u8; 16],
 }
 
-impl<'m> SocketSettings<'m> {
+impl<'m> SocketInitializer<'m> {
     fn initialize(&self, pooled: &mut PooledSocket<'m>, socket: SocketSlot, buffer: &'m mut [u8]) {
         let seed = u128::from_ne_bytes(self.secret) ^ socket.index() as u128;
         pooled.connection.set_up(self.config, buffer, seed.to_ne_bytes());
@@ -47,15 +47,15 @@ impl<'m> SocketSettings<'m> {
 /// The storage for a [`SocketPool`]. It holds `N` sockets, or more after [`reserve`](Self::reserve).
 pub(super) struct SocketPoolStorage<'m, const N: usize> {
     table: TableStorage<PooledSocket<'m>, N>,
-    by_peer: LookupStorage,
-    spare_buffers: ListStorage<Reserved<u8>, 0>,
+    by_peer: RowLookupStorage,
+    spare_buffers: ListStorage<FixedCapacityVec<u8>, 0>,
 }
 
 impl<'m, const N: usize> SocketPoolStorage<'m, N> {
     pub fn new() -> Self {
         SocketPoolStorage {
             table: TableStorage::from_fn(PooledSocket::unused),
-            by_peer: LookupStorage::new(),
+            by_peer: RowLookupStorage::new(),
             spare_buffers: ListStorage::new(),
         }
     }
@@ -66,20 +66,20 @@ impl<'m, const N: usize> SocketPoolStorage<'m, N> {
         self.table.reserve(capacity, PooledSocket::unused);
         self.by_peer.reserve(capacity, capacity);
         self.spare_buffers.reserve(capacity.saturating_sub(N));
-        self.spare_buffers.list().fill_to_capacity(|| Reserved::new(0));
+        self.spare_buffers.list().fill_to_capacity(|| FixedCapacityVec::new(0));
     }
 
     /// A pool whose first `N` sockets share `bytes`. It can grow to `max_sockets`, as far as room has been reserved.
-    pub fn pool(
+    pub fn build_pool(
         &'m mut self,
-        settings: SocketSettings<'m>,
+        settings: SocketInitializer<'m>,
         mut bytes: &'m mut [u8],
         max_sockets: usize,
         invalid_slot: &'m InvalidSlotFlag,
     ) -> Result<SocketPool<'m>, Error> {
         let mut table = self.table.table(invalid_slot)?;
         for socket in slots(N) {
-            let buffer = take(&mut bytes, settings.buffer_len);
+            let buffer = split_off_front(&mut bytes, settings.buffer_len);
             settings.initialize(&mut table[socket], socket, buffer);
         }
         let spare_buffers = self.spare_buffers.as_mut_slice();
@@ -104,7 +104,7 @@ impl SocketPool<'_> {
     #[inline(never)]
     pub fn find_open_to_node(&self, node: i32, kind: ConnectionKind) -> Option<SocketSlot> {
         let peer = SocketPeer::Node(node, kind);
-        self.by_peer.candidates(&peer, self.len()).map(Slot::at).find(|socket| self[*socket].is_open_to(peer))
+        self.by_peer.candidate_rows(&peer, self.len()).map(Slot::at).find(|socket| self[*socket].is_open_to(peer))
     }
 
     /// Whether a socket is closed, or the pool can grow.
@@ -124,7 +124,7 @@ impl SocketPool<'_> {
     /// Adds a socket. If the allocator has no room, the pool stops growing, and the brokers take turns.
     fn grow(&mut self) -> Option<SocketSlot> {
         let (buffer, other_buffers) = core::mem::take(&mut self.spare_buffers).split_first_mut()?;
-        *buffer = Reserved::zeroed(self.settings.buffer_len)?;
+        *buffer = FixedCapacityVec::zeroed(self.settings.buffer_len)?;
         self.spare_buffers = other_buffers;
         let socket = Slot::at(self.table.len());
         self.settings.initialize(&mut self.table[socket], socket, buffer);
@@ -134,12 +134,12 @@ impl SocketPool<'_> {
     /// Updates the index that [`find_open_to_node`](Self::find_open_to_node) uses. Call this after a socket has been given a
     /// new peer.
     pub(super) fn reindex_peers(&mut self) {
-        self.by_peer.set_all(self.table.iter().map(PooledSocket::peer));
+        self.by_peer.set_all_keys(self.table.iter().map(PooledSocket::peer));
     }
 
     /// Retires a connection that may lead to the wrong broker, so that the next request opens a new one. A pinned socket is
     /// kept, because closing it would release a share consumer's acquired records.
-    pub fn reconnect(&mut self, socket: Option<SocketSlot>) {
+    pub fn reconnect_unless_pinned(&mut self, socket: Option<SocketSlot>) {
         let Some(socket) = socket else { return };
         if !self[socket].is_pinned() {
             debug!("reconnecting socket {:?}, which may lead to the wrong broker", socket);
@@ -150,7 +150,7 @@ impl SocketPool<'_> {
     /// Closes a socket if it has an idle poll, which would hold up the next request. Returns whether it had one.
     #[inline(never)]
     pub fn interrupt_idle_poll(&mut self, socket: SocketSlot) -> bool {
-        let has_idle_poll = self[socket].has_idle_poll();
+        let has_idle_poll = self[socket].has_idle_poll_in_flight();
         if has_idle_poll {
             debug!("closing socket {:?} to end its idle poll", socket);
             self[socket].connection.close();
@@ -201,7 +201,7 @@ impl SocketPool<'_> {
         let mut draining = None;
         if let Some(socket) = first_available {
             if needs_socket && context.poll_timer(first_available_at).is_ready() {
-                self[socket].drain();
+                self[socket].drain_for_reassignment();
                 draining = Some(socket);
             }
         }

@@ -75,14 +75,14 @@ impl<'m> Cluster<'m> {
         brokers.begin_step(now.uptime());
         for socket in brokers.sockets.slots() {
             let pooled = &mut brokers.sockets[socket];
-            pooled.connection.update(now.uptime());
+            pooled.connection.advance_login_and_timers(now.uptime());
             if pooled.has_just_logged_in() {
                 let needs_check = brokers.cluster_id().is_some();
                 if !needs_check || self.metadata.poll_cluster_id_check(brokers, socket).is_ready() {
-                    brokers.establish(socket);
+                    brokers.mark_socket_established(socket);
                 }
             }
-            brokers.process_connection_outcome(socket);
+            brokers.update_reconnect_backoff(socket);
         }
         self.metadata.advance(brokers);
     }
@@ -100,12 +100,12 @@ impl<'m> Machine<'m> for Cluster<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.brokers.sockets.slot(index).map(|socket| self.brokers.io_socket(socket))
+        self.brokers.sockets.slot(index).map(|socket| self.brokers.socket_for_io(socket))
     }
 }
 
 impl fmt::Debug for Cluster<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Cluster({} brokers, {} topics)", self.brokers.nodes.len(), self.brokers.topics.len())
+        write!(f, "Cluster({} brokers, {} topics)", self.brokers.nodes.len(), self.brokers.topics.topic_slot_count())
     }
 }

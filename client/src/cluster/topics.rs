@@ -11,7 +11,7 @@ mod update;
 
 pub(crate) use expiry::ClientTopicState;
 
-use super::lookup::{Lookup, LookupStorage};
+use super::lookup::{RowLookup, RowLookupStorage};
 use crate::error::{Error, Invalid, Resource};
 use crate::slot::{List, ListStorage, Slot, TopicSlot, slots};
 use heapless::String;
@@ -43,13 +43,13 @@ pub(crate) struct TopicCache<'m> {
     /// See [`revision`](Self::revision). It wraps.
     revision: usize,
     /// The topic that `add` has found last. The next record is likely to be for the same topic.
-    last_found: TopicSlot,
-    topics_by_name: Lookup<'m, [u8]>,
-    topics_by_id: Lookup<'m, Uuid>,
-    partitions_by_index: Lookup<'m, (TopicSlot, i32)>,
+    last_found_topic: TopicSlot,
+    topics_by_name: RowLookup<'m, [u8]>,
+    topics_by_id: RowLookup<'m, Uuid>,
+    partitions_by_index: RowLookup<'m, (TopicSlot, i32)>,
     /// A vacant slot has the key `None`.
-    partitions_by_topic: Lookup<'m, Option<TopicSlot>>,
-    partitions_by_leader: Lookup<'m, i32>,
+    partitions_by_topic: RowLookup<'m, Option<TopicSlot>>,
+    partitions_by_leader: RowLookup<'m, i32>,
 }
 
 /// What the client knows about a topic.
@@ -96,11 +96,11 @@ pub(crate) struct PartitionInfo {
 pub(super) struct TopicCacheStorage<const TOPICS: usize, const PARTITIONS: usize> {
     topics: ListStorage<CachedTopic, TOPICS>,
     partitions: ListStorage<Option<PartitionInfo>, PARTITIONS>,
-    topics_by_name: LookupStorage,
-    topics_by_id: LookupStorage,
-    partitions_by_index: LookupStorage,
-    partitions_by_topic: LookupStorage,
-    partitions_by_leader: LookupStorage,
+    topics_by_name: RowLookupStorage,
+    topics_by_id: RowLookupStorage,
+    partitions_by_index: RowLookupStorage,
+    partitions_by_topic: RowLookupStorage,
+    partitions_by_leader: RowLookupStorage,
 }
 
 impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PARTITIONS> {
@@ -108,11 +108,11 @@ impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PAR
         TopicCacheStorage {
             topics: ListStorage::new(),
             partitions: ListStorage::new(),
-            topics_by_name: LookupStorage::new(),
-            topics_by_id: LookupStorage::new(),
-            partitions_by_index: LookupStorage::new(),
-            partitions_by_topic: LookupStorage::new(),
-            partitions_by_leader: LookupStorage::new(),
+            topics_by_name: RowLookupStorage::new(),
+            topics_by_id: RowLookupStorage::new(),
+            partitions_by_index: RowLookupStorage::new(),
+            partitions_by_topic: RowLookupStorage::new(),
+            partitions_by_leader: RowLookupStorage::new(),
         }
     }
 
@@ -137,7 +137,7 @@ impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PAR
             allows_partial_topics: false,
             next_expiry_at: 0,
             revision: 0,
-            last_found: TopicSlot::FIRST,
+            last_found_topic: TopicSlot::FIRST,
             topics_by_name: self.topics_by_name.lookup(),
             topics_by_id: self.topics_by_id.lookup(),
             partitions_by_index: self.partitions_by_index.lookup(),
@@ -168,18 +168,18 @@ impl TopicCache<'_> {
     }
 
     /// The number of topic slots that have ever been used.
-    pub fn len(&self) -> usize {
+    pub fn topic_slot_count(&self) -> usize {
         self.topics.len()
     }
 
     /// All topic slots that have ever been used, including those of retired topics.
     pub fn slots(&self) -> impl Iterator<Item = TopicSlot> + use<> {
-        slots(self.len())
+        slots(self.topic_slot_count())
     }
 
     /// Whether this cache has the slot. Use it to validate a slot from the application, which may belong to another client.
     pub fn contains(&self, slot: TopicSlot) -> bool {
-        slot.index() < self.len()
+        slot.index() < self.topic_slot_count()
     }
 
     #[inline]
@@ -242,11 +242,11 @@ impl TopicCache<'_> {
 
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn find_by_name(&self, name: &[u8]) -> Option<TopicSlot> {
-        self.topics_by_name.position(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
+        self.topics_by_name.find_row(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
     }
 
     pub fn find_by_id(&self, id: Uuid) -> Option<TopicSlot> {
-        self.topics_by_id.position(&id, &self.topics, |topic| topic.id == id && id != Uuid::ZERO).map(Slot::at)
+        self.topics_by_id.find_row(&id, &self.topics, |topic| topic.id == id && id != Uuid::ZERO).map(Slot::at)
     }
 
     /// Finds the topic of a response, which has either the topic's name or its ID.
@@ -256,9 +256,9 @@ impl TopicCache<'_> {
 
     /// Finds or adds a topic. The metadata for a topic in a new slot is requested automatically. If the topic reuses a retired
     /// topic's slot, the caller has to ask for a refresh.
-    pub fn add(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
-        match self.topics.get(self.last_found.index()) {
-            Some(topic) if topic.name.as_str() == name && !topic.is_retired => Ok(self.last_found),
+    pub fn find_or_add_topic(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
+        match self.topics.get(self.last_found_topic.index()) {
+            Some(topic) if topic.name.as_str() == name && !topic.is_retired => Ok(self.last_found_topic),
             _ => self.find_or_insert(name, scope),
         }
     }
@@ -267,7 +267,7 @@ impl TopicCache<'_> {
     #[cfg_attr(not(target_os = "none"), inline(never))]
     fn find_or_insert(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
         let Some(slot) = self.find_by_name(name.as_bytes()) else { return self.insert(name, scope) };
-        self.last_found = slot;
+        self.last_found_topic = slot;
         if let Some(topic) = self.edit_topic(slot).filter(|topic| topic.is_retired) {
             topic.is_retired = false;
             // The error is stale, because refreshes leave out retired topics.
@@ -293,19 +293,19 @@ impl TopicCache<'_> {
             name: String::new(),
         };
         topic.name.push_str(name).map_err(|_| Invalid::TopicName)?;
-        let old_len = self.len();
+        let old_len = self.topic_slot_count();
         let row = match self.topics.push(topic) {
             Ok(()) => old_len,
             Err(topic) => {
                 let retired = self.topics.iter_mut().enumerate().find(|(_, old)| old.is_retired);
-                let (row, retired) = retired.ok_or(Resource::Topics.needs(old_len + 1))?;
+                let (row, retired) = retired.ok_or(Resource::Topics.too_small_error(old_len + 1))?;
                 *retired = topic;
-                self.topics_by_id.remove(row);
+                self.topics_by_id.remove_key(row);
                 row
             }
         };
         self.bump_revision();
-        self.topics_by_name.set(row, name.as_bytes());
+        self.topics_by_name.set_key(row, name.as_bytes());
         Ok(Slot::at(row))
     }
 
@@ -333,7 +333,7 @@ impl TopicCache<'_> {
         if is_unused {
             topic.id = Uuid::ZERO;
             topic.partition_count = 0;
-            self.topics_by_id.remove(slot.index());
+            self.topics_by_id.remove_key(slot.index());
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A reader consumes a response directly from the window. Counting the received bytes shows how much of the response is left.
 
-use crate::bytes::take;
+use crate::bytes::split_off_front;
 use crate::error::{Error, ProtocolError, Resource};
 use kafka_view::{ApiKey, Window, frame};
 
@@ -47,10 +47,10 @@ impl<'m> IncomingResponses<'m> {
     }
 
     /// The room for the next read. A reader that needs more than [`READ_AHEAD_LEN`] gets the rest in further reads.
-    pub fn space(&mut self) -> &mut [u8] {
+    pub fn receive_space(&mut self) -> &mut [u8] {
         let limit = READ_AHEAD_LEN - self.buffered_len() % READ_AHEAD_LEN;
         let mut space = self.window.space();
-        take(&mut space, limit)
+        split_off_front(&mut space, limit)
     }
 
     pub fn on_received(&mut self, len: usize) {
@@ -65,24 +65,24 @@ impl<'m> IncomingResponses<'m> {
     }
 
     /// The number of unread bytes of the latest response, including those that have not arrived.
-    pub fn remaining_len(&self) -> usize {
+    pub fn unread_response_len(&self) -> usize {
         self.response_end.wrapping_sub(self.total_received).wrapping_add(self.buffered_len())
     }
 
     /// Whether the response is held up by its reader rather than by the broker: all of it has arrived, or the window is full.
     pub fn is_waiting_for_reader(&self) -> bool {
-        self.body_len.is_some() && self.buffered_len() >= self.remaining_len().min(self.window.capacity())
+        self.body_len.is_some() && self.buffered_len() >= self.unread_response_len().min(self.window.capacity())
     }
 
     /// Drops the bytes of the latest response that have arrived. Returns whether the whole response has been dropped.
     pub fn skip_body(&mut self) -> bool {
-        self.window.consume(self.remaining_len());
-        self.remaining_len() == 0
+        self.window.consume(self.unread_response_len());
+        self.unread_response_len() == 0
     }
 
     /// Ends a response that has been skipped.
     pub fn end_response(&mut self) {
-        debug_assert_eq!(self.remaining_len(), 0, "the response should have been skipped");
+        debug_assert_eq!(self.unread_response_len(), 0, "the response should have been skipped");
         self.body_len = None;
     }
 
@@ -97,7 +97,7 @@ impl<'m> IncomingResponses<'m> {
             }
             Ok(_) => Err(ProtocolError::Correlation.into()),
             Err(error) if error.is_incomplete() => {
-                Resource::Window.check(self.window.capacity(), self.buffered_len() + 1)
+                Resource::Window.check_capacity(self.window.capacity(), self.buffered_len() + 1)
             }
             Err(_) => Err(ProtocolError::Malformed(api).into()),
         }
@@ -106,7 +106,7 @@ impl<'m> IncomingResponses<'m> {
     /// The body of the response, once all of it is in the window.
     pub fn body(&self) -> Result<Option<&[u8]>, Error> {
         let Some(len) = self.body_len else { return Ok(None) };
-        Resource::Window.check(self.window.capacity(), len)?;
+        Resource::Window.check_capacity(self.window.capacity(), len)?;
         Ok(self.window.unread().get(..len))
     }
 }
@@ -126,7 +126,7 @@ mod tests {
         let mut incoming = IncomingResponses::new(&mut memory);
         receive(&mut incoming, &[0, 0, 0, 16, 0, 0, 0, 7, 1, 2]);
         incoming.read_header(ApiKey::METADATA, 4, 7).unwrap();
-        assert_eq!(incoming.body(), Err(Resource::Window.needs(12)));
+        assert_eq!(incoming.body(), Err(Resource::Window.too_small_error(12)));
         assert!(!incoming.skip_body());
         assert!(!incoming.is_waiting_for_reader());
         receive(&mut incoming, &[0; 10]);
@@ -140,7 +140,7 @@ mod tests {
         let mut incoming = IncomingResponses::new(&mut memory);
         incoming.on_received(100);
         let reads = [(); 4].map(|()| {
-            let len = incoming.space().len();
+            let len = incoming.receive_space().len();
             incoming.on_received(len);
             len
         });

@@ -50,7 +50,7 @@ impl Login {
     }
 
     /// Makes the next login start with the handshake.
-    pub fn skip_versions(&mut self) {
+    pub fn skip_api_versions(&mut self) {
         self.versions = NodeApiVersions::for_reauthentication();
     }
 
@@ -80,7 +80,8 @@ impl Login {
         match pipeline.login_progress() {
             LoginProgress::NoResponse | LoginProgress::ApiVersionsAnswered | LoginProgress::NothingToExplain => None,
             LoginProgress::Rejected => {
-                let version = self.versions.choose(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
+                let version =
+                    self.versions.highest_common_version(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
                 let response = decode_response::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
                 Some(LoginFailure::Rejected(response.error_message))
             }
@@ -105,7 +106,7 @@ impl Login {
             return Ok(());
         }
         while !self.versions.is_complete() {
-            if incoming.remaining_len() < API_VERSIONS_ROW_LEN {
+            if incoming.unread_response_len() < API_VERSIONS_ROW_LEN {
                 return Err(ProtocolError::Malformed(API).into());
             }
             let Some(row) = incoming.unread().first_chunk() else { return Ok(()) };
@@ -119,7 +120,7 @@ impl Login {
         finish_request(pipeline)?;
         match &pipeline.config().sasl {
             Some(sasl) => self.send_handshake(pipeline, sasl)?,
-            None => self.complete(pipeline, 0),
+            None => self.mark_connection_ready(pipeline, 0),
         }
         Ok(())
     }
@@ -137,11 +138,11 @@ impl Login {
     /// Reads the response to the handshake or to a SASL message, and sends the next message.
     fn authenticate(&mut self, pipeline: &mut RequestPipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
         const API: ApiKey = ApiKey::SASL_AUTHENTICATE;
-        let version = self.versions.choose(API, AUTHENTICATE_VERSIONS)?;
+        let version = self.versions.highest_common_version(API, AUTHENTICATE_VERSIONS)?;
         if matches!(pipeline.incoming.body(), Ok(None)) {
             return Ok(());
         }
-        check_error_code(pipeline)?;
+        check_sasl_error_code(pipeline)?;
 
         // The mechanism writes its message in place, so a token needs no second buffer.
         let encoded = pipeline.encode(&SaslAuthenticateRequest::default(), version);
@@ -161,18 +162,21 @@ impl Login {
         let lifetime_ms = response.session_lifetime_ms;
         finish_request(pipeline)?;
         if progress == SaslProgress::Done {
-            self.complete(pipeline, lifetime_ms);
+            self.mark_connection_ready(pipeline, lifetime_ms);
             return Ok(());
         }
-        let request = pipeline.buffer().get_mut(..request_len).ok_or(Resource::RequestBuffer.needs(request_len))?;
-        set_length_before(request, frame::PREFIX);
-        set_length_before(request, message_start);
+        let request = pipeline
+            .request_buffer()
+            .get_mut(..request_len)
+            .ok_or(Resource::RequestBuffer.too_small_error(request_len))?;
+        write_length_prefix(request, frame::PREFIX);
+        write_length_prefix(request, message_start);
         pipeline.set_phase(ConnectionPhase::Authenticating);
         pipeline.enqueue(API, version, 0, &Ok(request_len)).map(drop)
     }
 
     /// Makes the connection ready. A `lifetime_ms` of 0 means that the login does not expire.
-    fn complete(&self, pipeline: &mut RequestPipeline<'_>, lifetime_ms: i64) {
+    fn mark_connection_ready(&self, pipeline: &mut RequestPipeline<'_>, lifetime_ms: i64) {
         pipeline.set_phase(ConnectionPhase::Ready);
         pipeline.timers.on_logged_in(self.started_at, lifetime_ms, pipeline.config());
     }
@@ -187,10 +191,10 @@ fn finish_request(pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
 /// Checks the error code of a SaslHandshake or SaslAuthenticate response.
 ///
 /// Both responses start with the code, so it can be read even if the error message is larger than the window.
-fn check_error_code(pipeline: &RequestPipeline<'_>) -> Result<(), Error> {
+fn check_sasl_error_code(pipeline: &RequestPipeline<'_>) -> Result<(), Error> {
     let api = pipeline.in_flight().oldest().api;
     let code = match pipeline.incoming.unread().first_chunk() {
-        Some(bytes) if pipeline.incoming.remaining_len() >= 2 => ErrorCode(i16::from_be_bytes(*bytes)),
+        Some(bytes) if pipeline.incoming.unread_response_len() >= 2 => ErrorCode(i16::from_be_bytes(*bytes)),
         _ => return Err(ProtocolError::Malformed(api).into()),
     };
     match code {
@@ -203,7 +207,7 @@ fn check_error_code(pipeline: &RequestPipeline<'_>) -> Result<(), Error> {
 }
 
 /// Writes the length of `request[start..]` into the four bytes before `start`.
-fn set_length_before(request: &mut [u8], start: usize) {
+fn write_length_prefix(request: &mut [u8], start: usize) {
     let length = i32::try_from(request.len().saturating_sub(start)).unwrap_or(i32::MAX);
     copy(request.get_mut(start.wrapping_sub(4)..).unwrap_or_default(), &length.to_be_bytes());
 }

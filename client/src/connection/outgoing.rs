@@ -8,28 +8,28 @@ use kafka_view::{ApiKey, EncodeError};
 
 /// The position of records that are part of a request, and are sent without being copied.
 #[derive(Clone, Copy)]
-pub(crate) struct Splice {
+pub(crate) struct RecordsSplice {
     /// The number of encoded bytes between the previous splice and this one.
-    pub after: usize,
+    pub encoded_len_before: usize,
     /// The offset of the records in [`SplicedRecords::bytes`], as if its two slices were concatenated.
     pub start: usize,
     pub len: usize,
 }
 
-impl Splice {
-    pub const EMPTY: Self = Splice { after: 0, start: 0, len: 0 };
+impl RecordsSplice {
+    pub const EMPTY: Self = RecordsSplice { encoded_len_before: 0, start: 0, len: 0 };
 }
 
 /// The records of the latest request that had any: the memory that holds them, and their positions.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct SplicedRecords<'a> {
     pub bytes: [&'a [u8]; 2],
-    pub splices: &'a [Splice],
+    pub splices: &'a [RecordsSplice],
 }
 
 impl<'a> SplicedRecords<'a> {
     /// The bytes that a splice refers to.
-    pub fn records(&self, splice: &Splice) -> Option<&'a [u8]> {
+    pub fn records(&self, splice: &RecordsSplice) -> Option<&'a [u8]> {
         let [first, second] = self.bytes;
         let from_start = match splice.start.checked_sub(first.len()) {
             Some(start_in_second) => second.get(start_in_second..)?,
@@ -55,7 +55,7 @@ impl<'m> OutgoingRequest<'m> {
 
     /// The place for the next request.
     pub fn buffer(&mut self) -> &mut [u8] {
-        debug_assert!(self.is_empty(), "the previous request should have been written");
+        debug_assert!(self.is_fully_written(), "the previous request should have been written");
         self.buffer
     }
 
@@ -77,20 +77,20 @@ impl<'m> OutgoingRequest<'m> {
     }
 
     /// Whether no bytes are left to write.
-    pub fn is_empty(&self) -> bool {
+    pub fn is_fully_written(&self) -> bool {
         self.written == self.len
     }
 
-    pub fn advance(&mut self, len: usize) {
+    pub fn mark_written(&mut self, len: usize) {
         self.written += len.min(self.len - self.written);
     }
 
     pub fn has_unwritten_records(&self) -> bool {
-        self.has_splices && !self.is_empty()
+        self.has_splices && !self.is_fully_written()
     }
 
     /// The unwritten bytes, in pieces that are not empty.
-    pub fn pieces<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
+    pub fn unwritten_pieces<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
         let splices = if self.has_splices { payload.splices } else { &[] };
         let mut splices = splices.iter();
         let mut encoded = &*self.buffer;
@@ -104,7 +104,7 @@ impl<'m> OutgoingRequest<'m> {
                     Some(splice) => payload.records(splice)?,
                     None => {
                         pending_splice = splices.next().filter(|splice| splice.len > 0);
-                        let len = pending_splice.map_or(remaining_len, |splice| splice.after);
+                        let len = pending_splice.map_or(remaining_len, |splice| splice.encoded_len_before);
                         let (piece, rest) = encoded.split_at_checked(len)?;
                         encoded = rest;
                         piece
@@ -124,7 +124,7 @@ impl<'m> OutgoingRequest<'m> {
 
 /// Converts the error of a request that cannot be encoded.
 pub(super) fn encode_error(api: ApiKey, error: &EncodeError) -> Error {
-    error.needed().map_or(Invalid::Request(api).into(), |needed| Resource::RequestBuffer.needs(needed))
+    error.needed().map_or(Invalid::Request(api).into(), |needed| Resource::RequestBuffer.too_small_error(needed))
 }
 
 #[cfg(test)]
@@ -134,16 +134,19 @@ mod tests {
 
     #[test]
     fn records_are_spliced_in_wherever_a_write_stops() {
-        let splices = [Splice { after: 2, start: 4, len: 2 }, Splice { after: 1, start: 0, len: 3 }];
+        let splices = [
+            RecordsSplice { encoded_len_before: 2, start: 4, len: 2 },
+            RecordsSplice { encoded_len_before: 1, start: 0, len: 3 },
+        ];
         let payload = SplicedRecords { bytes: [b"XYZ-", b"VW"], splices: &splices };
         for written in 0..=10 {
             let mut buffer = *b"abcde...";
             let mut outgoing = OutgoingRequest::new(&mut buffer);
             outgoing.start(10);
             outgoing.enable_splices();
-            outgoing.advance(written);
-            assert_eq!(outgoing.pieces(payload).collect::<Vec<_>>().concat(), b"abVWcXYZde"[written..]);
-            assert!(outgoing.pieces(payload).all(|piece| !piece.is_empty()));
+            outgoing.mark_written(written);
+            assert_eq!(outgoing.unwritten_pieces(payload).collect::<Vec<_>>().concat(), b"abVWcXYZde"[written..]);
+            assert!(outgoing.unwritten_pieces(payload).all(|piece| !piece.is_empty()));
         }
     }
 }

@@ -6,9 +6,9 @@
 use super::in_flight::{InFlightEntry, InFlightRequests, MAX_IN_FLIGHT};
 use super::incoming::IncomingResponses;
 use super::login_failure::LoginProgress;
-use super::outgoing::{OutgoingRequest, Splice, SplicedRecords, encode_error};
+use super::outgoing::{OutgoingRequest, RecordsSplice, SplicedRecords, encode_error};
 use super::timers::ConnectionTimers;
-use crate::bytes::take;
+use crate::bytes::split_off_front;
 use crate::config::Config;
 use crate::error::{Error, NetworkError, ProtocolError};
 use crate::time::NEVER;
@@ -24,8 +24,8 @@ pub(super) struct RequestPipeline<'m> {
     login_progress: LoginProgress,
     /// Whether a request has ended or the connection has closed since the timers were checked. The client should then take
     /// another step at once.
-    needs_step: bool,
-    /// Whether the broker has answered a request after the login, since the last [`take_outcome`](Self::take_outcome).
+    needs_immediate_step: bool,
+    /// Whether the broker has answered a request after the login, since the last [`take_success_or_failure`](Self::take_success_or_failure).
     has_answered: bool,
     error: Option<Error>,
     outgoing: OutgoingRequest<'m>,
@@ -77,7 +77,7 @@ impl<'m> RequestPipeline<'m> {
             config: const { &Config::new("") },
             phase: ConnectionPhase::Closed,
             login_progress: LoginProgress::NoResponse,
-            needs_step: false,
+            needs_immediate_step: false,
             has_answered: false,
             error: None,
             outgoing: OutgoingRequest::new(&mut []),
@@ -89,7 +89,7 @@ impl<'m> RequestPipeline<'m> {
 
     pub fn set_up(&mut self, config: &'m Config<'m>, mut memory: &'m mut [u8]) {
         self.config = config;
-        self.outgoing = OutgoingRequest::new(take(&mut memory, config.request_buffer_len));
+        self.outgoing = OutgoingRequest::new(split_off_front(&mut memory, config.request_buffer_len));
         self.incoming = IncomingResponses::new(memory);
     }
 
@@ -134,7 +134,7 @@ impl<'m> RequestPipeline<'m> {
 
     /// Turns off the hints at TLS and SASL, for a socket that has already been in use. A close there says nothing about the
     /// listener's settings.
-    pub fn resume(&mut self) {
+    pub fn disable_login_hints(&mut self) {
         self.login_progress = LoginProgress::NothingToExplain;
     }
 
@@ -142,7 +142,7 @@ impl<'m> RequestPipeline<'m> {
     pub fn close(&mut self) {
         if self.is_open() {
             self.phase = ConnectionPhase::Closing;
-            self.needs_step = true;
+            self.needs_immediate_step = true;
             self.in_flight.clear();
             self.outgoing.clear();
         }
@@ -177,7 +177,7 @@ impl<'m> RequestPipeline<'m> {
     }
 
     /// Returns and clears what has happened since the last call: an error, or else `Ok` if the broker has answered a request.
-    pub fn take_outcome(&mut self) -> Option<Result<(), Error>> {
+    pub fn take_success_or_failure(&mut self) -> Option<Result<(), Error>> {
         let has_answered = core::mem::take(&mut self.has_answered);
         match self.error.take() {
             Some(error) => Some(Err(error)),
@@ -186,7 +186,7 @@ impl<'m> RequestPipeline<'m> {
     }
 
     /// Keeps the responses so far from counting as a successful outcome.
-    pub fn clear_answered(&mut self) {
+    pub fn clear_has_answered(&mut self) {
         self.has_answered = false;
     }
 
@@ -199,7 +199,7 @@ impl<'m> RequestPipeline<'m> {
     pub fn is_ready(&self) -> bool {
         self.phase == ConnectionPhase::Ready
             && self.in_flight.len() < MAX_IN_FLIGHT
-            && self.outgoing.is_empty()
+            && self.outgoing.is_fully_written()
             && self.timers.can_send()
     }
 
@@ -209,7 +209,7 @@ impl<'m> RequestPipeline<'m> {
         frame::encode_request(request, version, self.in_flight.next_id(), client_id, self.outgoing.buffer())
     }
 
-    pub fn buffer(&mut self) -> &mut [u8] {
+    pub fn request_buffer(&mut self) -> &mut [u8] {
         self.outgoing.buffer()
     }
 
@@ -233,7 +233,7 @@ impl<'m> RequestPipeline<'m> {
             self.restart_timeout();
         }
         if wait_ms > 0 {
-            self.timers.start_long_poll(wait_ms.min(self.config.backoff_ms));
+            self.timers.set_min_poll_interval(wait_ms.min(self.config.backoff_ms));
         }
         if self.phase == ConnectionPhase::Ready {
             self.timers.restart_idle_timer(wait_ms.saturating_add(self.config.max_idle_ms));
@@ -242,12 +242,12 @@ impl<'m> RequestPipeline<'m> {
     }
 
     /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
-    /// in each [`Splice::after`].
+    /// in each [`Splice::encoded_len_before`].
     pub fn send_spliced<R: Request>(
         &mut self,
         request: &R,
         version: i16,
-        splices: &mut [Splice],
+        splices: &mut [RecordsSplice],
         wait_ms: u32,
     ) -> Result<i32, Error> {
         let encoded = self.encode_without_records(request, version, splices);
@@ -261,21 +261,21 @@ impl<'m> RequestPipeline<'m> {
         &mut self,
         request: &impl Request,
         version: i16,
-        splices: &mut [Splice],
+        splices: &mut [RecordsSplice],
     ) -> Result<usize, EncodeError> {
         let id = self.in_flight.next_id();
         let client_id = Some(self.config.client_id.into());
         let mut pieces = frame::request_pieces(request, version, id, client_id, self.outgoing.buffer())?;
         let frame_len = pieces.left();
         for splice in splices {
-            splice.after = pieces.first().len();
-            pieces.advance(splice.after + splice.len);
+            splice.encoded_len_before = pieces.first().len();
+            pieces.advance(splice.encoded_len_before + splice.len);
         }
         Ok(frame_len)
     }
 
     pub fn is_writing(&self) -> bool {
-        !self.outgoing.is_empty()
+        !self.outgoing.is_fully_written()
     }
 
     pub fn is_writing_records(&self) -> bool {
@@ -283,11 +283,11 @@ impl<'m> RequestPipeline<'m> {
     }
 
     pub fn output<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
-        self.outgoing.pieces(payload)
+        self.outgoing.unwritten_pieces(payload)
     }
 
     pub fn on_written(&mut self, len: usize) {
-        self.outgoing.advance(len);
+        self.outgoing.mark_written(len);
         // Writes also succeed on a dead connection, so writing a later request must not extend the timeout of the oldest one.
         if len > 0 && self.in_flight.len() == 1 {
             self.timers.on_bytes_moved();
@@ -318,7 +318,7 @@ impl<'m> RequestPipeline<'m> {
     }
 
     /// The body of a response, once all of it has arrived.
-    pub fn body(&self, id: i32) -> Result<Option<&[u8]>, Error> {
+    pub fn complete_response_body(&self, id: i32) -> Result<Option<&[u8]>, Error> {
         match self.status(id) {
             Status::Pending => Ok(None),
             Status::Arriving { .. } => self.incoming.body(),
@@ -384,7 +384,7 @@ impl<'m> RequestPipeline<'m> {
         self.in_flight.pop();
         self.login_progress.on_response();
         self.has_answered |= self.phase == ConnectionPhase::Ready;
-        self.needs_step = true;
+        self.needs_immediate_step = true;
         self.restart_timeout();
     }
 
@@ -420,16 +420,16 @@ impl<'m> RequestPipeline<'m> {
             debug!("closing an idle connection");
             self.close();
         }
-        self.needs_step = false;
+        self.needs_immediate_step = false;
     }
 
     /// When the connection next has something to do.
     pub fn deadline(&self) -> u64 {
-        if self.needs_step {
+        if self.needs_immediate_step {
             self.timers.now()
         } else if self.is_open() {
             let timer_at = if self.is_idle() { self.timers.idle_deadline() } else { self.timers.timeout_at() };
-            self.timers.or_end_of_throttling(timer_at)
+            self.timers.cap_at_throttle_end(timer_at)
         } else {
             NEVER
         }
@@ -437,7 +437,7 @@ impl<'m> RequestPipeline<'m> {
 }
 
 /// Starts to read a response in chunks. As in Kafka, bytes after the message are ignored: finishing the request skips them.
-pub(crate) fn response_events<M: WithLifetime>(len: usize, version: i16) -> Option<ChunkedEvents<M>> {
+pub(crate) fn chunked_response_decoder<M: WithLifetime>(len: usize, version: i16) -> Option<ChunkedEvents<M>> {
     ChunkedEvents::new(len, version).ok().map(ChunkedEvents::allow_trailing_bytes)
 }
 

@@ -2,7 +2,7 @@
 
 use super::login::Login;
 use super::login_failure::LoginFailure;
-use super::outgoing::{Splice, SplicedRecords};
+use super::outgoing::{RecordsSplice, SplicedRecords};
 use super::pipeline::{ConnectionPhase, RequestPipeline, Status, decode_response};
 use crate::config::Config;
 use crate::error::{Error, Invalid};
@@ -25,7 +25,7 @@ pub struct Connection<'m> {
     /// The number of times that the connection has been opened. It wraps.
     generation: u32,
     /// Whether the latest long poll has come back without records.
-    was_poll_empty: bool,
+    was_long_poll_empty: bool,
 }
 
 impl<'m> Connection<'m> {
@@ -38,7 +38,7 @@ impl<'m> Connection<'m> {
     ///
     /// A setting is invalid, or the memory is too small.
     pub fn new(config: &'m Config<'m>, memory: &'m mut [u8], entropy: [u8; 32]) -> Result<Self, Error> {
-        config.check(1, memory.len())?;
+        config.validate_and_count_servers(1, memory.len())?;
         let mut connection = Self::unused();
         connection.set_up(config, memory, entropy.first_chunk().copied().unwrap_or_default());
         connection.open();
@@ -49,7 +49,7 @@ impl<'m> Connection<'m> {
     pub fn open(&mut self) {
         if self.is_closed() {
             self.generation = self.generation.wrapping_add(1);
-            self.was_poll_empty = false;
+            self.was_long_poll_empty = false;
             self.login.restart();
             self.pipeline.open();
         }
@@ -61,8 +61,8 @@ impl<'m> Connection<'m> {
     /// not learn the broker's versions, and is of no use for other requests.
     pub fn resume(&mut self) {
         if self.phase() == ConnectionPhase::Connecting && self.config().sasl.is_some() {
-            self.login.skip_versions();
-            self.pipeline.resume();
+            self.login.skip_api_versions();
+            self.pipeline.disable_login_hints();
         }
     }
 
@@ -148,7 +148,7 @@ impl<'m> Connection<'m> {
     ///
     /// The request is lost, or the response is malformed or larger than the [window](Self::window).
     pub fn response<R: Request>(&self, id: i32) -> Result<Option<R::Response<'_>>, Error> {
-        let Some(body) = self.pipeline.body(id)? else { return Ok(None) };
+        let Some(body) = self.pipeline.complete_response_body(id)? else { return Ok(None) };
         let version = self.pipeline.in_flight().oldest().version;
         decode_response::<R>(body, version).map(Some)
     }
@@ -174,7 +174,12 @@ impl<'m> Connection<'m> {
 impl<'m> Connection<'m> {
     /// A closed connection without memory.
     pub(crate) fn unused() -> Self {
-        Connection { pipeline: RequestPipeline::unused(), login: Login::new(), generation: 0, was_poll_empty: false }
+        Connection {
+            pipeline: RequestPipeline::unused(),
+            login: Login::new(),
+            generation: 0,
+            was_long_poll_empty: false,
+        }
     }
 
     /// Gives an unused connection its settings, its buffers, and the seed for its SCRAM nonces.
@@ -184,7 +189,7 @@ impl<'m> Connection<'m> {
     }
 
     /// Moves on to the next response, continues the login or a re-authentication, and checks the timers.
-    pub(crate) fn update(&mut self, now: u64) {
+    pub(crate) fn advance_login_and_timers(&mut self, now: u64) {
         self.pipeline.timers.set_now(now);
         self.pipeline.advance_to_next_response();
         match self.login.advance(&mut self.pipeline) {
@@ -236,7 +241,7 @@ impl<'m> Connection<'m> {
 
     /// The bytes of the current response that have not been read.
     pub(crate) fn unread_response_len(&self) -> usize {
-        self.pipeline.incoming.remaining_len()
+        self.pipeline.incoming.unread_response_len()
     }
 
     /// The number of requests in flight.
@@ -256,16 +261,16 @@ impl<'m> Connection<'m> {
 
     /// The highest of `ours` that the broker supports.
     pub(crate) fn choose_version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
-        self.login.versions().choose(api, ours)
+        self.login.versions().highest_common_version(api, ours)
     }
 
     /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
-    /// in each [`Splice::after`].
+    /// in each [`Splice::encoded_len_before`].
     pub(crate) fn send_spliced(
         &mut self,
         request: &impl Request,
         version: i16,
-        splices: &mut [Splice],
+        splices: &mut [RecordsSplice],
         wait_ms: u32,
     ) -> Result<i32, Error> {
         self.check_ready()?;
@@ -293,27 +298,27 @@ impl<'m> Connection<'m> {
     }
 
     /// Returns and clears what has happened since the last call: an error, or else `Ok` if the broker has answered a request.
-    pub(crate) fn take_outcome(&mut self) -> Option<Result<(), Error>> {
-        self.pipeline.take_outcome()
+    pub(crate) fn take_success_or_failure(&mut self) -> Option<Result<(), Error>> {
+        self.pipeline.take_success_or_failure()
     }
 
     /// Keeps the responses so far from counting as a successful [outcome](Self::take_outcome).
-    pub(crate) fn clear_answered(&mut self) {
-        self.pipeline.clear_answered();
+    pub(crate) fn clear_has_answered(&mut self) {
+        self.pipeline.clear_has_answered();
     }
 
     /// Records whether a long poll has returned records. If it came back early and empty, the connection pauses, so that the
     /// next poll cannot start a busy loop.
     pub(crate) fn on_long_poll_response(&mut self, has_records: bool) {
-        self.was_poll_empty = !has_records;
+        self.was_long_poll_empty = !has_records;
         if !has_records {
             self.pipeline.timers.pause_after_empty_poll();
         }
     }
 
     /// Whether the latest long poll has come back without records.
-    pub(crate) fn was_poll_empty(&self) -> bool {
-        self.was_poll_empty
+    pub(crate) fn was_long_poll_empty(&self) -> bool {
+        self.was_long_poll_empty
     }
 
     /// Keeps the connection from closing as idle before `time`. The next request restarts the idle timer as usual.
@@ -325,11 +330,11 @@ impl<'m> Connection<'m> {
 /// For [`Socket`](crate::Socket).
 impl Connection<'_> {
     pub(crate) fn queue_connect(&mut self) {
-        self.pipeline.timers.queue_connect();
+        self.pipeline.timers.suspend_connect_timeout();
     }
 
     pub(crate) fn start_connect(&mut self, now: u64) {
-        self.pipeline.timers.start_connect(now, self.config().connect_timeout_ms);
+        self.pipeline.timers.start_connect_timeout(now, self.config().connect_timeout_ms);
     }
 
     pub(crate) fn connected(&mut self) {
@@ -347,7 +352,7 @@ impl Connection<'_> {
     }
 
     pub(crate) fn input(&mut self) -> &mut [u8] {
-        if self.phase() > ConnectionPhase::Connecting { self.pipeline.incoming.space() } else { &mut [] }
+        if self.phase() > ConnectionPhase::Connecting { self.pipeline.incoming.receive_space() } else { &mut [] }
     }
 
     pub(crate) fn received(&mut self, len: usize) {
@@ -376,8 +381,8 @@ impl Connection<'_> {
     }
 
     /// Whether [`response`](Self::response) would return a response or an error, rather than `None`.
-    pub(crate) fn has_result(&self, id: i32) -> bool {
-        !matches!(self.pipeline.body(id), Ok(None))
+    pub(crate) fn is_response_complete_or_failed(&self, id: i32) -> bool {
+        !matches!(self.pipeline.complete_response_body(id), Ok(None))
     }
 
     /// Whether more of a response has to arrive, and the window has room for more.
@@ -387,7 +392,7 @@ impl Connection<'_> {
 
     /// Decodes the response, and obeys its throttle time.
     pub(crate) fn decode_response_and_throttle<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
-        let body = self.pipeline.body(id)?.unwrap_or_default();
+        let body = self.pipeline.complete_response_body(id)?.unwrap_or_default();
         let version = self.pipeline.in_flight().oldest().version;
         let throttle_time_ms = find_throttle_time_ms::<R>(body, version).unwrap_or(0);
         self.throttle(throttle_time_ms);

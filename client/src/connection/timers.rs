@@ -62,14 +62,14 @@ impl ConnectionTimers {
 
     /// Suspends the timeout while the connect waits for its turn. If the connect had already started and was canceled, its
     /// timeout keeps running.
-    pub fn queue_connect(&mut self) {
+    pub fn suspend_connect_timeout(&mut self) {
         if self.timeout_state == TimeoutState::RestartPending {
             self.timeout_state = TimeoutState::ConnectQueued;
         }
     }
 
     /// Starts the timeout, if the connect was queued.
-    pub fn start_connect(&mut self, now: u64, timeout_ms: u32) {
+    pub fn start_connect_timeout(&mut self, now: u64, timeout_ms: u32) {
         if self.timeout_state == TimeoutState::ConnectQueued {
             self.timeout_state = TimeoutState::RestartPending;
             self.now = now;
@@ -120,7 +120,7 @@ impl ConnectionTimers {
     }
 
     /// Records the start of a long poll. If the poll returns no records, the next request has to wait until `min_ms` from now.
-    pub fn start_long_poll(&mut self, min_ms: u32) {
+    pub fn set_min_poll_interval(&mut self, min_ms: u32) {
         self.next_poll_at = self.now + u64::from(min_ms);
     }
 
@@ -176,7 +176,7 @@ impl ConnectionTimers {
     }
 
     /// The earlier of `deadline` and the end of the current throttling, if there is any.
-    pub fn or_end_of_throttling(&self, deadline: u64) -> u64 {
+    pub fn cap_at_throttle_end(&self, deadline: u64) -> u64 {
         if self.throttled_until > self.now { deadline.min(self.throttled_until) } else { deadline }
     }
 }
@@ -209,12 +209,12 @@ mod tests {
         let mut timers = ConnectionTimers::NEW;
         timers.on_open();
         timers.restart_timeout(100);
-        timers.queue_connect();
+        timers.suspend_connect_timeout();
         timers.set_now(5000);
         assert!(!timers.take_bytes_moved() && !timers.has_timed_out());
         for now in [5000, 5050] {
-            timers.queue_connect();
-            timers.start_connect(now, 100);
+            timers.suspend_connect_timeout();
+            timers.start_connect_timeout(now, 100);
             timers.take_bytes_moved();
             assert_eq!(timers.timeout_at(), 5100);
         }
@@ -226,7 +226,7 @@ mod tests {
         timers.throttle(500);
         timers.restart_timeout(100);
         assert!(!timers.can_send());
-        assert_eq!(timers.or_end_of_throttling(timers.idle_deadline()), 500);
+        assert_eq!(timers.cap_at_throttle_end(timers.idle_deadline()), 500);
         assert_eq!(timers.timeout_at(), 600);
         timers.set_now(500);
         assert!(timers.can_send());

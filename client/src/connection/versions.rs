@@ -58,7 +58,7 @@ impl NodeApiVersions {
     }
 
     /// The highest of `ours` that the broker supports.
-    pub fn choose(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
+    pub fn highest_common_version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
         let theirs = self.get(api);
         let version = *ours.end().min(theirs.end());
         if version >= *ours.start().max(theirs.start()) { Ok(version) } else { Err(Error::Unsupported(api)) }
@@ -102,7 +102,7 @@ mod tests {
         }
         assert!(versions.is_complete());
         let unsupported = Err(Error::Unsupported(ApiKey::FETCH));
-        let chosen = [0..=13, 12..=20, 0..=3, 18..=19].map(|ours| versions.choose(ApiKey::FETCH, ours));
+        let chosen = [0..=13, 12..=20, 0..=3, 18..=19].map(|ours| versions.highest_common_version(ApiKey::FETCH, ours));
         assert_eq!(chosen, [Ok(13), Ok(17), unsupported, unsupported]);
         assert!(versions.get(ApiKey::PRODUCE).is_empty());
     }

@@ -52,18 +52,18 @@ impl<'m> AssignedTopics<'m> {
     }
 
     /// Assigns all partitions of a topic. Those that are already assigned are discovered again.
-    pub fn assign_whole(&mut self, topic: TopicSlot, start: Start) {
+    pub fn assign_whole_topic(&mut self, topic: TopicSlot, start: Start) {
         self.topics[topic].whole = Some(WholeTopicAssignment { start, assigned_count: 0, is_commit_waiting: false });
     }
 
     /// Stops assigning the new partitions of a topic.
-    pub fn unassign_whole(&mut self, topic: TopicSlot) {
+    pub fn unassign_whole_topic(&mut self, topic: TopicSlot) {
         self.topics[topic].whole = None;
     }
 
     /// Tells the `TopicCache` whether all or only selected partitions of a topic are in use, and retires the topic if nothing of
     /// it is assigned.
-    pub fn update_coverage(&mut self, topics: &mut TopicCache<'_>, slot: TopicSlot) {
+    pub fn update_scope_or_retire(&mut self, topics: &mut TopicCache<'_>, slot: TopicSlot) {
         let topic = &mut self.topics[slot];
         let coverage = if topic.whole.is_some() { PartitionScope::All } else { PartitionScope::Selected };
         topics.retire_if_unused(slot, coverage);
@@ -96,7 +96,7 @@ impl<'m> AssignedTopics<'m> {
     }
 
     /// Whether a whole topic has yet to get its first partitions.
-    pub fn expects_partitions(&self) -> bool {
+    pub fn is_awaiting_first_partitions(&self) -> bool {
         self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.assigned_count == 0))
     }
 
@@ -116,7 +116,7 @@ impl<'m> AssignedTopics<'m> {
     }
 
     /// Stores a topic's ID from the metadata. Returns whether the ID shows that the topic has been recreated.
-    pub fn update_id(&mut self, topic: TopicSlot, new: Uuid) -> bool {
+    pub fn update_id_and_detect_recreation(&mut self, topic: TopicSlot, new: Uuid) -> bool {
         let old = core::mem::replace(&mut self.topics[topic].id, new);
         old != new && old != Uuid::ZERO && new != Uuid::ZERO
     }
@@ -130,7 +130,8 @@ mod tests {
     fn only_a_change_between_known_ids_shows_a_new_topic() {
         let mut rows = [AssignedTopic::NEW];
         let mut assignment = AssignedTopics::new(Table::new(&mut rows).unwrap());
-        let changes = [1, 1, 2, 0, 3].map(|byte| assignment.update_id(TopicSlot::FIRST, Uuid([byte; 16])));
+        let changes =
+            [1, 1, 2, 0, 3].map(|byte| assignment.update_id_and_detect_recreation(TopicSlot::FIRST, Uuid([byte; 16])));
         assert_eq!(changes, [false, false, true, false, false]);
     }
 
@@ -138,10 +139,10 @@ mod tests {
     fn a_commit_waits_only_for_a_topic_without_partitions() {
         let mut rows = [AssignedTopic::NEW];
         let mut assignment = AssignedTopics::new(Table::new(&mut rows).unwrap());
-        assignment.assign_whole(TopicSlot::FIRST, Start::Latest);
+        assignment.assign_whole_topic(TopicSlot::FIRST, Start::Latest);
         assignment.delay_commit_for_starts(|start| start == Start::Latest);
-        assert!(assignment.expects_partitions() && assignment.is_commit_waiting());
-        assignment.unassign_whole(TopicSlot::FIRST);
-        assert!(!assignment.expects_partitions() && !assignment.is_commit_waiting());
+        assert!(assignment.is_awaiting_first_partitions() && assignment.is_commit_waiting());
+        assignment.unassign_whole_topic(TopicSlot::FIRST);
+        assert!(!assignment.is_awaiting_first_partitions() && !assignment.is_commit_waiting());
     }
 }

@@ -1,6 +1,6 @@
 //! The settings of a partition consumer.
 
-use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
+use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_MAX_WAIT_MS};
 use crate::config::Config;
 use crate::fetched::{BatchMode, DEFAULT_WINDOW_LEN};
 
@@ -54,7 +54,7 @@ impl<'a> ConsumerConfig<'a> {
             reset: Reset::Earliest,
             report_resets: true,
             read_committed: false,
-            max_wait_ms: DEFAULT_WAIT_MS,
+            max_wait_ms: DEFAULT_MAX_WAIT_MS,
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             min_bytes: 1,
             max_bytes: 50 << 20,
@@ -106,7 +106,7 @@ pub enum Reset {
 
 impl Reset {
     /// Where the policy continues, or `None` if it does not reset.
-    pub(super) const fn start(self) -> Option<Start> {
+    pub(super) const fn start_after_reset(self) -> Option<Start> {
         match self {
             Reset::Earliest => Some(Start::Earliest),
             Reset::Latest => Some(Start::Latest),

@@ -4,12 +4,12 @@
 //! [`PartitionReadiness`] of each due partition decides whether it stays due, is *blocked* until a request ends, or is idle.
 //! Marking a partition as due or blocked without need is harmless, and costs only one visit.
 
-use crate::slot::{PartitionSlot, ReadySet};
+use crate::slot::{PartitionSlot, ReadyPartitionSet};
 
 /// The partitions that each step visits, and the partitions that become due when a request ends.
 pub(super) struct DuePartitions<'m> {
-    due: ReadySet<'m>,
-    blocked: ReadySet<'m>,
+    due: ReadyPartitionSet<'m>,
+    blocked: ReadyPartitionSet<'m>,
 }
 
 /// When a partition next needs attention.
@@ -24,7 +24,7 @@ pub(super) enum PartitionReadiness {
 }
 
 impl<'m> DuePartitions<'m> {
-    pub fn new(due: ReadySet<'m>, blocked: ReadySet<'m>) -> Self {
+    pub fn new(due: ReadyPartitionSet<'m>, blocked: ReadyPartitionSet<'m>) -> Self {
         DuePartitions { due, blocked }
     }
 
@@ -48,7 +48,7 @@ impl<'m> DuePartitions<'m> {
     }
 
     /// Makes all blocked partitions due.
-    pub fn on_request_ended(&mut self) {
+    pub fn make_blocked_partitions_due(&mut self) {
         while let Some(slot) = self.blocked.pop() {
             self.insert(slot);
         }
@@ -70,13 +70,13 @@ impl<'m> DuePartitions<'m> {
 /// An iterator over the due partitions that borrows nothing, so that the body of a loop can change the consumer.
 ///
 /// It also visits the partitions that become due during the loop.
-pub(super) struct DueIter {
+pub(super) struct DuePartitionIter {
     previous: Option<PartitionSlot>,
 }
 
-impl DueIter {
+impl DuePartitionIter {
     pub fn new() -> Self {
-        DueIter { previous: None }
+        DuePartitionIter { previous: None }
     }
 
     pub fn next(&mut self, partitions: &DuePartitions<'_>) -> Option<PartitionSlot> {
@@ -92,7 +92,7 @@ impl DueIter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::slot::{ReadyLink, Slot, Table};
+    use crate::slot::{PartitionQueueLink, Slot, Table};
     use std::vec::Vec;
 
     fn indexes(slots: impl Iterator<Item = PartitionSlot>) -> Vec<usize> {
@@ -101,11 +101,11 @@ mod tests {
 
     #[test]
     fn a_blocked_partition_becomes_due_when_a_request_ends() {
-        let mut due_links = [ReadyLink::NONE; 3];
-        let mut blocked_links = [ReadyLink::NONE; 3];
+        let mut due_links = [PartitionQueueLink::NONE; 3];
+        let mut blocked_links = [PartitionQueueLink::NONE; 3];
         let mut partitions = DuePartitions::new(
-            ReadySet::new(Table::new(&mut due_links).unwrap()),
-            ReadySet::new(Table::new(&mut blocked_links).unwrap()),
+            ReadyPartitionSet::new(Table::new(&mut due_links).unwrap()),
+            ReadyPartitionSet::new(Table::new(&mut blocked_links).unwrap()),
         );
         for index in 0..3 {
             partitions.insert(Slot::at(index));
@@ -118,7 +118,7 @@ mod tests {
         }
         assert_eq!(indexes(partitions.iter()), [2]);
 
-        partitions.on_request_ended();
+        partitions.make_blocked_partitions_due();
         assert_eq!(indexes(partitions.iter()), [2, 0]);
     }
 }

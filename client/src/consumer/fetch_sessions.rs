@@ -19,13 +19,13 @@ use kafka_view::ApiKey;
 const FIRST_VERSION_WITH_SESSIONS: i16 = 7;
 
 /// How long to open no new sessions after a sign that they would not last. Each session occupies a slot in the broker's cache.
-const SUSPENSION_MS: u32 = 10_000;
+const SESSION_SUSPENSION_MS: u32 = 10_000;
 
 /// The fetch session of each socket, and what the brokers have cached for each partition.
 pub(super) struct FetchSessions<'m> {
     /// The latest session of each socket. A closed session stays, so that its successor can evict it from the broker's cache.
     sessions: Table<'m, SocketSlot, Option<FetchSession>>,
-    partitions: Table<'m, PartitionSlot, Option<CachedPartition>>,
+    partitions: Table<'m, PartitionSlot, Option<FetchSessionPartition>>,
     /// No session is opened before this time.
     suspended_until: u64,
 }
@@ -33,7 +33,7 @@ pub(super) struct FetchSessions<'m> {
 /// The session with one leader, on one connection.
 #[derive(Clone, Copy)]
 pub(super) struct FetchSession {
-    node: i32,
+    leader_id: i32,
     /// A session could outlast its connection, but a lost request would leave its epoch unknown.
     connection_generation: u32,
     /// All requests of a session use one version of Fetch, so that they identify topics in the same way.
@@ -41,7 +41,7 @@ pub(super) struct FetchSession {
     /// The broker's ID for this session. Until the first response, it is the ID of the session to replace, or 0.
     id: i32,
     /// The session ID in the response that is being read.
-    response_id: Option<i32>,
+    response_session_id: Option<i32>,
     state: FetchSessionState,
 }
 
@@ -59,7 +59,7 @@ enum FetchSessionState {
 
 /// What the broker was last told about a partition in a session.
 #[derive(Clone, Copy)]
-struct CachedPartition {
+struct FetchSessionPartition {
     socket: SocketSlot,
     leader_epoch: i32,
     fetch_offset: i64,
@@ -90,13 +90,13 @@ impl FetchSessions<'_> {
         let version = connection
             .choose_version(ApiKey::FETCH, FIRST_VERSION_WITH_SESSIONS..=max_fetch_version(selection))
             .ok()?;
-        let previous = self.sessions[socket].filter(|previous| previous.node == node);
+        let previous = self.sessions[socket].filter(|previous| previous.leader_id == node);
         let session = FetchSession {
-            node,
+            leader_id: node,
             connection_generation: connection.generation(),
             version,
             id: previous.map_or(0, |previous| previous.id),
-            response_id: None,
+            response_session_id: None,
             state: FetchSessionState::Open { next_epoch: 0 },
         };
         self.sessions[socket] = Some(session);
@@ -108,7 +108,7 @@ impl FetchSessions<'_> {
         let Some(session) = &mut self.sessions[socket] else { return };
         session.state = FetchSessionState::Closed;
         for slot in brokers.topics.partition_slots() {
-            if self.socket_of(slot) == Some(socket) {
+            if self.session_socket_of(slot) == Some(socket) {
                 self.partitions[slot] = None;
                 due.insert(slot);
             }
@@ -117,31 +117,36 @@ impl FetchSessions<'_> {
     }
 
     /// Opens no session for a while. The open sessions continue.
-    pub fn suspend(&mut self, context: &Context<'_>) {
-        self.suspended_until = context.time_after_ms(SUSPENSION_MS);
+    pub fn suspend_new_sessions(&mut self, context: &Context<'_>) {
+        self.suspended_until = context.time_after_ms(SESSION_SUSPENSION_MS);
     }
 
     // Partitions
 
     /// The socket whose session contains the partition.
-    pub fn socket_of(&self, slot: PartitionSlot) -> Option<SocketSlot> {
+    pub fn session_socket_of(&self, slot: PartitionSlot) -> Option<SocketSlot> {
         self.partitions[slot].map(|cached| cached.socket)
     }
 
     /// Whether a session fetches the right records for the partition, even if the next request does not list it.
-    pub fn is_up_to_date(&self, slot: PartitionSlot, cursor: &FetchCursor, now: u64) -> bool {
+    pub fn is_partition_up_to_date(&self, slot: PartitionSlot, cursor: &FetchCursor, now: u64) -> bool {
         let has_position = self.partitions[slot].is_some_and(|cached| cached.fetch_offset == cursor.position().offset);
-        has_position && cursor.change() == CursorChange::None && cursor.can_fetch(now)
+        has_position && cursor.change_since_request() == CursorChange::None && cursor.can_fetch(now)
     }
 
     /// Invalidates the session of a partition that has been removed or recreated, or has a new leader or leader epoch.
-    pub fn check_partition(&mut self, topics: &TopicCache<'_>, slot: PartitionSlot, cursor: &FetchCursor) {
+    pub fn invalidate_if_partition_changed(
+        &mut self,
+        topics: &TopicCache<'_>,
+        slot: PartitionSlot,
+        cursor: &FetchCursor,
+    ) {
         let Some(cached) = self.partitions[slot] else { return };
         let Some(session) = &mut self.sessions[cached.socket] else { return };
-        let has_same_leader = topics
-            .partition(slot)
-            .is_some_and(|metadata| metadata.leader == session.node && metadata.leader_epoch == cached.leader_epoch);
-        if !has_same_leader || cursor.change() == CursorChange::Replaced {
+        let has_same_leader = topics.partition(slot).is_some_and(|metadata| {
+            metadata.leader == session.leader_id && metadata.leader_epoch == cached.leader_epoch
+        });
+        if !has_same_leader || cursor.change_since_request() == CursorChange::Replaced {
             session.invalidate();
             self.partitions[slot] = None;
         }
@@ -160,10 +165,10 @@ impl FetchSessions<'_> {
     ) {
         for &slot in selection.slots() {
             let cursor = &mut cursors[slot];
-            cursor.clear_change();
+            cursor.clear_change_since_request();
             let leader_epoch = topics[slot].leader_epoch;
             self.partitions[slot] =
-                Some(CachedPartition { socket, leader_epoch, fetch_offset: cursor.position().offset });
+                Some(FetchSessionPartition { socket, leader_epoch, fetch_offset: cursor.position().offset });
         }
         if let Some(forgotten) = fields.forgotten {
             for &slot in forgotten.slots() {
@@ -175,7 +180,7 @@ impl FetchSessions<'_> {
     /// Records that the response on `socket` belongs to the session `id`.
     pub fn on_session_id(&mut self, socket: SocketSlot, id: i32) {
         if let Some(session) = &mut self.sessions[socket] {
-            session.response_id = Some(id);
+            session.response_session_id = Some(id);
         }
     }
 
@@ -189,8 +194,9 @@ impl FetchSessions<'_> {
         end_offset: Option<i64>,
         now: u64,
     ) {
-        let slot = slot.filter(|slot| self.socket_of(*slot) == Some(socket));
-        let Some(session) = self.sessions[socket].as_mut().filter(|session| session.response_id.is_some()) else {
+        let slot = slot.filter(|slot| self.session_socket_of(*slot) == Some(socket));
+        let Some(session) = self.sessions[socket].as_mut().filter(|session| session.response_session_id.is_some())
+        else {
             return;
         };
         let Some(slot) = slot else {
@@ -199,7 +205,7 @@ impl FetchSessions<'_> {
             return;
         };
         let cursor = &mut cursors[slot];
-        if self.is_up_to_date(slot, cursor, now) {
+        if self.is_partition_up_to_date(slot, cursor, now) {
             cursor.await_response_on(socket);
         } else if let Some(end_offset @ 0..) = end_offset {
             cursor.set_end_offset(end_offset);
@@ -209,7 +215,7 @@ impl FetchSessions<'_> {
     /// Advances the session epoch. The session ends if the request has failed, or the response was not part of the session.
     pub fn on_request_ended(&mut self, socket: SocketSlot, result: Result<(), Error>) {
         let Some(session) = &mut self.sessions[socket] else { return };
-        let response_id = session.response_id.take();
+        let response_id = session.response_session_id.take();
         match (result, session.state, response_id) {
             (Ok(()), FetchSessionState::Open { next_epoch: epoch }, Some(id)) if epoch == 0 || id == session.id => {
                 session.id = id;
@@ -222,8 +228,8 @@ impl FetchSessions<'_> {
 
 impl FetchSession {
     /// The leader.
-    pub fn node(&self) -> i32 {
-        self.node
+    pub fn leader_id(&self) -> i32 {
+        self.leader_id
     }
 
     /// Whether another request can be sent in the session.
@@ -258,7 +264,7 @@ impl FetchSession {
 /// The memory of [`FetchSessions`].
 pub(super) struct FetchSessionStorage<const SOCKETS: usize, const PARTITIONS: usize> {
     sessions: TableStorage<Option<FetchSession>, SOCKETS>,
-    partitions: TableStorage<Option<CachedPartition>, PARTITIONS>,
+    partitions: TableStorage<Option<FetchSessionPartition>, PARTITIONS>,
 }
 
 impl<const SOCKETS: usize, const PARTITIONS: usize> FetchSessionStorage<SOCKETS, PARTITIONS> {

@@ -6,7 +6,7 @@
 mod fetch;
 mod list_offsets;
 
-use super::due::{DueIter, PartitionReadiness};
+use super::due::{DuePartitionIter, PartitionReadiness};
 use super::fetch_sessions::{FetchSession, FetchSessions};
 use super::positions::Positions;
 use crate::cluster::{Brokers, ConnectionKind, SentRequest, TopicCache};
@@ -22,7 +22,7 @@ pub(super) struct LeaderRequests<'m> {
     /// waited to come first in a request.
     fetch_turn: u32,
     /// The aborted transactions of the partition that is being read.
-    aborted: AbortedTransactions,
+    aborted_transactions: AbortedTransactions,
     /// A microcontroller has too few partitions to profit from sessions.
     sessions: HostOnly<FetchSessions<'m>>,
     /// On a microcontroller, the small record buffer already keeps responses small.
@@ -57,37 +57,43 @@ impl<'m> LeaderRequests<'m> {
         LeaderRequests {
             in_flight,
             fetch_turn: 0,
-            aborted: AbortedTransactions::new(-1),
+            aborted_transactions: AbortedTransactions::new(-1),
             sessions: HostOnly::from_option(|| sessions),
             link_sizer: HostOnly::new(|| LinkFetchSizer::NEW),
         }
     }
 
     /// Whether the socket has a request to a leader in flight.
-    pub fn is_busy(&self, socket: SocketSlot) -> bool {
+    pub fn has_request_in_flight(&self, socket: SocketSlot) -> bool {
         self.in_flight[socket].is_some()
     }
 
     /// The request that a partition is ready for.
-    pub fn next_request(&self, positions: &Positions<'_>, slot: PartitionSlot, now: u64) -> Option<LeaderApi> {
+    pub fn next_request_api(&self, positions: &Positions<'_>, slot: PartitionSlot, now: u64) -> Option<LeaderApi> {
         let partition = &positions.partitions[slot];
         let cursor = &positions.fetcher.cursors[slot];
         if partition.next_offset_lookup().is_some() {
             return cursor.can_send_request(now).then_some(LeaderApi::ListOffsets);
         }
-        let is_in_session = self.sessions.get().is_some_and(|sessions| sessions.is_up_to_date(slot, cursor, now));
+        let is_in_session =
+            self.sessions.get().is_some_and(|sessions| sessions.is_partition_up_to_date(slot, cursor, now));
         (partition.is_fetchable() && cursor.can_fetch(now) && !is_in_session).then_some(LeaderApi::Fetch)
     }
 
     /// Sends the requests that the partitions are ready for. Fetch requests are sent only if `wants_records` is true.
-    pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
+    pub fn send_ready_requests(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        wants_records: bool,
+    ) {
         // An idle poll would delay the query, because a partition gets no ListOffsets while its Fetch is in flight.
-        if positions.has_query() {
+        if positions.has_offsets_query() {
             for socket in brokers.sockets.slots() {
                 brokers.sockets.interrupt_idle_poll(socket);
             }
         }
-        self.update_due_partitions(brokers, positions);
+        self.reclassify_due_partitions(brokers, positions);
         self.close_broken_sessions(brokers, positions);
         self.send_to_all_leaders(brokers, positions, LeaderApi::ListOffsets, RequestTrigger::AnyPartition);
         if !wants_records {
@@ -106,7 +112,7 @@ impl<'m> LeaderRequests<'m> {
     /// Reads what has arrived of the Fetch or ListOffsets response on a socket.
     ///
     /// `on_lookup_failed` gets each error of ListOffsets that is not transient.
-    pub fn receive(
+    pub fn read_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         positions: &mut Positions<'_>,
@@ -132,27 +138,32 @@ impl<'m> LeaderRequests<'m> {
     }
 
     /// Classifies each due partition again, so that later steps leave out those that are blocked or idle.
-    fn update_due_partitions(&mut self, brokers: &Brokers<'_>, positions: &mut Positions<'_>) {
+    fn reclassify_due_partitions(&mut self, brokers: &Brokers<'_>, positions: &mut Positions<'_>) {
         for _ in 0..positions.due.iter().count() {
             let Some(slot) = positions.due.pop() else { break };
             if let Some(sessions) = self.sessions.get_mut() {
-                sessions.check_partition(&brokers.topics, slot, &positions.fetcher.cursors[slot]);
+                sessions.invalidate_if_partition_changed(&brokers.topics, slot, &positions.fetcher.cursors[slot]);
             }
-            let readiness = self.readiness(brokers, positions, slot);
+            let readiness = self.partition_readiness(brokers, positions, slot);
             positions.due.reinsert(slot, readiness);
         }
     }
 
-    fn readiness(&self, brokers: &Brokers<'_>, positions: &Positions<'_>, slot: PartitionSlot) -> PartitionReadiness {
+    fn partition_readiness(
+        &self,
+        brokers: &Brokers<'_>,
+        positions: &Positions<'_>,
+        slot: PartitionSlot,
+    ) -> PartitionReadiness {
         let now = brokers.context.now();
         let cursor = &positions.fetcher.cursors[slot];
-        if !positions.needs_only_leader(slot, now) {
+        if !positions.waits_only_for_leader(slot, now) {
             return PartitionReadiness::Due;
         }
         if cursor.is_awaiting_response() {
             return PartitionReadiness::Blocked;
         }
-        let needed_socket = if self.next_request(positions, slot, now).is_some() {
+        let needed_socket = if self.next_request_api(positions, slot, now).is_some() {
             brokers.sockets.find_open_to_node(brokers.topics[slot].leader, ConnectionKind::Data)
         } else if let Some(socket) = self.outdated_session_socket(positions, slot, now) {
             Some(socket) // the session has to forget the partition
@@ -160,15 +171,18 @@ impl<'m> LeaderRequests<'m> {
             return PartitionReadiness::Idle;
         };
         // If the socket is busy with an idle poll, the partition stays due, so that it can interrupt the poll instead of waiting.
-        let is_blocked =
-            needed_socket.is_some_and(|socket| self.is_busy(socket) && !brokers.sockets[socket].has_idle_poll());
+        let is_blocked = needed_socket.is_some_and(|socket| {
+            self.has_request_in_flight(socket) && !brokers.sockets[socket].has_idle_poll_in_flight()
+        });
         if is_blocked { PartitionReadiness::Blocked } else { PartitionReadiness::Due }
     }
 
     /// The socket whose session contains the partition, if that session would fetch records that the partition cannot use.
     fn outdated_session_socket(&self, positions: &Positions<'_>, slot: PartitionSlot, now: u64) -> Option<SocketSlot> {
         let sessions = self.sessions.get()?;
-        sessions.socket_of(slot).filter(|_| !sessions.is_up_to_date(slot, &positions.fetcher.cursors[slot], now))
+        sessions
+            .session_socket_of(slot)
+            .filter(|_| !sessions.is_partition_up_to_date(slot, &positions.fetcher.cursors[slot], now))
     }
 
     /// Closes the sessions that cannot continue.
@@ -178,7 +192,7 @@ impl<'m> LeaderRequests<'m> {
             // A draining socket is about to connect to another broker. So there are more brokers than sockets, and a new session
             // would soon lose its connection.
             if brokers.sockets[socket].is_draining() {
-                sessions.suspend(&brokers.context);
+                sessions.suspend_new_sessions(&brokers.context);
             }
             let is_broken =
                 sessions.session(socket).is_some_and(|session| !session.can_continue(&brokers.sockets, socket));
@@ -203,10 +217,10 @@ impl<'m> LeaderRequests<'m> {
         api: LeaderApi,
         trigger: RequestTrigger,
     ) {
-        let mut due = DueIter::new();
+        let mut due = DuePartitionIter::new();
         while let Some(slot) = due.next(&positions.due) {
             let is_trigger = trigger == RequestTrigger::AnyPartition || !positions.fetcher.cursors[slot].is_at_end();
-            if is_trigger && self.next_request(positions, slot, brokers.context.now()) == Some(api) {
+            if is_trigger && self.next_request_api(positions, slot, brokers.context.now()) == Some(api) {
                 self.send_to_leader_of(brokers, positions, slot, api);
             }
         }
@@ -226,7 +240,7 @@ impl<'m> LeaderRequests<'m> {
         let leader = brokers.topics[slot].leader;
         let now = brokers.context.now();
         let Some(socket) = brokers.socket_to(leader, ConnectionKind::Data) else { return };
-        if self.is_busy(socket) {
+        if self.has_request_in_flight(socket) {
             return;
         }
         if api == LeaderApi::Fetch && self.session(socket).is_some() {
@@ -234,9 +248,10 @@ impl<'m> LeaderRequests<'m> {
             return;
         }
         let topics = &brokers.topics;
-        let partition_len: &dyn Fn(_) -> _ = &|slot| self.len_in_request(topics, positions, slot, leader, api, now);
-        let first = self.longest_waiting(positions, partition_len).unwrap_or(slot);
-        let selection = PartitionSelection::new(topics, first, positions.fetcher.topics_budget(), partition_len);
+        let partition_len: &dyn Fn(_) -> _ =
+            &|slot| self.partition_len_in_request(topics, positions, slot, leader, api, now);
+        let first = self.longest_waiting_partition(positions, partition_len).unwrap_or(slot);
+        let selection = PartitionSelection::new(topics, first, positions.fetcher.topics_byte_budget(), partition_len);
         self.in_flight[socket] = match api {
             LeaderApi::Fetch => self.send_full_fetch(brokers, positions, socket, leader, &selection),
             LeaderApi::ListOffsets => list_offsets::send(brokers, positions, socket, &selection)
@@ -245,7 +260,7 @@ impl<'m> LeaderRequests<'m> {
     }
 
     /// The bytes that a partition occupies in a request to `leader`, or 0 if the partition does not belong in that request.
-    fn len_in_request(
+    fn partition_len_in_request(
         &self,
         topics: &TopicCache<'_>,
         positions: &Positions<'_>,
@@ -254,7 +269,7 @@ impl<'m> LeaderRequests<'m> {
         api: LeaderApi,
         now: u64,
     ) -> usize {
-        let belongs = self.next_request(positions, slot, now) == Some(api) && topics[slot].leader == leader;
+        let belongs = self.next_request_api(positions, slot, now) == Some(api) && topics[slot].leader == leader;
         if belongs { FETCH_PARTITION_LEN } else { 0 }
     }
 
@@ -262,7 +277,7 @@ impl<'m> LeaderRequests<'m> {
     ///
     /// A broker exceeds the limits of a Fetch only for the first partition with records (KIP-74). So the partitions take
     /// turns at the front, and none with a large batch starves.
-    fn longest_waiting(
+    fn longest_waiting_partition(
         &self,
         positions: &Positions<'_>,
         partition_len: &dyn Fn(PartitionSlot) -> usize,

@@ -32,7 +32,7 @@ impl<'m> Consumer<'m> {
     // Partitions
 
     /// Reads a partition from `start` on, and drops what has been fetched for it.
-    pub(crate) fn start_at(&mut self, slot: PartitionSlot, start: Start) -> Result<(), Error> {
+    pub(crate) fn start_partition_at(&mut self, slot: PartitionSlot, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         self.positions.restart(slot, start);
         self.discard_position_error(slot);
@@ -50,7 +50,7 @@ impl<'m> Consumer<'m> {
 
     /// Drops the position and the unsent commit of a partition. The partition keeps its slot.
     pub(crate) fn clear_partition(&mut self, slot: PartitionSlot) {
-        self.offsets.remove(slot);
+        self.offsets.remove_partition(slot);
         self.positions.remove(slot);
         self.discard_position_error(slot);
     }
@@ -62,7 +62,7 @@ impl<'m> Consumer<'m> {
 
     // Records
 
-    pub(crate) fn has_record(&mut self) -> bool {
+    pub(crate) fn has_buffered_record(&mut self) -> bool {
         self.positions.next_record_slot().is_some()
     }
 
@@ -79,7 +79,7 @@ impl<'m> Consumer<'m> {
 
     /// Ready if there is an error to report, whether or not records are buffered.
     pub(crate) fn poll_error(&mut self) -> Poll<()> {
-        if self.has_record() {
+        if self.has_buffered_record() {
             self.positions.fetcher.next_error.poll(&mut self.cluster.brokers.context)
         } else {
             self.positions.poll_error(&mut self.cluster.brokers)
@@ -111,7 +111,7 @@ impl<'m> Consumer<'m> {
     pub(crate) fn is_blocked_by_leader_request(&self, socket: Option<SocketSlot>) -> bool {
         let sockets = &self.cluster.brokers.sockets;
         match socket {
-            Some(socket) => self.leaders.is_busy(socket),
+            Some(socket) => self.leaders.has_request_in_flight(socket),
             None => {
                 sockets.len() == sockets.max_sockets() && !sockets.iter().any(|pooled| pooled.connection.is_closed())
             }

@@ -8,13 +8,13 @@ use super::leaders::{LeaderRequest, LeaderRequests};
 use super::partition::AssignedPartition;
 use super::positions::Positions;
 use crate::cluster::{self, Cluster};
-use crate::coordination::{GroupOffset, GroupOffsetManager};
+use crate::coordination::{GroupOffsetManager, PartitionCommitState};
 use crate::error::Error;
 use crate::fetched::{ConsumerBufferLayout, FetchCursor, Fetcher, HeapDecompressor};
 #[cfg(feature = "alloc")]
 use crate::limits;
 use crate::platform::HostOnly;
-use crate::slot::{ReadyLink, ReadySet, TableStorage};
+use crate::slot::{PartitionQueueLink, ReadyPartitionSet, TableStorage};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
@@ -31,9 +31,9 @@ pub struct Memory<
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: TableStorage<FetchCursor, PARTITIONS>,
     partitions: TableStorage<AssignedPartition, PARTITIONS>,
-    due: TableStorage<ReadyLink, PARTITIONS>,
-    blocked: TableStorage<ReadyLink, PARTITIONS>,
-    offsets: TableStorage<GroupOffset, PARTITIONS>,
+    due: TableStorage<PartitionQueueLink, PARTITIONS>,
+    blocked: TableStorage<PartitionQueueLink, PARTITIONS>,
+    offsets: TableStorage<PartitionCommitState, PARTITIONS>,
     topics: TableStorage<AssignedTopic, TOPICS>,
     requests: TableStorage<Option<LeaderRequest>, SOCKETS>,
     fetch_sessions: HostOnly<FetchSessionStorage<SOCKETS, PARTITIONS>>,
@@ -47,9 +47,9 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(FetchCursor::NEW),
             partitions: TableStorage::filled(AssignedPartition::VACANT),
-            due: TableStorage::filled(ReadyLink::NONE),
-            blocked: TableStorage::filled(ReadyLink::NONE),
-            offsets: TableStorage::filled(GroupOffset::NEW),
+            due: TableStorage::filled(PartitionQueueLink::NONE),
+            blocked: TableStorage::filled(PartitionQueueLink::NONE),
+            offsets: TableStorage::filled(PartitionCommitState::NEW),
             topics: TableStorage::filled(AssignedTopic::NEW),
             requests: TableStorage::filled(None),
             fetch_sessions: HostOnly::new(FetchSessionStorage::new),
@@ -76,9 +76,9 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, || AssignedPartition::VACANT);
-        memory.due.reserve(limits::PARTITIONS, || ReadyLink::NONE);
-        memory.blocked.reserve(limits::PARTITIONS, || ReadyLink::NONE);
-        memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
+        memory.due.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
+        memory.blocked.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
+        memory.offsets.reserve(limits::PARTITIONS, || PartitionCommitState::NEW);
         memory.topics.reserve(limits::TOPICS, || AssignedTopic::NEW);
         memory.requests.reserve(limits::SOCKETS, || None);
         if let Some(fetch_sessions) = memory.fetch_sessions.get_mut() {
@@ -105,11 +105,11 @@ pub(super) struct ConsumerParts<'m> {
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.cluster.offer_sockets(sockets)
+        self.cluster.set_network_socket_count(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
-    pub(super) fn divide(
+    pub(super) fn divide_into_parts(
         &'m mut self,
         config: &'m ConsumerConfig<'m>,
         entropy: [u8; 32],
@@ -129,8 +129,8 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             self.heap_decompressor.decompressor(),
         );
         let due = DuePartitions::new(
-            ReadySet::new(self.due.table(invalid_slot)?),
-            ReadySet::new(self.blocked.table(invalid_slot)?),
+            ReadyPartitionSet::new(self.due.table(invalid_slot)?),
+            ReadyPartitionSet::new(self.blocked.table(invalid_slot)?),
         );
         let fetch_sessions = self.fetch_sessions.get_mut().map(|storage| storage.sessions(invalid_slot)).transpose()?;
         Ok(ConsumerParts {

@@ -15,12 +15,12 @@ pub(super) struct AssignedPartition {
     pub last_fetch_turn: u32,
     is_paused: bool,
     /// Whether the partition is paused, and its end offset has not been looked up since.
-    is_end_stale: bool,
+    is_end_offset_stale: bool,
     /// Whether the partition was assigned individually, which overrides the start of its whole topic.
     pub is_assigned_individually: bool,
-    query: PendingQuery,
+    query: PendingOffsetsQuery,
     /// What the latest ListOffsets request asked for.
-    requested_offset: LookupTarget,
+    requested_lookup_target: ListOffsetsTarget,
 }
 
 /// Whether a partition has a position, and which.
@@ -37,7 +37,7 @@ pub(super) enum PositionState {
 
 /// What the application's query of offsets still lacks for a partition.
 #[derive(Clone, Copy)]
-struct PendingQuery {
+struct PendingOffsetsQuery {
     needs_committed: bool,
     /// The end offset is looked up after the committed offset, so that the lag is never too small.
     needs_end: bool,
@@ -45,7 +45,7 @@ struct PendingQuery {
 
 /// Which offset of a partition ListOffsets looks up.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum LookupTarget {
+pub(super) enum ListOffsetsTarget {
     /// The offset at which reading starts.
     Start,
     /// The end offset, for the application's query.
@@ -54,17 +54,17 @@ pub(super) enum LookupTarget {
 
 /// A lookup with ListOffsets.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct OffsetLookup {
-    target: LookupTarget,
+pub(super) struct ListOffsetsLookup {
+    target: ListOffsetsTarget,
     /// The timestamp in the request, which may be `EARLIEST` or `LATEST`.
     timestamp: i64,
 }
 
-impl OffsetLookup {
-    const END: Self = OffsetLookup { target: LookupTarget::End, timestamp: LATEST };
+impl ListOffsetsLookup {
+    const END: Self = ListOffsetsLookup { target: ListOffsetsTarget::End, timestamp: LATEST };
 
     const fn start_at(timestamp: i64) -> Self {
-        OffsetLookup { target: LookupTarget::Start, timestamp }
+        ListOffsetsLookup { target: ListOffsetsTarget::Start, timestamp }
     }
 }
 
@@ -74,10 +74,10 @@ impl AssignedPartition {
         min_leader_epoch: -1,
         last_fetch_turn: 0,
         is_paused: false,
-        is_end_stale: false,
+        is_end_offset_stale: false,
         is_assigned_individually: false,
-        query: PendingQuery { needs_committed: false, needs_end: false },
-        requested_offset: LookupTarget::End,
+        query: PendingOffsetsQuery { needs_committed: false, needs_end: false },
+        requested_lookup_target: ListOffsetsTarget::End,
     };
 
     // The position
@@ -137,16 +137,16 @@ impl AssignedPartition {
 
     pub fn pause(&mut self) {
         self.is_paused = true;
-        self.is_end_stale = true;
+        self.is_end_offset_stale = true;
     }
 
     pub fn resume(&mut self) {
         self.is_paused = false;
-        self.is_end_stale = false;
+        self.is_end_offset_stale = false;
     }
 
-    pub fn is_end_stale(&self) -> bool {
-        self.is_end_stale
+    pub fn is_end_offset_stale(&self) -> bool {
+        self.is_end_offset_stale
     }
 
     // The leader epoch of a committed offset
@@ -167,8 +167,8 @@ impl AssignedPartition {
     // The application's query
 
     /// Adds the partition to the query. A consumer without a group has no committed offset to look up.
-    pub fn start_query(&mut self, has_group: bool) {
-        self.query = PendingQuery { needs_committed: has_group, needs_end: true };
+    pub fn join_offsets_query(&mut self, has_group: bool) {
+        self.query = PendingOffsetsQuery { needs_committed: has_group, needs_end: true };
     }
 
     /// Whether the query still lacks an offset of the partition.
@@ -177,7 +177,7 @@ impl AssignedPartition {
     }
 
     /// Whether the query still lacks the partition's committed offset.
-    pub fn is_committed_queried(&self) -> bool {
+    pub fn query_needs_committed_offset(&self) -> bool {
         self.query.needs_committed && self.is_assigned()
     }
 
@@ -186,44 +186,44 @@ impl AssignedPartition {
     }
 
     /// Ends the query's wait for the committed offset. Returns whether the query was waiting for it.
-    pub fn finish_committed_query(&mut self) -> bool {
+    pub fn finish_committed_offset_query(&mut self) -> bool {
         core::mem::take(&mut self.query.needs_committed)
     }
 
     /// Ends the query's wait for the end offset. Returns whether the query was waiting for it.
-    pub fn finish_end_query(&mut self) -> bool {
+    pub fn finish_end_offset_query(&mut self) -> bool {
         core::mem::take(&mut self.query.needs_end)
     }
 
     /// Records that ListOffsets has returned the end offset.
-    pub fn on_end_listed(&mut self) {
+    pub fn on_end_offset_listed(&mut self) {
         self.query.needs_end = false;
-        self.is_end_stale = false;
+        self.is_end_offset_stale = false;
     }
 
     // ListOffsets
 
     /// The lookup that the partition needs next, if any.
-    pub fn next_offset_lookup(&self) -> Option<OffsetLookup> {
+    pub fn next_offset_lookup(&self) -> Option<ListOffsetsLookup> {
         match self.state {
-            PositionState::AwaitingLookup(Start::Earliest) => Some(OffsetLookup::start_at(EARLIEST)),
-            PositionState::AwaitingLookup(Start::Latest) => Some(OffsetLookup::start_at(LATEST)),
-            PositionState::AwaitingLookup(Start::Timestamp(timestamp)) => Some(OffsetLookup::start_at(timestamp)),
+            PositionState::AwaitingLookup(Start::Earliest) => Some(ListOffsetsLookup::start_at(EARLIEST)),
+            PositionState::AwaitingLookup(Start::Latest) => Some(ListOffsetsLookup::start_at(LATEST)),
+            PositionState::AwaitingLookup(Start::Timestamp(timestamp)) => Some(ListOffsetsLookup::start_at(timestamp)),
             PositionState::Unassigned => None,
-            _ => (self.query.needs_end && !self.query.needs_committed).then_some(OffsetLookup::END),
+            _ => (self.query.needs_end && !self.query.needs_committed).then_some(ListOffsetsLookup::END),
         }
     }
 
     /// Remembers what the next lookup asks for, and returns the timestamp for the request.
     pub fn start_offset_lookup(&mut self) -> i64 {
         debug_assert!(self.next_offset_lookup().is_some(), "only partitions that need ListOffsets should be selected");
-        let lookup = self.next_offset_lookup().unwrap_or(OffsetLookup::END);
-        self.requested_offset = lookup.target;
+        let lookup = self.next_offset_lookup().unwrap_or(ListOffsetsLookup::END);
+        self.requested_lookup_target = lookup.target;
         lookup.timestamp
     }
 
-    pub fn requested_offset(&self) -> LookupTarget {
-        self.requested_offset
+    pub fn requested_lookup_target(&self) -> ListOffsetsTarget {
+        self.requested_lookup_target
     }
 }
 
@@ -251,24 +251,24 @@ mod tests {
     #[test]
     fn a_start_is_listed_first_and_the_end_after_the_committed_offset() {
         let mut partition = starting_at(Start::Timestamp(7));
-        partition.start_query(true);
-        assert_eq!(partition.next_offset_lookup(), Some(OffsetLookup::start_at(7)));
+        partition.join_offsets_query(true);
+        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::start_at(7)));
         partition.set_position(FetchPosition::at(1));
         assert_eq!(partition.next_offset_lookup(), None);
-        assert!(partition.finish_committed_query());
-        assert!(!partition.finish_committed_query());
-        assert_eq!(partition.next_offset_lookup(), Some(OffsetLookup::END));
-        assert!(partition.finish_end_query());
+        assert!(partition.finish_committed_offset_query());
+        assert!(!partition.finish_committed_offset_query());
+        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::END));
+        assert!(partition.finish_end_offset_query());
         assert!(!partition.is_query_pending());
     }
 
     #[test]
     fn a_query_waits_in_a_vacant_slot() {
         let mut partition = AssignedPartition::VACANT;
-        partition.start_query(true);
+        partition.join_offsets_query(true);
         assert!(!partition.is_query_pending());
         partition.restart(Start::Committed);
-        assert!(partition.is_committed_queried());
+        assert!(partition.query_needs_committed_offset());
     }
 
     #[test]

@@ -42,7 +42,7 @@ pub(super) struct Positions<'m> {
     config: &'m ConsumerConfig<'m>,
     pub partitions: Table<'m, PartitionSlot, AssignedPartition>,
     /// The result so far of the application's query of offsets, if one is in progress.
-    query: Option<Result<(), Error>>,
+    offsets_query: Option<Result<(), Error>>,
     /// The deadline for committing reset positions, after which the resets are reported anyway. It is 0 once the commits have
     /// ended.
     pub report_resets_at: u64,
@@ -60,7 +60,7 @@ impl<'m> Positions<'m> {
         due: DuePartitions<'m>,
     ) -> Self {
         fetcher.batch_mode = config.batch_mode;
-        Positions { config, partitions, query: None, report_resets_at: 0, fetcher, due, topics_revision: None }
+        Positions { config, partitions, offsets_query: None, report_resets_at: 0, fetcher, due, topics_revision: None }
     }
 
     pub fn config(&self) -> &'m ConsumerConfig<'m> {
@@ -71,7 +71,7 @@ impl<'m> Positions<'m> {
 
     /// Starts a step. Returns whether the topics may have changed since the previous step, which makes all partitions due.
     pub fn begin_step(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> bool {
-        self.fetcher.next_error.check_topics(brokers, assigned_by);
+        self.fetcher.next_error.report_missing_topics(brokers, assigned_by);
         let revision = Some(brokers.topics.revision());
         let has_changed = revision != self.topics_revision;
         if has_changed {
@@ -82,26 +82,26 @@ impl<'m> Positions<'m> {
         }
         for slot in self.due.iter() {
             // Polling the timer schedules another step for the end of the backoff.
-            let _ = brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.until());
+            let _ = brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.ends_at());
         }
         has_changed
     }
 
     /// Handles the end of a request to a leader: blocked partitions become due, and those that got no answer back off.
     pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
-        self.due.on_request_ended();
+        self.due.make_blocked_partitions_due();
         self.fetcher.on_request_ended(brokers, request, self.due.iter());
     }
 
     /// Whether only a request to its leader can move a partition forward. Such a partition has no buffered records, no error and
     /// no backoff, and does not wait for the coordinator.
-    pub fn needs_only_leader(&self, slot: PartitionSlot, now: u64) -> bool {
+    pub fn waits_only_for_leader(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
         let cursor = &self.fetcher.cursors[slot];
         let is_caught_up = partition.position().is_none_or(|position| position == cursor.position());
         let has_error = cursor.has_error() || partition.should_report_recreation();
-        let needs_coordinator = partition.is_committed_queried() || partition.is_awaiting_committed_start();
-        is_caught_up && !has_error && !needs_coordinator && cursor.backoff.until() <= now
+        let needs_coordinator = partition.query_needs_committed_offset() || partition.is_awaiting_committed_start();
+        is_caught_up && !has_error && !needs_coordinator && cursor.backoff.ends_at() <= now
     }
 
     // Moving positions
@@ -123,7 +123,7 @@ impl<'m> Positions<'m> {
 
     pub fn remove(&mut self, slot: PartitionSlot) {
         self.partitions[slot] = AssignedPartition::VACANT;
-        self.fetcher.remove(slot);
+        self.fetcher.remove_partition(slot);
         self.due.insert(slot);
     }
 
@@ -193,7 +193,7 @@ impl<'m> Positions<'m> {
     ///
     /// With streamed batches, it is `None` after a reset until the application has received the reset's error. Otherwise the
     /// application could see a position beyond a streamed batch, and wrongly conclude that the batch's checksum has matched.
-    pub fn visible_offset(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> Option<i64> {
+    pub fn visible_position_offset(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> Option<i64> {
         let has_unreported_reset = self.fetcher.cursors[slot].unreported_reset().is_some()
             || (self.config.reset != Reset::Fail && self.fetcher.next_error.is_out_of_range(topics, slot));
         if has_unreported_reset && self.config.batch_mode.is_streamed() {
@@ -216,7 +216,7 @@ impl<'m> Positions<'m> {
     /// Whether to commit an offset again that the group already has, which keeps the offset from expiring.
     ///
     /// With streamed batches, unchanged offsets are left out, because their commit would interrupt the transfer of a batch.
-    pub fn should_repeat_commits(&self) -> bool {
+    pub fn should_commit_unchanged_offsets(&self) -> bool {
         !self.config.batch_mode.is_streamed()
     }
 }
@@ -233,8 +233,8 @@ mod tests {
     fn with_positions(reset: Reset, test: impl FnOnce(&mut Positions<'_>, &mut Brokers<'_>, PartitionSlot)) {
         let config = ConsumerConfig { reset, ..ConsumerConfig::new("bootstrap") };
         let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 1000)]);
-        let ConsumerParts { mut cluster, mut positions, .. } = memory.divide(&config, [0; 32]).unwrap();
-        let topic = cluster.brokers.topics.add("t", PartitionScope::Selected).unwrap();
+        let ConsumerParts { mut cluster, mut positions, .. } = memory.divide_into_parts(&config, [0; 32]).unwrap();
+        let topic = cluster.brokers.topics.find_or_add_topic("t", PartitionScope::Selected).unwrap();
         let slot = cluster.brokers.topics.add_partition(topic, 0).unwrap();
         positions.restart(slot, Start::Offset(10));
         test(&mut positions, &mut cluster.brokers, slot);
@@ -273,7 +273,7 @@ mod tests {
                 positions.on_committed_offset(
                     &mut brokers.context,
                     slot,
-                    Ok(CommittedOffsetLookup { position: FetchPosition::at(offset), is_stale }),
+                    Ok(CommittedOffsetLookup { position: FetchPosition::at(offset), has_pending_commit: is_stale }),
                 );
                 assert_eq!(*positions.partitions[slot].state(), state);
             });

@@ -5,7 +5,7 @@
 //! past the records that the log still has.
 
 use super::config::Reset;
-use super::due::DueIter;
+use super::due::DuePartitionIter;
 use super::positions::Positions;
 use crate::cluster::Brokers;
 use crate::coordination::GroupOffsetManager;
@@ -16,7 +16,7 @@ use core::task::Poll;
 /// Starts a commit for each unreported reset that needs one, and lets the resets be reported once all commits have ended.
 ///
 /// All resets wait for the last commit, so that an application that exits on the first error has to restart only once.
-pub(super) fn advance_commits(
+pub(super) fn commit_reset_positions(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
     offsets: &mut GroupOffsetManager<'_>,
@@ -25,9 +25,9 @@ pub(super) fn advance_commits(
         return;
     }
     let mut is_pending = false;
-    let mut due = DueIter::new();
+    let mut due = DuePartitionIter::new();
     while let Some(slot) = due.next(&positions.due) {
-        is_pending |= poll_commit(brokers, positions, offsets, slot).is_pending();
+        is_pending |= poll_reset_commit(brokers, positions, offsets, slot).is_pending();
     }
     if !is_pending {
         positions.report_resets_at = 0;
@@ -38,7 +38,7 @@ pub(super) fn advance_commits(
 ///
 /// Pending while the new position is being looked up, or a commit of the partition is in progress. A refused commit is not
 /// repeated.
-fn poll_commit(
+fn poll_reset_commit(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
     offsets: &mut GroupOffsetManager<'_>,
@@ -68,7 +68,7 @@ fn poll_commit(
         return Poll::Ready(());
     }
     *is_commit_started = true;
-    offsets.commit_reset(slot, position);
+    offsets.commit_reset_position(slot, position);
     brokers.context.wake_now();
     Poll::Pending
 }

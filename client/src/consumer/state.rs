@@ -47,7 +47,8 @@ impl<'m> Consumer<'m> {
         if config.group.is_some_and(str::is_empty) {
             return Err(Invalid::Group.into());
         }
-        let ConsumerParts { cluster, assignment, positions, leaders, offsets } = memory.divide(config, entropy)?;
+        let ConsumerParts { cluster, assignment, positions, leaders, offsets } =
+            memory.divide_into_parts(config, entropy)?;
         Ok(Consumer { wants_records: false, has_new_start: false, assignment, offsets, cluster, positions, leaders })
     }
 
@@ -93,15 +94,15 @@ impl Consumer<'_> {
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
-        let topic = topics.add(topic, PartitionScope::Selected)?;
+        let topic = topics.find_or_add_topic(topic, PartitionScope::Selected)?;
         let slot = topics.add_partition(topic, partition);
         // If there was no room for the partition, this retires a topic that was added only for it.
-        self.assignment.update_coverage(topics, topic);
+        self.assignment.update_scope_or_retire(topics, topic);
         let slot = slot?;
         self.positions.restart(slot, start);
         self.positions.partitions[slot].is_assigned_individually = true;
         self.positions.discard_position_error(topics, topic, Some(partition));
-        self.offsets.set_awaiting_start(slot, false);
+        self.offsets.set_awaiting_start_offset(slot, false);
         self.has_new_start = true;
         Ok(())
     }
@@ -115,13 +116,13 @@ impl Consumer<'_> {
     pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
-        let topic = topics.add(topic, PartitionScope::All)?;
+        let topic = topics.find_or_add_topic(topic, PartitionScope::All)?;
         self.positions.discard_position_error(topics, topic, None);
         for (slot, _) in topics.partitions().filter(|(_, metadata)| metadata.topic == topic) {
             self.positions.partitions[slot].is_assigned_individually = false;
         }
-        self.assignment.assign_whole(topic, start);
-        self.assignment.update_coverage(topics, topic);
+        self.assignment.assign_whole_topic(topic, start);
+        self.assignment.update_scope_or_retire(topics, topic);
         self.has_new_start = true;
         self.assign_discovered_partitions();
         Ok(())
@@ -134,7 +135,7 @@ impl Consumer<'_> {
     /// The partition is not among the [`partitions`](Self::partitions).
     pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         let slot = self.find_partition(topic, partition)?;
-        self.remove(slot);
+        self.remove_partition(slot);
         Ok(())
     }
 
@@ -142,13 +143,13 @@ impl Consumer<'_> {
     /// memory.
     pub fn unassign_all(&mut self, topic: &str) {
         let Some(topic) = self.topics().find_by_name(topic.as_bytes()) else { return };
-        self.assignment.unassign_whole(topic);
+        self.assignment.unassign_whole_topic(topic);
         for slot in self.topics().partition_slots() {
             if self.topics().partition(slot).is_some_and(|metadata| metadata.topic == topic) {
-                self.remove(slot);
+                self.remove_partition(slot);
             }
         }
-        self.assignment.update_coverage(&mut self.cluster.brokers.topics, topic);
+        self.assignment.update_scope_or_retire(&mut self.cluster.brokers.topics, topic);
     }
 
     /// Stops reading a partition. It keeps its position.
@@ -187,14 +188,14 @@ impl Consumer<'_> {
         topic.and_then(|topic| self.topics().find_partition(topic, partition)).ok_or(Invalid::Unassigned.into())
     }
 
-    fn remove(&mut self, slot: PartitionSlot) {
+    fn remove_partition(&mut self, slot: PartitionSlot) {
         let topics = &mut self.cluster.brokers.topics;
         let metadata = topics[slot];
         topics.remove_partition(slot);
-        self.offsets.remove(slot);
+        self.offsets.remove_partition(slot);
         self.positions.remove(slot);
         self.positions.discard_position_error(topics, metadata.topic, Some(metadata.index));
-        self.assignment.update_coverage(topics, metadata.topic);
+        self.assignment.update_scope_or_retire(topics, metadata.topic);
     }
 
     /// Assigns the partitions that have newly appeared in the metadata of the topics from `assign_all`.
@@ -202,9 +203,9 @@ impl Consumer<'_> {
         let brokers = &mut self.cluster.brokers;
         let result = self.assignment.discover_partitions(&mut brokers.topics, |partition| {
             if !self.positions.partitions[partition.slot].is_assigned_individually {
-                self.offsets.set_awaiting_start(partition.slot, partition.is_commit_waiting);
+                self.offsets.set_awaiting_start_offset(partition.slot, partition.is_commit_waiting);
                 self.positions.restart(partition.slot, partition.start);
-                self.positions.add_to_query(partition.slot);
+                self.positions.add_to_offsets_query(partition.slot);
             }
         });
         if let Err(error) = result {
@@ -284,8 +285,8 @@ impl Consumer<'_> {
             let partition = &self.positions.partitions[slot];
             let waits_for_start =
                 matches!(*partition.state(), PositionState::AwaitingLookup(start) if should_commit_start(start));
-            self.offsets.set_awaiting_start(slot, waits_for_start);
-            let is_repeated = !partition.is_paused() && self.positions.should_repeat_commits();
+            self.offsets.set_awaiting_start_offset(slot, waits_for_start);
+            let is_repeated = !partition.is_paused() && self.positions.should_commit_unchanged_offsets();
             match *partition.state() {
                 PositionState::Valid(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
                     self.offsets.commit(slot, position);
@@ -317,8 +318,8 @@ impl Consumer<'_> {
         };
         self.wants_records = false;
         self.offsets.start_commit();
-        self.offsets.set_awaiting_start(slot, false);
-        if self.positions.should_repeat_commits() || !self.offsets.is_committed(slot, position) {
+        self.offsets.set_awaiting_start_offset(slot, false);
+        if self.positions.should_commit_unchanged_offsets() || !self.offsets.is_committed(slot, position) {
             self.offsets.commit(slot, position);
         }
         Ok(())
@@ -334,18 +335,18 @@ impl Consumer<'_> {
         self.topics().partitions().map(|(slot, metadata)| PartitionStatus {
             topic: self.topics().name(metadata.topic),
             partition: metadata.index,
-            position: self.positions.visible_offset(self.topics(), slot),
+            position: self.positions.visible_position_offset(self.topics(), slot),
             committed: self.offsets.committed(slot),
             end: self.positions.fetcher.cursors[slot]
                 .end_offset()
-                .filter(|_| !self.positions.partitions[slot].is_end_stale()),
+                .filter(|_| !self.positions.partitions[slot].is_end_offset_stale()),
         })
     }
 
     /// Starts to look up the committed offset and the end of each partition. It fetches no records.
     pub fn query_offsets(&mut self) {
         self.wants_records = false;
-        self.positions.start_query();
+        self.positions.start_offsets_query();
         let topics = &mut self.cluster.brokers.topics;
         for topic in topics.slots() {
             topics.clear_error(topic); // a missing topic may have been created since
@@ -358,9 +359,9 @@ impl Consumer<'_> {
         let topics = &self.cluster.brokers.topics;
         let mut without_metadata = topics.slots().filter(|topic| topics.partition_count(*topic) == 0);
         if let Some(error) = without_metadata.find_map(|topic| topics.error(topic)) {
-            self.positions.fail_query(error);
+            self.positions.fail_offsets_query(error);
         }
-        self.positions.take_query_result(self.assignment.expects_partitions())
+        self.positions.take_query_result(self.assignment.is_awaiting_first_partitions())
     }
 }
 

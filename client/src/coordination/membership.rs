@@ -4,7 +4,8 @@
 //! decides when a heartbeat is due. The consumer passes in closures that encode the request and read the response.
 
 use crate::cluster::{
-    BrokerError, Brokers, Context, CoordinatorFinder, RetryingRequest, SentRequest, TopicCache, WholeResponse,
+    BrokerError, Brokers, Context, CoordinatorFinder, RequestWithWholeResponse, RetryingRequest, SentRequest,
+    TopicCache,
 };
 use crate::error::Error;
 use crate::platform::SIZES;
@@ -34,7 +35,7 @@ pub(crate) struct Membership {
     epoch: i32,
     /// The heartbeat in flight, or the pause that ends when the next heartbeat is due.
     request: RetryingRequest,
-    sent_at: u64,
+    heartbeat_sent_at: u64,
     coordinator: CoordinatorFinder,
     /// A UUID in base64url.
     id: [u8; 22],
@@ -43,7 +44,7 @@ pub(crate) struct Membership {
 }
 
 /// The heartbeat request of one kind of group.
-pub(crate) trait HeartbeatRequest: WholeResponse {
+pub(crate) trait HeartbeatRequest: RequestWithWholeResponse {
     fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>>;
 }
 
@@ -100,7 +101,7 @@ pub(crate) enum AssignmentStatus {
 
 /// The effect of a heartbeat response on the membership.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum MemberChange {
+pub(crate) enum MembershipChange {
     None,
     /// The member has lost its partitions, and joins again.
     Fenced,
@@ -108,12 +109,12 @@ pub(crate) enum MemberChange {
 
 impl Membership {
     pub fn new(context: &mut Context<'_>) -> Self {
-        let id = random_id(context);
+        let id = random_member_id(context);
         Membership {
             state: MemberState::NotJoined,
             epoch: 0,
             request: RetryingRequest::NEW,
-            sent_at: 0,
+            heartbeat_sent_at: 0,
             coordinator: CoordinatorFinder::NEW,
             id,
             error_message: heapless::Vec::new(),
@@ -138,12 +139,12 @@ impl Membership {
     }
 
     /// When the latest heartbeat was sent.
-    pub fn sent_at(&self) -> u64 {
-        self.sent_at
+    pub fn heartbeat_sent_at(&self) -> u64 {
+        self.heartbeat_sent_at
     }
 
     /// The socket of the heartbeat in flight.
-    pub fn socket(&self) -> Option<SocketSlot> {
+    pub fn heartbeat_socket(&self) -> Option<SocketSlot> {
         self.request.sent_request().map(SentRequest::socket)
     }
 
@@ -169,12 +170,12 @@ impl Membership {
     /// Replaces the member ID, so that the next heartbeat joins as a new member.
     pub fn regenerate_id(&mut self, context: &mut Context<'_>) {
         debug_assert!(self.epoch == 0, "a member should keep its ID");
-        self.id = random_id(context);
+        self.id = random_member_id(context);
     }
 
     /// Sends a heartbeat if one is due. It first finds the coordinator if necessary. The closure `send` encodes and sends the
     /// request, given the socket, the member ID and the epoch.
-    pub fn send(
+    pub fn send_heartbeat_if_due(
         &mut self,
         brokers: &mut Brokers<'_>,
         group: &str,
@@ -204,17 +205,17 @@ impl Membership {
         let is_sent = self.request.start_attempt(sent_request);
         if is_sent {
             self.state = if is_leaving { MemberState::Leaving } else { MemberState::Joined };
-            self.sent_at = brokers.context.now();
+            self.heartbeat_sent_at = brokers.context.now();
         }
     }
 
     /// Reads the response to a heartbeat of type `R`, if it has arrived, and schedules the next heartbeat. The closure `read`
     /// applies the assignment. Returns whether the member has been fenced.
-    pub fn receive<R: HeartbeatRequest>(
+    pub fn receive_heartbeat_response<R: HeartbeatRequest>(
         &mut self,
         brokers: &mut Brokers<'_>,
         read: impl FnOnce(&R::Response<'_>, &mut TopicCache<'_>) -> HeartbeatOutcome,
-    ) -> MemberChange {
+    ) -> MembershipChange {
         let poll = |sent_request: SentRequest| {
             sent_request.poll_whole_response::<R, _>(brokers, |response, metadata| {
                 let outcome = read(response, metadata.topics);
@@ -226,9 +227,9 @@ impl Membership {
                 outcome
             })
         };
-        let Poll::Ready((socket, outcome)) = self.request.poll_attempt(poll) else { return MemberChange::None };
+        let Poll::Ready((socket, outcome)) = self.request.poll_attempt(poll) else { return MembershipChange::None };
         self.request.back_off(&mut brokers.context);
-        let Ok(outcome) = outcome else { return MemberChange::None };
+        let Ok(outcome) = outcome else { return MembershipChange::None };
         self.on_response(brokers, socket, R::API_KEY, &outcome)
     }
 
@@ -238,14 +239,14 @@ impl Membership {
         socket: SocketSlot,
         api: ApiKey,
         outcome: &HeartbeatOutcome,
-    ) -> MemberChange {
+    ) -> MembershipChange {
         if self.state == MemberState::Leaving && !outcome.code.is_retriable() {
             info!("member {:?} has left the group", self.id());
             self.state = MemberState::Left;
         }
         if outcome.code.is_ok() {
-            self.on_accepted(brokers, outcome);
-            return MemberChange::None;
+            self.on_heartbeat_accepted(brokers, outcome);
+            return MembershipChange::None;
         }
         let broker_error = BrokerError::new(api, outcome.code);
         let is_fenced = match outcome.code {
@@ -258,15 +259,15 @@ impl Membership {
             info!("member {:?} is fenced, and loses its partitions", self.id());
             self.epoch = 0;
             brokers.context.set_last_error(broker_error.error());
-            return MemberChange::Fenced;
+            return MembershipChange::Fenced;
         }
-        broker_error.report(brokers, socket);
-        self.coordinator.mark_unknown(brokers, outcome.code);
-        MemberChange::None
+        broker_error.log_and_report(brokers, socket);
+        self.coordinator.mark_coordinator_unknown(brokers, outcome.code);
+        MembershipChange::None
     }
 
     /// Stores the epoch, and schedules the next heartbeat. That heartbeat comes early while the assignment is not complete.
-    fn on_accepted(&mut self, brokers: &mut Brokers<'_>, outcome: &HeartbeatOutcome) {
+    fn on_heartbeat_accepted(&mut self, brokers: &mut Brokers<'_>, outcome: &HeartbeatOutcome) {
         if self.epoch != outcome.epoch && self.state == MemberState::Joined {
             info!("member {:?} is in epoch {}", self.id(), outcome.epoch);
         }
@@ -285,16 +286,16 @@ impl Membership {
             }
         }
         // The interval counts from the request, because a busy application reads the response late.
-        let due = self.sent_at + u64::from(outcome.interval_ms.max(1).unsigned_abs());
+        let due = self.heartbeat_sent_at + u64::from(outcome.interval_ms.max(1).unsigned_abs());
         let is_complete = matches!(outcome.assignment, Ok(AssignmentStatus::Complete));
-        if is_complete || backoff.failures() > EARLY_HEARTBEATS || due < backoff.until() {
+        if is_complete || backoff.failures() > EARLY_HEARTBEATS || due < backoff.ends_at() {
             backoff.pause_until(due);
         }
     }
 }
 
 /// A random member ID that looks like a UUID in base64url, but has only letters.
-fn random_id(context: &mut Context<'_>) -> [u8; 22] {
+fn random_member_id(context: &mut Context<'_>) -> [u8; 22] {
     // In base64url, the last character of a UUID encodes only two bits, so it stays `A`.
     let mut id = [b'A'; 22];
     for character in id.iter_mut().take(21) {
@@ -315,7 +316,7 @@ mod tests {
         brokers: &mut Brokers<'_>,
         code: ErrorCode,
         assignment: AssignmentStatus,
-    ) -> MemberChange {
+    ) -> MembershipChange {
         member.request.back_off(&mut brokers.context);
         let outcome = HeartbeatOutcome { code, epoch: 3, interval_ms: 5000, assignment: Ok(assignment) };
         member.on_response(brokers, SocketSlot::FIRST, ApiKey::SHARE_GROUP_HEARTBEAT, &outcome)
@@ -334,7 +335,7 @@ mod tests {
                 let mut member = member(brokers, MemberState::Joined);
                 let early = (0..20).filter(|_| {
                     respond(&mut member, brokers, ErrorCode::NONE, assignment);
-                    member.request.backoff().until() < 5000
+                    member.request.backoff().ends_at() < 5000
                 });
                 assert_eq!(early.count(), expected);
             });
@@ -347,9 +348,9 @@ mod tests {
             let mut member = member(brokers, MemberState::Joined);
             let code = ErrorCode::GROUP_ID_NOT_FOUND;
             respond(&mut member, brokers, ErrorCode::NONE, AssignmentStatus::Complete);
-            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::Fenced);
+            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MembershipChange::Fenced);
             assert_eq!((member.epoch(), brokers.context.take_error()), (0, None));
-            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::None);
+            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MembershipChange::None);
             assert!(brokers.context.has_unreported_error());
         });
     }

@@ -30,7 +30,7 @@ pub(super) struct OffsetRequestTarget<'a> {
 }
 
 /// The newest version that can name the selected topics. Version 10 of both APIs has topic IDs instead of names.
-fn newest_version(selection: &PartitionSelection) -> i16 {
+fn newest_usable_version(selection: &PartitionSelection) -> i16 {
     if selection.has_topic_ids() { 10 } else { 9 }
 }
 
@@ -42,12 +42,12 @@ pub(super) fn send_commit(
     pending_commit: impl Fn(PartitionSlot) -> Option<FetchPosition>,
 ) -> Option<SentRequest> {
     let oldest_version = if member.is_some() { FIRST_MEMBER_VERSION } else { 2 };
-    let versions = oldest_version..=newest_version(target.selection);
+    let versions = oldest_version..=newest_usable_version(target.selection);
     let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
     let metadata = &brokers.topics;
-    let mut partition_entries = PartitionSelection::entry_array::<OffsetCommitRequestPartition<'_>>();
-    let mut topic_entries = PartitionSelection::entry_array::<OffsetCommitRequestTopic<'_>>();
-    let topics = target.selection.build_topics(
+    let mut partition_entries = PartitionSelection::new_request_entry_array::<OffsetCommitRequestPartition<'_>>();
+    let mut topic_entries = PartitionSelection::new_request_entry_array::<OffsetCommitRequestTopic<'_>>();
+    let topics = target.selection.build_request_topics(
         metadata,
         &mut partition_entries,
         &mut topic_entries,
@@ -97,12 +97,15 @@ pub(super) fn poll_commit(
 }
 
 #[inline(never)]
-pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetRequestTarget<'_>) -> Option<SentRequest> {
+pub(super) fn send_standalone_offset_fetch(
+    brokers: &mut Brokers<'_>,
+    target: OffsetRequestTarget<'_>,
+) -> Option<SentRequest> {
     let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
     let metadata = &brokers.topics;
-    let mut indexes = PartitionSelection::entry_array::<i32>();
-    let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopic<'_>>();
-    let topics = target.selection.build_topics(
+    let mut indexes = PartitionSelection::new_request_entry_array::<i32>();
+    let mut topic_entries = PartitionSelection::new_request_entry_array::<OffsetFetchRequestTopic<'_>>();
+    let topics = target.selection.build_request_topics(
         metadata,
         &mut indexes,
         &mut topic_entries,
@@ -116,7 +119,7 @@ pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetReq
     sender.send(&mut brokers.sockets, &request, 0)
 }
 
-pub(super) fn poll_standalone_fetch(
+pub(super) fn poll_standalone_offset_fetch(
     brokers: &mut Brokers<'_>,
     sent_request: SentRequest,
     results: &mut OffsetResults,
@@ -137,17 +140,17 @@ pub(super) fn poll_standalone_fetch(
 }
 
 #[inline(never)]
-pub(super) fn send_member_fetch(
+pub(super) fn send_member_offset_fetch(
     brokers: &mut Brokers<'_>,
     target: OffsetRequestTarget<'_>,
     member: &Membership,
 ) -> Option<SentRequest> {
-    let versions = FIRST_MEMBER_VERSION..=newest_version(target.selection);
+    let versions = FIRST_MEMBER_VERSION..=newest_usable_version(target.selection);
     let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, versions)?;
     let metadata = &brokers.topics;
-    let mut indexes = PartitionSelection::entry_array::<i32>();
-    let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopics<'_>>();
-    let topics = target.selection.build_topics(
+    let mut indexes = PartitionSelection::new_request_entry_array::<i32>();
+    let mut topic_entries = PartitionSelection::new_request_entry_array::<OffsetFetchRequestTopics<'_>>();
+    let topics = target.selection.build_request_topics(
         metadata,
         &mut indexes,
         &mut topic_entries,
@@ -166,7 +169,7 @@ pub(super) fn send_member_fetch(
     sender.send(&mut brokers.sockets, &OffsetFetchRequest::new(&groups), 0)
 }
 
-pub(super) fn poll_member_fetch(
+pub(super) fn poll_member_offset_fetch(
     brokers: &mut Brokers<'_>,
     sent_request: SentRequest,
     results: &mut OffsetResults,

@@ -20,28 +20,28 @@ pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, E
 
 /// A group's committed offsets, and the commits that are pending or in flight.
 pub(crate) struct GroupOffsetManager<'m> {
-    partitions: Table<'m, PartitionSlot, GroupOffset>,
+    partitions: Table<'m, PartitionSlot, PartitionCommitState>,
     /// The result so far of the commit that the application has started.
     commit: Option<Result<(), Error>>,
     /// Whether the pending commits may include the position after an offset reset. Such a position is sent even if no commit has
     /// been started, and has no result of its own.
-    has_reset: bool,
+    may_have_reset_commit: bool,
     /// The API of the latest request.
-    api: ApiKey,
+    latest_request_api: ApiKey,
     request: RetryingRequest,
     coordinator: CoordinatorFinder,
 }
 
 /// The group's offset of one partition.
 #[derive(Clone, Copy)]
-pub(crate) struct GroupOffset {
+pub(crate) struct PartitionCommitState {
     /// The latest offset that the coordinator has confirmed, or -1, and its leader epoch.
     committed: i64,
     committed_epoch: i32,
     /// The position to commit. It stays pending until the coordinator has confirmed it.
     pending_commit: Option<FetchPosition>,
     /// Whether the commit is waiting for the lookup of the partition's start offset, which it then includes.
-    awaits_start: bool,
+    awaits_start_offset: bool,
     in_flight: OffsetRequestInFlight,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct CommittedOffsetLookup {
     /// The offset is negative if the group has none.
     pub position: FetchPosition,
     /// Whether the partition has a pending commit, which will replace `position`.
-    pub is_stale: bool,
+    pub has_pending_commit: bool,
 }
 
 /// The consumer on whose behalf the requests are sent: a group member, or a standalone partition consumer.
@@ -84,23 +84,23 @@ impl OffsetRequestSender for &Membership {
     }
 }
 
-impl GroupOffset {
-    pub const NEW: Self = GroupOffset {
+impl PartitionCommitState {
+    pub const NEW: Self = PartitionCommitState {
         committed: -1,
         committed_epoch: -1,
         pending_commit: None,
-        awaits_start: false,
+        awaits_start_offset: false,
         in_flight: OffsetRequestInFlight::None,
     };
 }
 
 impl<'m> GroupOffsetManager<'m> {
-    pub fn new(partitions: Table<'m, PartitionSlot, GroupOffset>) -> Self {
+    pub fn new(partitions: Table<'m, PartitionSlot, PartitionCommitState>) -> Self {
         GroupOffsetManager {
             partitions,
             commit: None,
-            has_reset: false,
-            api: ApiKey::OFFSET_FETCH,
+            may_have_reset_commit: false,
+            latest_request_api: ApiKey::OFFSET_FETCH,
             request: RetryingRequest::NEW,
             coordinator: CoordinatorFinder::NEW,
         }
@@ -119,8 +119,8 @@ impl<'m> GroupOffsetManager<'m> {
     }
 
     /// Drops a partition, with its unsent commit.
-    pub fn remove(&mut self, slot: PartitionSlot) {
-        self.partitions[slot] = GroupOffset::NEW;
+    pub fn remove_partition(&mut self, slot: PartitionSlot) {
+        self.partitions[slot] = PartitionCommitState::NEW;
     }
 
     /// Forgets a partition's committed and pending offsets, because its topic has been recreated. If an offset was pending, the
@@ -145,8 +145,8 @@ impl<'m> GroupOffsetManager<'m> {
     }
 
     /// Commits the position after a reset, independently of the application's commits.
-    pub fn commit_reset(&mut self, slot: PartitionSlot, position: FetchPosition) {
-        self.has_reset = true;
+    pub fn commit_reset_position(&mut self, slot: PartitionSlot, position: FetchPosition) {
+        self.may_have_reset_commit = true;
         self.commit(slot, position);
     }
 
@@ -156,14 +156,14 @@ impl<'m> GroupOffsetManager<'m> {
     }
 
     /// Sets whether the commit waits for the lookup of a partition's start offset.
-    pub fn set_awaiting_start(&mut self, slot: PartitionSlot, awaits_start: bool) {
-        self.partitions[slot].awaits_start = awaits_start;
+    pub fn set_awaiting_start_offset(&mut self, slot: PartitionSlot, awaits_start: bool) {
+        self.partitions[slot].awaits_start_offset = awaits_start;
     }
 
     /// Handles the result of looking up a partition's start offset. If the commit was waiting for the result, this adds the
     /// position to the commit or fails the commit, and returns `true`.
-    pub fn on_start_lookup(&mut self, slot: PartitionSlot, start: Result<FetchPosition, Error>) -> bool {
-        let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start);
+    pub fn on_start_offset_lookup(&mut self, slot: PartitionSlot, start: Result<FetchPosition, Error>) -> bool {
+        let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start_offset);
         match start {
             Ok(position) if was_awaited => self.commit(slot, position),
             Err(error) if was_awaited => self.fail_commit(error),
@@ -174,35 +174,35 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// Fails the application's commit, if there is one.
     pub fn fail_commit(&mut self, error: Error) {
-        if self.has_commit() {
+        if self.has_started_commit() {
             self.commit = Some(Err(error));
         }
     }
 
     /// Whether a commit has been started, and its result not taken.
-    pub fn has_commit(&self) -> bool {
+    pub fn has_started_commit(&self) -> bool {
         self.commit.is_some()
     }
 
     /// Whether the commit waits for the start of any partition to be looked up.
-    pub fn is_awaiting_starts(&self) -> bool {
-        self.has_commit() && self.partitions.iter().any(|partition| partition.awaits_start)
+    pub fn is_awaiting_start_offsets(&self) -> bool {
+        self.has_started_commit() && self.partitions.iter().any(|partition| partition.awaits_start_offset)
     }
 
     /// Whether any partition has a commit that the coordinator has yet to confirm.
     pub fn has_pending_commits(&self) -> bool {
-        (self.has_commit() || self.has_reset)
+        (self.has_started_commit() || self.may_have_reset_commit)
             && self.partitions.iter().any(|partition| partition.pending_commit.is_some())
     }
 
     /// Removes and returns the result of the commit, once there is one.
     pub fn take_commit_result(&mut self) -> Option<Result<(), Error>> {
-        if self.has_pending_commits() || self.is_awaiting_starts() { None } else { self.commit.take() }
+        if self.has_pending_commits() || self.is_awaiting_start_offsets() { None } else { self.commit.take() }
     }
 
     /// Whether [`send`](Self::send) may have anything to do besides lookups.
     pub fn has_work(&self) -> bool {
-        self.has_commit() || self.has_reset || self.coordinator.has_request_in_flight()
+        self.has_started_commit() || self.may_have_reset_commit || self.coordinator.has_request_in_flight()
     }
 
     /// The socket of the request in flight.
@@ -212,7 +212,7 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// Sends the pending commits, or looks up the partitions for which `needs_lookup` is true.
     #[inline(never)]
-    pub fn send(
+    pub fn send_commit_or_lookup(
         &mut self,
         brokers: &mut Brokers<'_>,
         group: &str,
@@ -224,10 +224,10 @@ impl<'m> GroupOffsetManager<'m> {
             return;
         }
         let is_committing = self.has_pending_commits();
-        self.has_reset &= is_committing;
+        self.may_have_reset_commit &= is_committing;
         // On a slow link, one commit may follow another, so lookups take turns with commits.
         let is_lookups_turn =
-            || self.api == ApiKey::OFFSET_COMMIT && brokers.topics.partition_slots().any(&needs_lookup);
+            || self.latest_request_api == ApiKey::OFFSET_COMMIT && brokers.topics.partition_slots().any(&needs_lookup);
         let is_commit = is_committing && !is_lookups_turn();
         let is_needed =
             |slot| if is_commit { self.partitions[slot].pending_commit.is_some() } else { needs_lookup(slot) };
@@ -249,14 +249,14 @@ impl<'m> GroupOffsetManager<'m> {
             member if is_commit => {
                 offset_requests::send_commit(brokers, target, member, |slot| self.partitions[slot].pending_commit)
             }
-            Some(member) => offset_requests::send_member_fetch(brokers, target, member),
-            None => offset_requests::send_standalone_fetch(brokers, target),
+            Some(member) => offset_requests::send_member_offset_fetch(brokers, target, member),
+            None => offset_requests::send_standalone_offset_fetch(brokers, target),
         };
         let is_sent = self.request.start_attempt(sent_request);
         if !is_sent {
             return;
         }
-        self.api = if is_commit { ApiKey::OFFSET_COMMIT } else { ApiKey::OFFSET_FETCH };
+        self.latest_request_api = if is_commit { ApiKey::OFFSET_COMMIT } else { ApiKey::OFFSET_FETCH };
         for &slot in selection.slots() {
             let partition = &mut self.partitions[slot];
             partition.in_flight = match partition.pending_commit {
@@ -271,18 +271,18 @@ impl<'m> GroupOffsetManager<'m> {
     /// Returns whether the coordinator has rejected the sender's member ID or epoch. The request is then repeated, and a
     /// heartbeat has to get the current epoch or find that the member is fenced.
     #[inline(never)]
-    pub fn receive(
+    pub fn receive_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         sender: impl OffsetRequestSender,
         mut on_lookup: impl FnMut(&mut Context<'_>, PartitionSlot, Result<CommittedOffsetLookup, Error>),
     ) -> bool {
-        let api = self.api;
+        let api = self.latest_request_api;
         let mut results = OffsetResults::default();
         let polled = self.request.poll_attempt(|sent_request| match sender.member() {
             _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, sent_request, &mut results),
-            Some(_) => offset_requests::poll_member_fetch(brokers, sent_request, &mut results),
-            None => offset_requests::poll_standalone_fetch(brokers, sent_request, &mut results),
+            Some(_) => offset_requests::poll_member_offset_fetch(brokers, sent_request, &mut results),
+            None => offset_requests::poll_standalone_offset_fetch(brokers, sent_request, &mut results),
         });
         let Poll::Ready((socket, response_code)) = polled else { return false };
         let response_code = response_code.unwrap_or_default();
@@ -311,7 +311,7 @@ impl<'m> GroupOffsetManager<'m> {
                 _ => {
                     let broker_error = BrokerError::new(api, code);
                     broker_error.log_for_partition(brokers, socket, slot);
-                    self.on_error(brokers, slot, broker_error).map(Err)
+                    self.on_partition_error(brokers, slot, broker_error).map(Err)
                 }
             };
             if let Some(result) = lookup {
@@ -329,14 +329,19 @@ impl<'m> GroupOffsetManager<'m> {
     /// Handles the error of one partition. Returns the error of a lookup if it is not transient.
     ///
     /// An error is never treated as "the group has no offset", because the consumer would then reset its position.
-    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, broker_error: BrokerError) -> Option<Error> {
+    fn on_partition_error(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        slot: PartitionSlot,
+        broker_error: BrokerError,
+    ) -> Option<Error> {
         brokers.context.set_last_error(broker_error.error());
         let is_commit = broker_error.api == ApiKey::OFFSET_COMMIT;
         // Retrying for a deleted topic would hold up every later request.
         let is_deleted =
             matches!(broker_error.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
         if broker_error.is_transient() && !(is_commit && is_deleted) {
-            self.coordinator.mark_unknown(brokers, broker_error.code);
+            self.coordinator.mark_coordinator_unknown(brokers, broker_error.code);
         } else if is_commit {
             self.partitions[slot].pending_commit = None;
             self.fail_commit(broker_error.error());
@@ -348,7 +353,7 @@ impl<'m> GroupOffsetManager<'m> {
     }
 }
 
-impl GroupOffset {
+impl PartitionCommitState {
     /// Handles an answer without an error. Returns the result if the request was a lookup.
     fn on_success(
         &mut self,
@@ -365,7 +370,7 @@ impl GroupOffset {
         }
         self.committed = position.offset;
         self.committed_epoch = position.leader_epoch;
-        Some(CommittedOffsetLookup { position, is_stale: self.pending_commit.is_some() })
+        Some(CommittedOffsetLookup { position, has_pending_commit: self.pending_commit.is_some() })
     }
 }
 
@@ -383,7 +388,7 @@ mod tests {
     const SLOT: PartitionSlot = PartitionSlot::FIRST;
 
     fn with_commit(test: impl FnOnce(&mut GroupOffsetManager<'_>)) {
-        let mut rows = [GroupOffset::NEW];
+        let mut rows = [PartitionCommitState::NEW];
         let mut offsets = GroupOffsetManager::new(Table::new(&mut rows).unwrap());
         offsets.start_commit();
         offsets.commit(SLOT, FetchPosition::at(5));
@@ -418,7 +423,7 @@ mod tests {
                 offsets.partitions[SLOT]
                     .on_success(OffsetRequestInFlight::Fetch, FetchPosition::at(3))
                     .unwrap()
-                    .is_stale
+                    .has_pending_commit
             )
         });
     }
@@ -429,7 +434,9 @@ mod tests {
             [(ErrorCode::NOT_COORDINATOR, None), (ErrorCode::UNKNOWN_TOPIC_ID, Some(Err(TOPIC_RECREATED)))]
         {
             with_commit(|offsets| {
-                with_brokers(|brokers| offsets.on_error(brokers, SLOT, BrokerError::new(ApiKey::OFFSET_COMMIT, code)));
+                with_brokers(|brokers| {
+                    offsets.on_partition_error(brokers, SLOT, BrokerError::new(ApiKey::OFFSET_COMMIT, code))
+                });
                 assert_eq!(offsets.take_commit_result(), result);
             });
         }

@@ -5,7 +5,7 @@
 //! transaction that the table has evicted. In the next fetch, the producer of that batch has *priority*: its transactions
 //! are evicted last. So at least every second fetch makes progress.
 
-use super::records_reader::BatchAction;
+use super::records_reader::FetchedBatchAction;
 use crate::platform::SIZES;
 use kafka_view::records::BatchHeader;
 
@@ -66,9 +66,9 @@ impl AbortedTransactions {
 
     /// Decides what to do with a batch. It must be called for every batch of the partition, in order.
     #[inline(never)]
-    pub(super) fn on_batch(&mut self, batch: &BatchHeader<'_>) -> BatchAction {
+    pub(super) fn choose_batch_action(&mut self, batch: &BatchHeader<'_>) -> FetchedBatchAction {
         if !batch.is_transactional() {
-            return BatchAction::Keep;
+            return FetchedBatchAction::Keep;
         }
         let producer_id = batch.producer_id();
         let offset = batch.last_offset();
@@ -77,11 +77,14 @@ impl AbortedTransactions {
         } else {
             self.others_evicted_from
         };
-        let mut action =
-            if offset < evicted_from || batch.is_control() { BatchAction::Keep } else { BatchAction::Refetch };
+        let mut action = if offset < evicted_from || batch.is_control() {
+            FetchedBatchAction::Keep
+        } else {
+            FetchedBatchAction::Refetch
+        };
         for transaction in &mut self.transactions {
             if transaction.producer_id == producer_id && transaction.first_offset <= offset {
-                action = BatchAction::Discard;
+                action = FetchedBatchAction::Discard;
                 // A producer has one transaction at a time, so its next marker is the abort marker.
                 if batch.is_control() {
                     *transaction = AbortedTransaction::VACANT;

@@ -16,7 +16,7 @@ use core::cell::Cell;
 use kafka_view::records::{BatchHeader, HEADER_LEN, Record, RecordPrefix};
 
 /// The bytes of an entry before its records.
-pub(super) const ENTRY_OVERHEAD: usize = EntryPrefix::LEN + HEADER_LEN;
+pub(super) const ENTRY_OVERHEAD: usize = BufferEntryPrefix::LEN + HEADER_LEN;
 /// The most bytes from the start of a record to the end of its offset delta.
 pub(super) const MAX_RECORD_PREFIX_LEN: usize = 21;
 /// Small batches use only this much of the memory, so that they stay in the processor's cache.
@@ -46,19 +46,19 @@ pub(crate) struct RecordBuffer<'m> {
 }
 
 /// An entry whose batch is still arriving. It keeps as many records as fit, from the first wanted record on.
-pub(super) struct PendingEntry {
+pub(super) struct PendingBufferEntry {
     /// The offset delta of the first wanted record.
     pub first_wanted_delta: i64,
     /// The bytes of the stored records.
     pub records_len: usize,
     /// The bytes of an unwanted record that have yet to arrive.
     pub skip_len: usize,
-    pub overflow: Option<EntryOverflow>,
+    pub first_unstored: Option<FirstUnstoredRecord>,
 }
 
-/// The first wanted record that did not fit into a [`PendingEntry`].
+/// The first wanted record that did not fit into a [`PendingBufferEntry`].
 #[derive(Clone, Copy)]
-pub(super) struct EntryOverflow {
+pub(super) struct FirstUnstoredRecord {
     /// Every wanted record below this offset delta is stored.
     pub offset_delta: i64,
     /// Set if even an empty buffer could not store the record, so that fetching it again would not help.
@@ -66,7 +66,7 @@ pub(super) struct EntryOverflow {
 }
 
 /// The first bytes of an entry.
-struct EntryPrefix {
+struct BufferEntryPrefix {
     /// The index of the partition's slot, or [`DISCARDED`](Self::DISCARDED).
     slot_index: u32,
     records_len: u32,
@@ -99,7 +99,7 @@ impl<'m> RecordBuffer<'m> {
 
     /// Finds the next record that has not been discarded, and returns its partition.
     #[inline]
-    pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
+    pub(crate) fn next_record_partition(&mut self) -> Option<PartitionSlot> {
         if self.next_record < self.entry_end { Some(self.slot) } else { self.advance_to_next_entry() }
     }
 
@@ -108,17 +108,17 @@ impl<'m> RecordBuffer<'m> {
         self.is_provisional = false;
         if self.has_invalid_record {
             self.has_invalid_record = false;
-            self.discard(self.slot);
+            self.discard_partition(self.slot);
         }
         loop {
             let entries = self.memory.get(self.entry_end..self.verified_end)?;
             let (prefix, rest) = entries.split_first_chunk()?;
-            let prefix = EntryPrefix::from_bytes(*prefix);
+            let prefix = BufferEntryPrefix::from_bytes(*prefix);
             self.header = *rest.first_chunk()?;
             self.slot = Slot::at(prefix.slot_index as usize);
             self.next_record = self.entry_end + ENTRY_OVERHEAD;
             self.entry_end = self.next_record + prefix.records_len as usize;
-            if prefix.slot_index != EntryPrefix::DISCARDED {
+            if prefix.slot_index != BufferEntryPrefix::DISCARDED {
                 let (header, _) = BatchHeader::decode_prefix(&self.header).ok()?;
                 self.last_offset = header.last_offset();
                 self.leader_epoch = header.partition_leader_epoch();
@@ -146,7 +146,7 @@ impl<'m> RecordBuffer<'m> {
     /// A record is invalid if it is malformed, outside its batch, or below `min_offset`. All buffered records of its partition
     /// are then discarded, and the error includes the last offset of the batch.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(crate) fn pop(&mut self, min_offset: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
+    pub(crate) fn pop_record(&mut self, min_offset: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
         let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
         // The record counts as invalid until it has passed all checks.
         self.next_record = self.entry_end;
@@ -163,7 +163,7 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Discards the record that [`front`](Self::front) found, without decoding it.
-    pub(crate) fn skip(&mut self) -> Result<(), Unreadable> {
+    pub(crate) fn skip_record(&mut self) -> Result<(), Unreadable> {
         let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
         match record_size_and_delta(records) {
             Some((size, _)) if size <= records.len() => {
@@ -175,15 +175,15 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Discards the verified records of a partition.
-    pub(crate) fn discard(&mut self, slot: PartitionSlot) {
+    pub(crate) fn discard_partition(&mut self, slot: PartitionSlot) {
         if self.slot == slot {
             self.next_record = self.entry_end;
         }
         let mut entries = self.memory.get_mut(self.entry_end..self.verified_end).unwrap_or_default();
         while let Some((prefix_bytes, rest)) = entries.split_first_chunk_mut() {
-            let mut prefix = EntryPrefix::from_bytes(*prefix_bytes);
+            let mut prefix = BufferEntryPrefix::from_bytes(*prefix_bytes);
             if prefix.slot_index as usize == slot.index() {
-                prefix.slot_index = EntryPrefix::DISCARDED;
+                prefix.slot_index = BufferEntryPrefix::DISCARDED;
                 *prefix_bytes = prefix.to_bytes();
             }
             entries = rest.get_mut(HEADER_LEN + prefix.records_len as usize..).unwrap_or_default();
@@ -193,33 +193,33 @@ impl<'m> RecordBuffer<'m> {
     // Writing
 
     /// Whether the buffered records should be delivered before a batch of `batch_len` bytes is added.
-    pub(super) fn should_drain_before(&mut self, batch_len: usize) -> bool {
-        let new_end = (self.verified_end + EntryPrefix::LEN).saturating_add(batch_len);
-        self.front().is_some() && new_end > self.capacity().min(CACHE_FRIENDLY_LEN)
+    pub(super) fn should_drain_before_batch(&mut self, batch_len: usize) -> bool {
+        let new_end = (self.verified_end + BufferEntryPrefix::LEN).saturating_add(batch_len);
+        self.next_record_partition().is_some() && new_end > self.capacity().min(CACHE_FRIENDLY_LEN)
     }
 
     /// The memory for the batch header and the records of the next entry. A pending entry is stored there.
     pub(super) fn next_entry_space(&mut self) -> &mut [u8] {
-        if self.front().is_none() {
+        if self.next_record_partition().is_none() {
             self.next_record = 0;
             self.entry_end = 0;
             self.verified_end = 0;
         }
-        self.memory.get_mut(self.verified_end + EntryPrefix::LEN..).unwrap_or_default()
+        self.memory.get_mut(self.verified_end + BufferEntryPrefix::LEN..).unwrap_or_default()
     }
 
     /// Starts an entry for the batch whose header is at the front of `header`. Returns `None` if the header does not fit.
-    pub(super) fn start_entry(&mut self, header: &[u8], first_wanted_delta: i64) -> Option<PendingEntry> {
+    pub(super) fn start_entry(&mut self, header: &[u8], first_wanted_delta: i64) -> Option<PendingBufferEntry> {
         let header: &[u8; HEADER_LEN] = header.first_chunk()?;
         *self.next_entry_space().first_chunk_mut()? = *header;
-        Some(PendingEntry { first_wanted_delta, records_len: 0, skip_len: 0, overflow: None })
+        Some(PendingBufferEntry { first_wanted_delta, records_len: 0, skip_len: 0, first_unstored: None })
     }
 
     /// Appends the next bytes of the batch's records. The records are parsed only when the memory runs out.
-    pub(super) fn extend_entry(&mut self, entry: &mut PendingEntry, mut bytes: &[u8]) {
+    pub(super) fn extend_entry(&mut self, entry: &mut PendingBufferEntry, mut bytes: &[u8]) {
         let capacity = self.capacity();
         let memory = self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default();
-        while entry.overflow.is_none() {
+        while entry.first_unstored.is_none() {
             let skipped_len = entry.skip_len.min(bytes.len());
             entry.skip_len -= skipped_len;
             bytes = bytes.get(skipped_len..).unwrap_or_default();
@@ -243,7 +243,11 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Makes the records of the pending entry readable. The checksum of their batch must have matched.
-    pub(super) fn commit_entry(&mut self, entry: &mut PendingEntry, slot: PartitionSlot) -> Result<(), Unreadable> {
+    pub(super) fn finish_verified_entry(
+        &mut self,
+        entry: &mut PendingBufferEntry,
+        slot: PartitionSlot,
+    ) -> Result<(), Unreadable> {
         entry.remove_unwanted_records(self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default());
         if entry.skip_len > 0 {
             return Err(Unreadable::Inconsistent); // a record extends beyond the batch
@@ -257,7 +261,7 @@ impl<'m> RecordBuffer<'m> {
         let Ok(slot_index) = u32::try_from(slot.index()) else { return };
         let Ok(len @ 1..) = u32::try_from(records_len) else { return };
         let Some(prefix) = self.memory.get_mut(self.verified_end..).and_then(<[u8]>::first_chunk_mut) else { return };
-        *prefix = EntryPrefix { slot_index, records_len: len }.to_bytes();
+        *prefix = BufferEntryPrefix { slot_index, records_len: len }.to_bytes();
         self.verified_end += ENTRY_OVERHEAD + records_len;
     }
 
@@ -265,17 +269,17 @@ impl<'m> RecordBuffer<'m> {
     pub(super) fn push_provisional(&mut self, slot: PartitionSlot, record_len: usize) {
         debug_assert_eq!(self.verified_end, 0, "a provisional record should be the first");
         self.push_entry(slot, record_len);
-        self.is_provisional = self.front().is_some();
+        self.is_provisional = self.next_record_partition().is_some();
     }
 }
 
-impl EntryPrefix {
+impl BufferEntryPrefix {
     const LEN: usize = 8;
     const DISCARDED: u32 = u32::MAX;
 
     fn from_bytes(bytes: [u8; Self::LEN]) -> Self {
         let [a, b, c, d, records_len @ ..] = bytes;
-        EntryPrefix { slot_index: u32::from_ne_bytes([a, b, c, d]), records_len: u32::from_ne_bytes(records_len) }
+        BufferEntryPrefix { slot_index: u32::from_ne_bytes([a, b, c, d]), records_len: u32::from_ne_bytes(records_len) }
     }
 
     fn to_bytes(&self) -> [u8; Self::LEN] {
@@ -285,7 +289,7 @@ impl EntryPrefix {
     }
 }
 
-impl PendingEntry {
+impl PendingBufferEntry {
     /// Removes the records before the first wanted one, and returns their length. The last of them may still be arriving.
     fn remove_unwanted_records(&mut self, memory: &mut [u8]) -> usize {
         let records = memory.get_mut(..self.records_len).unwrap_or_default();
@@ -326,7 +330,7 @@ impl PendingEntry {
             offset_delta += 1;
         };
         self.records_len -= records.len();
-        self.overflow = Some(EntryOverflow { offset_delta, unreadable });
+        self.first_unstored = Some(FirstUnstoredRecord { offset_delta, unreadable });
     }
 }
 

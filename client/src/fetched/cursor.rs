@@ -16,14 +16,14 @@ pub(crate) type FetchCursors<'m> = Table<'m, PartitionSlot, FetchCursor>;
 #[derive(Clone, Copy)]
 pub(crate) struct FetchCursor {
     /// The socket whose response the partition waits for. What other responses say about the partition is ignored.
-    socket: Option<SocketSlot>,
+    awaited_socket: Option<SocketSlot>,
     pub(super) progress: FetchProgress,
     pub backoff: Backoff,
     /// The high watermark or last stable offset, or -1.
     end_offset: i64,
     /// The producer of the latest batch. It has priority in [`AbortedTransactions`](super::AbortedTransactions).
     pub(super) latest_producer_id: i64,
-    change: CursorChange,
+    change_since_request: CursorChange,
 }
 
 /// What has happened to a cursor, apart from reading records, since a broker was last told its position.
@@ -38,12 +38,12 @@ pub(crate) enum CursorChange {
 
 impl FetchCursor {
     pub const NEW: Self = FetchCursor {
-        socket: None,
+        awaited_socket: None,
         progress: FetchProgress::new(0, -1),
         backoff: Backoff::NONE,
         end_offset: -1,
         latest_producer_id: -1,
-        change: CursorChange::None,
+        change_since_request: CursorChange::None,
     };
 
     // The position
@@ -56,10 +56,10 @@ impl FetchCursor {
     /// Moves to another position, and clears the error. The caller discards the buffered records.
     #[inline(never)]
     pub fn seek(&mut self, position: FetchPosition) {
-        self.socket = None;
+        self.awaited_socket = None;
         self.progress = FetchProgress::new(position.offset, position.leader_epoch);
-        if self.change == CursorChange::None {
-            self.change = CursorChange::Moved;
+        if self.change_since_request == CursorChange::None {
+            self.change_since_request = CursorChange::Moved;
         }
     }
 
@@ -75,22 +75,22 @@ impl FetchCursor {
 
     /// Ignores all responses to earlier requests, because they are about the previous topic of the same name.
     pub fn on_topic_recreated(&mut self) {
-        self.ignore_response();
-        self.change = CursorChange::Replaced;
+        self.stop_awaiting_response();
+        self.change_since_request = CursorChange::Replaced;
     }
 
     /// Frees the cursor for another partition.
     pub(super) fn clear(&mut self) {
-        *self = FetchCursor { change: CursorChange::Replaced, ..Self::NEW };
+        *self = FetchCursor { change_since_request: CursorChange::Replaced, ..Self::NEW };
     }
 
-    /// What has happened since [`clear_change`](Self::clear_change). A fetch session uses it to detect stale responses.
-    pub fn change(&self) -> CursorChange {
-        self.change
+    /// What has happened since [`clear_change_since_request`](Self::clear_change_since_request). A fetch session uses it to detect stale responses.
+    pub fn change_since_request(&self) -> CursorChange {
+        self.change_since_request
     }
 
-    pub fn clear_change(&mut self) {
-        self.change = CursorChange::None;
+    pub fn clear_change_since_request(&mut self) {
+        self.change_since_request = CursorChange::None;
     }
 
     /// Remembers the provisional records that have been delivered so far, and returns the verified position.
@@ -122,7 +122,7 @@ impl FetchCursor {
 
     /// Whether the partition is neither waiting for a response nor backing off.
     pub fn can_send_request(&self, now: u64) -> bool {
-        self.socket.is_none() && self.backoff.until() <= now
+        self.awaited_socket.is_none() && self.backoff.ends_at() <= now
     }
 
     /// Whether a Fetch for the partition may be sent.
@@ -132,25 +132,25 @@ impl FetchCursor {
 
     /// Whether the partition waits for a response.
     pub fn is_awaiting_response(&self) -> bool {
-        self.socket.is_some()
+        self.awaited_socket.is_some()
     }
 
     pub fn is_awaiting_response_on(&self, socket: SocketSlot) -> bool {
-        self.socket == Some(socket)
+        self.awaited_socket == Some(socket)
     }
 
     pub fn await_response_on(&mut self, socket: SocketSlot) {
-        self.socket = Some(socket);
+        self.awaited_socket = Some(socket);
     }
 
     /// Stops waiting for a response, so that anything else that the response says about the partition is ignored.
-    pub fn ignore_response(&mut self) {
-        self.socket = None;
+    pub fn stop_awaiting_response(&mut self) {
+        self.awaited_socket = None;
     }
 
     /// Handles the end of the partition's data in a Fetch response that had no error code for it.
-    pub(super) fn on_fetched(&mut self) {
-        self.ignore_response();
+    pub(super) fn on_partition_data_end(&mut self) {
+        self.stop_awaiting_response();
         if !self.has_error() {
             self.backoff = Backoff::NONE;
         }
@@ -161,7 +161,7 @@ impl FetchCursor {
     /// An error that is not transient is stored in the cursor. The partition backs off, except after a Fetch that was out of
     /// range.
     pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, broker_error: BrokerError) -> bool {
-        let socket = self.socket.take();
+        let socket = self.awaited_socket.take();
         brokers.on_leader_error(socket, broker_error.code, &self.backoff);
         if broker_error.api == ApiKey::FETCH && broker_error.code == ErrorCode::OFFSET_OUT_OF_RANGE {
             self.set_error(PartitionError::OutOfRange);
@@ -199,14 +199,14 @@ impl FetchCursor {
     }
 
     /// Why the records at the position are unreadable, and the last offset that is affected.
-    pub fn unreadable(&self) -> Option<(Unreadable, i64)> {
-        self.progress.unreadable()
+    pub fn unreadable_error(&self) -> Option<(Unreadable, i64)> {
+        self.progress.unreadable_error()
     }
 
     /// Removes and returns the error. An error about unreadable records also covers the provisional records that the application
     /// has received, so the cursor forgets them, and they will be delivered again.
     pub fn take_error(&mut self) -> Option<PartitionError> {
-        if self.unreadable().is_some() {
+        if self.unreadable_error().is_some() {
             self.progress.provisional.digest = RecordsDigest::NONE;
         }
         self.progress.error.take()
@@ -218,7 +218,7 @@ impl FetchCursor {
     }
 
     /// Removes and returns the error if it is a broker's error code.
-    pub fn take_error_code(&mut self) -> Option<PartitionError> {
+    pub fn take_broker_error(&mut self) -> Option<PartitionError> {
         self.progress.error.take_if(|error| matches!(error, PartitionError::Broker(_)))
     }
 }

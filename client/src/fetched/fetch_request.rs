@@ -69,9 +69,9 @@ pub(super) fn send(
     let partition_max_bytes =
         limits.max_partition_bytes.map_or(saturating_i32(default_partition_limit), saturating_i32);
 
-    let mut partition_entries = PartitionSelection::entry_array::<FetchPartition<'_>>();
-    let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
-    let fetch_topics = selection.build_topics(
+    let mut partition_entries = PartitionSelection::new_request_entry_array::<FetchPartition<'_>>();
+    let mut topic_entries = PartitionSelection::new_request_entry_array::<FetchTopic<'_>>();
+    let fetch_topics = selection.build_request_topics(
         topics,
         &mut partition_entries,
         &mut topic_entries,
@@ -108,9 +108,9 @@ pub(super) fn send(
     let mut forgotten_indexes;
     let mut forgotten_entries;
     if let Some(forgotten) = session.and_then(|session| session.forgotten) {
-        forgotten_indexes = PartitionSelection::entry_array::<i32>();
-        forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
-        let forgotten_topics = forgotten.build_topics(
+        forgotten_indexes = PartitionSelection::new_request_entry_array::<i32>();
+        forgotten_entries = PartitionSelection::new_request_entry_array::<ForgottenTopic<'_>>();
+        let forgotten_topics = forgotten.build_request_topics(
             topics,
             &mut forgotten_indexes,
             &mut forgotten_entries,

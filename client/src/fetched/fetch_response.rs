@@ -136,7 +136,7 @@ fn on_partition_data(
         cursor.set_error(PartitionError::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
     }
     if part.is_end() {
-        cursor.on_fetched();
+        cursor.on_partition_data_end();
     }
 }
 
@@ -145,7 +145,7 @@ fn on_response_error(brokers: &mut Brokers<'_>, socket: SocketSlot, code: ErrorC
     if matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH) {
         debug!("{} has dropped the fetch session: {}", brokers.peer_name(socket), code);
     } else {
-        BrokerError::new(ApiKey::FETCH, code).report(brokers, socket);
+        BrokerError::new(ApiKey::FETCH, code).log_and_report(brokers, socket);
         brokers.request_metadata_refresh(); // the topic IDs may be out of date
     }
 }

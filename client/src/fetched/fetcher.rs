@@ -9,15 +9,15 @@ use super::cursor::FetchCursors;
 use super::decompressor::DynDecompressor;
 use super::fetch_request::{self, FetchLimits, FetchSessionFields};
 use super::fetch_response::{FetchEvent, FetchResponseEvents, FetchResponseReader};
-use super::next_error::NextError;
+use super::next_error::NextConsumeError;
 use super::progress::FetchPosition;
-use super::records_reader::{BatchAction, ReadInterruption, RecordsDestination, RecordsReader};
+use super::records_reader::{FetchedBatchAction, RecordsDestination, RecordsReadInterruption, RecordsReader};
 use super::selection::PartitionSelection;
 use super::streaming::BatchMode;
-use crate::bytes::take;
+use crate::bytes::split_off_front;
 use crate::cluster::{ArrivingResponse, Brokers, SentRequest, SocketPool};
 use crate::config::{Config, MIN_BUFFER_LEN};
-use crate::connection::response_events;
+use crate::connection::chunked_response_decoder;
 use crate::error::{Error, Resource};
 use crate::platform::SIZES;
 use crate::slot::{PartitionSlot, SocketSlot};
@@ -46,9 +46,9 @@ pub(crate) struct Fetcher<'m> {
     /// The request whose response has claimed the buffer.
     buffer_owner: Option<SentRequest>,
     /// The bytes available for the topics of a request, and of a response that is read as a whole.
-    topics_budget: usize,
+    topics_byte_budget: usize,
     pub reader: RecordsReader<'m>,
-    pub next_error: NextError,
+    pub next_error: NextConsumeError,
     response: FetchResponseReader,
 }
 
@@ -66,9 +66,9 @@ impl<'m> Fetcher<'m> {
             cursors,
             batch_mode: BatchMode::VERIFIED,
             buffer_owner: None,
-            topics_budget: window_len.min(config.request_buffer_len).saturating_sub(overhead),
+            topics_byte_budget: window_len.min(config.request_buffer_len).saturating_sub(overhead),
             reader: RecordsReader::new(records, decompressor),
-            next_error: NextError::NONE,
+            next_error: NextConsumeError::NONE,
             response: FetchResponseReader::new(),
         }
     }
@@ -78,8 +78,8 @@ impl<'m> Fetcher<'m> {
     }
 
     /// The bytes available for the topics and partitions of a [`PartitionSelection`].
-    pub fn topics_budget(&self) -> usize {
-        self.topics_budget
+    pub fn topics_byte_budget(&self) -> usize {
+        self.topics_byte_budget
     }
 
     // Positions
@@ -87,20 +87,20 @@ impl<'m> Fetcher<'m> {
     /// Moves a partition to another position, and discards its buffered records.
     pub fn seek(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.cursors[slot].seek(position);
-        self.reader.buffer.discard(slot);
+        self.reader.buffer.discard_partition(slot);
     }
 
     /// Moves a partition's cursor back to the application's position, and discards its buffered records. Unlike after a seek,
     /// provisional records that the application has already received are not delivered again.
     pub fn rewind(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.cursors[slot].rewind(position);
-        self.reader.buffer.discard(slot);
+        self.reader.buffer.discard_partition(slot);
     }
 
     /// Clears the cursor of a partition, and discards its buffered records.
-    pub fn remove(&mut self, slot: PartitionSlot) {
+    pub fn remove_partition(&mut self, slot: PartitionSlot) {
         self.cursors[slot].clear();
-        self.reader.buffer.discard(slot);
+        self.reader.buffer.discard_partition(slot);
     }
 
     // Requests
@@ -125,17 +125,17 @@ impl<'m> Fetcher<'m> {
         limits: &FetchLimits,
         session: Option<&FetchSessionFields<'_>>,
     ) -> Option<SentRequest> {
-        let partition_limit = self.batch_mode.partition_limit(&self.reader);
+        let partition_limit = self.batch_mode.partition_max_bytes(&self.reader);
         let request = fetch_request::send(brokers, socket, selection, &self.cursors, limits, partition_limit, session)?;
         // An incremental response need not mention a partition, so no partition may wait for it.
         if !session.is_some_and(FetchSessionFields::is_incremental) {
-            self.expect_response(socket, selection);
+            self.mark_awaiting_response(socket, selection);
         }
         Some(request)
     }
 
     /// Makes the selected partitions wait for the response on `socket`.
-    pub fn expect_response(&mut self, socket: SocketSlot, selection: &PartitionSelection) {
+    pub fn mark_awaiting_response(&mut self, socket: SocketSlot, selection: &PartitionSelection) {
         for slot in selection.slots() {
             self.cursors[*slot].await_response_on(socket);
         }
@@ -148,11 +148,11 @@ impl<'m> Fetcher<'m> {
         request: SentRequest,
         candidates: impl Iterator<Item = PartitionSlot>,
     ) {
-        self.release_buffer(brokers, request);
+        self.release_buffer_claim(brokers, request);
         for slot in candidates {
             let cursor = &mut self.cursors[slot];
             if cursor.is_awaiting_response_on(request.socket()) {
-                cursor.ignore_response();
+                cursor.stop_awaiting_response();
                 brokers.context.back_off(&mut cursor.backoff);
             }
         }
@@ -189,7 +189,7 @@ impl<'m> Fetcher<'m> {
         mut on_event: impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<(), Error>> {
         let result = ready!(request.poll_response(brokers, |brokers, arriving| {
-            ready!(self.poll_claim_for_fetch(&brokers.sockets, request, arriving));
+            ready!(self.poll_claim_buffer_for_fetch(&brokers.sockets, request, arriving));
             loop {
                 if let Some(slot) = self.response.partition {
                     on_event(FetchEvent::PartitionProgress { slot }, &mut self.cursors);
@@ -203,7 +203,7 @@ impl<'m> Fetcher<'m> {
                     &mut on_event,
                 );
                 match ready!(next)? {
-                    Some(records_len) => self.reader.start_field(records_len),
+                    Some(records_len) => self.reader.start_records_field(records_len),
                     None => return Poll::Ready(Ok(())),
                 }
             }
@@ -243,15 +243,15 @@ impl<'m> Fetcher<'m> {
                 let cursor = &mut self.cursors[slot];
                 let on_batch = &mut |batch: &BatchHeader<'_>| {
                     cursor.latest_producer_id = batch.producer_id();
-                    aborted.as_mut().map_or(BatchAction::Keep, |aborted| aborted.on_batch(batch))
+                    aborted.as_mut().map_or(FetchedBatchAction::Keep, |aborted| aborted.choose_batch_action(batch))
                 };
                 let can_wait = when_full == WhenBufferFull::Wait;
                 let destination = RecordsDestination { slot, progress: &mut cursor.progress, can_wait, on_batch };
-                self.batch_mode.read(&mut self.reader, window, Some(destination))
+                self.batch_mode.read_records(&mut self.reader, window, Some(destination))
             }
-            None => self.batch_mode.read(&mut self.reader, window, None),
+            None => self.batch_mode.read_records(&mut self.reader, window, None),
         };
-        if result == Err(ReadInterruption::TooLongToSkip) {
+        if result == Err(RecordsReadInterruption::TooLongToSkip) {
             debug!("closing socket {:?} instead of skipping the rest of a batch", socket);
             connection.close();
         }
@@ -263,17 +263,17 @@ impl<'m> Fetcher<'m> {
     /// Claims the buffer for the response to `request`. Pending while another response has the buffer. Returns whether the claim
     /// is new.
     pub fn poll_claim_buffer(&mut self, sockets: &SocketPool<'_>, request: SentRequest) -> Poll<bool> {
-        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.has_ended(sockets)) {
+        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.is_finished_or_lost(sockets)) {
             return if owner == request { Poll::Ready(false) } else { Poll::Pending };
         }
         self.buffer_owner = Some(request);
         self.response.start_response();
-        self.reader.start_field(0);
+        self.reader.start_records_field(0);
         Poll::Ready(true)
     }
 
     /// Claims the buffer for a Fetch response, and sets up its decoder.
-    fn poll_claim_for_fetch(
+    fn poll_claim_buffer_for_fetch(
         &mut self,
         sockets: &SocketPool<'_>,
         request: SentRequest,
@@ -281,7 +281,7 @@ impl<'m> Fetcher<'m> {
     ) -> Poll<()> {
         let is_new = ready!(self.poll_claim_buffer(sockets, request));
         if is_new {
-            self.response.events = response_events(arriving.len, arriving.version);
+            self.response.events = chunked_response_decoder(arriving.len, arriving.version);
         }
         Poll::Ready(())
     }
@@ -293,12 +293,12 @@ impl<'m> Fetcher<'m> {
         request: SentRequest,
         arriving: ArrivingResponse,
     ) -> Poll<(Option<&mut FetchResponseEvents>, Option<&mut (dyn DynDecompressor + 'm)>)> {
-        ready!(self.poll_claim_for_fetch(sockets, request, arriving));
+        ready!(self.poll_claim_buffer_for_fetch(sockets, request, arriving));
         Poll::Ready((self.response.events.as_mut(), self.reader.decompressor.as_deref_mut()))
     }
 
     /// Releases the claim of a request that has ended, if it has one.
-    pub fn release_buffer(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
+    pub fn release_buffer_claim(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
         if self.buffer_owner == Some(request) {
             self.buffer_owner = None;
             self.response.partition = None;
@@ -325,13 +325,13 @@ impl<'m> ConsumerBufferLayout<'m> {
         reserved_len: usize,
         mut bytes: &'m mut [u8],
     ) -> Result<Self, Error> {
-        Resource::Window.check(window_len, MIN_BUFFER_LEN)?;
+        Resource::Window.check_capacity(window_len, MIN_BUFFER_LEN)?;
         let sockets_len = config.request_buffer_len.saturating_add(window_len).saturating_mul(socket_count);
         let min_len = sockets_len.saturating_add(reserved_len).saturating_add(RecordBuffer::MIN_LEN);
-        Resource::Memory.check(bytes.len(), min_len)?;
-        let sockets = take(&mut bytes, sockets_len);
-        let reserved = take(&mut bytes, reserved_len);
-        let records = take(&mut bytes, i32::MAX as usize);
+        Resource::Memory.check_capacity(bytes.len(), min_len)?;
+        let sockets = split_off_front(&mut bytes, sockets_len);
+        let reserved = split_off_front(&mut bytes, reserved_len);
+        let records = split_off_front(&mut bytes, i32::MAX as usize);
         Ok(ConsumerBufferLayout { sockets, reserved, records })
     }
 }

@@ -12,7 +12,7 @@ use kafka_view::records::{BatchSettings, Batches, BuildError, HEADER_LEN, NewRec
 const LOG_OVERHEAD: usize = 12;
 
 /// Whether all wanted records of a message have been stored, or the buffer has filled up first.
-pub(super) enum LegacyStored {
+pub(super) enum LegacyStoreOutcome {
     AllRecords,
     UntilBufferFull,
 }
@@ -25,13 +25,13 @@ pub(super) fn offset_and_size(bytes: &[u8]) -> (i64, usize) {
 }
 
 /// Verifies a message, and stores each wanted record as a batch of its own.
-pub(super) fn store(
+pub(super) fn store_message(
     message: &[u8],
     decompressor: Option<&mut (dyn DynDecompressor + '_)>,
     buffer: &mut RecordBuffer<'_>,
     slot: PartitionSlot,
     progress: &mut FetchProgress,
-) -> Result<LegacyStored, Unreadable> {
+) -> Result<LegacyStoreOutcome, Unreadable> {
     let message = Batches::new(message).next().ok_or(Unreadable::Inconsistent)??;
     message.verify_crc()?;
     let records = match (message.codec(), decompressor) {
@@ -53,8 +53,8 @@ pub(super) fn store(
         let new = NewRecord { timestamp: record.timestamp, key: record.key, value: record.value, ..Default::default() };
         match write_single_record_batch(buffer.next_entry_space(), settings, &new) {
             Ok(size) => buffer.push_entry(slot, size.saturating_sub(HEADER_LEN)),
-            Err(BuildError::BufferTooSmall { .. }) if buffer.front().is_some() => {
-                return Ok(LegacyStored::UntilBufferFull);
+            Err(BuildError::BufferTooSmall { .. }) if buffer.next_record_partition().is_some() => {
+                return Ok(LegacyStoreOutcome::UntilBufferFull);
             }
             Err(BuildError::BufferTooSmall { needed }) => {
                 return Err(Unreadable::TooLarge { needed: needed.saturating_add(ENTRY_OVERHEAD - HEADER_LEN) });
@@ -63,7 +63,7 @@ pub(super) fn store(
         }
         progress.offset = next_offset;
     }
-    Ok(LegacyStored::AllRecords)
+    Ok(LegacyStoreOutcome::AllRecords)
 }
 
 /// Writes a batch without a checksum, and returns its size.

@@ -18,12 +18,12 @@ const MIN_LEN: u32 = 1 << 10;
 const MAX_GROWTH_FACTOR: u32 = 64;
 
 /// The target time is the time between two breaks, divided by this number. A break wastes half a target time on average.
-const TARGETS_PER_BREAK: u32 = 8;
+const UPTIME_TO_TARGET_RATIO: u32 = 8;
 const MIN_TARGET_MS: u32 = 1000;
 
 /// Estimates the size of a response that the link can carry within the target time.
 pub(crate) struct LinkFetchSizer {
-    len: u32,
+    estimated_max_bytes: u32,
     /// The time of the latest break, or else of the first request.
     up_since: u64,
     /// How long the link had been up before the latest break.
@@ -32,21 +32,25 @@ pub(crate) struct LinkFetchSizer {
 }
 
 impl LinkFetchSizer {
-    pub const NEW: Self =
-        LinkFetchSizer { len: INITIAL_FETCH_LEN, up_since: NEVER, previous_uptime_ms: None, breaks_since_response: 0 };
+    pub const NEW: Self = LinkFetchSizer {
+        estimated_max_bytes: INITIAL_FETCH_LEN,
+        up_since: NEVER,
+        previous_uptime_ms: None,
+        breaks_since_response: 0,
+    };
 
     /// The bytes to ask for, rounded up to whole batches of `batch_len` bytes, with a margin.
     ///
     /// A broker truncates the batch that exceeds the limit, and the truncated part is sent in vain.
-    pub fn limit(&self, batch_len: u32) -> u32 {
-        match self.len.checked_next_multiple_of(batch_len) {
-            Some(len) if batch_len < self.len => len.saturating_add(batch_len / 32),
-            _ => self.len,
+    pub fn max_bytes(&self, batch_len: u32) -> u32 {
+        match self.estimated_max_bytes.checked_next_multiple_of(batch_len) {
+            Some(len) if batch_len < self.estimated_max_bytes => len.saturating_add(batch_len / 32),
+            _ => self.estimated_max_bytes,
         }
     }
 
     /// Whether the link has ever broken.
-    pub fn has_broken(&self) -> bool {
+    pub fn has_link_ever_broken(&self) -> bool {
         self.previous_uptime_ms.is_some()
     }
 
@@ -65,11 +69,12 @@ impl LinkFetchSizer {
         let len_in_target_time = bytes_carried_in(target_ms, len, elapsed_ms);
         let is_late = elapsed_ms > target_ms.saturating_add(target_ms / 4);
         // A small response is late because of its long poll, not because of its size.
-        let is_large = len >= INITIAL_FETCH_LEN.min(self.len / 2);
+        let is_large = len >= INITIAL_FETCH_LEN.min(self.estimated_max_bytes / 2);
         if is_late && is_large {
-            self.len = len_in_target_time.clamp(MIN_LEN, self.len.max(MIN_LEN));
+            self.estimated_max_bytes = len_in_target_time.clamp(MIN_LEN, self.estimated_max_bytes.max(MIN_LEN));
         } else {
-            self.len = self.len.max(len_in_target_time.min(len.saturating_mul(MAX_GROWTH_FACTOR)));
+            self.estimated_max_bytes =
+                self.estimated_max_bytes.max(len_in_target_time.min(len.saturating_mul(MAX_GROWTH_FACTOR)));
         }
     }
 
@@ -83,12 +88,12 @@ impl LinkFetchSizer {
         self.previous_uptime_ms = Some(ms_between(self.up_since, now));
         self.up_since = now;
         self.breaks_since_response = self.breaks_since_response.saturating_add(1);
-        self.len = (self.len / 2).clamp(MIN_LEN, INITIAL_FETCH_LEN);
+        self.estimated_max_bytes = (self.estimated_max_bytes / 2).clamp(MIN_LEN, INITIAL_FETCH_LEN);
     }
 
     /// Until the first break, the link counts as up since the earliest request.
     fn record_first_request(&mut self, sent_at: u64) {
-        if !self.has_broken() {
+        if !self.has_link_ever_broken() {
             self.up_since = self.up_since.min(sent_at);
         }
     }
@@ -96,7 +101,7 @@ impl LinkFetchSizer {
     fn target_ms(&self, now: u64) -> u32 {
         let Some(previous_uptime_ms) = self.previous_uptime_ms else { return u32::MAX };
         let uptime_ms = previous_uptime_ms.max(ms_between(self.up_since, now));
-        (uptime_ms / TARGETS_PER_BREAK).max(MIN_TARGET_MS)
+        (uptime_ms / UPTIME_TO_TARGET_RATIO).max(MIN_TARGET_MS)
     }
 }
 
@@ -121,11 +126,11 @@ mod tests {
 
     /// Receives a response of the full limit at `rate` bytes per millisecond, and returns the next limit.
     fn respond(sizer: &mut LinkFetchSizer, now: &mut u64, rate: u32) -> u32 {
-        let len = sizer.limit(0);
+        let len = sizer.max_bytes(0);
         let sent_at = *now;
         *now += u64::from(len / rate);
         sizer.on_response(len as usize, sent_at, *now, TARGET_MS);
-        sizer.limit(0)
+        sizer.max_bytes(0)
     }
 
     #[test]
@@ -135,7 +140,7 @@ mod tests {
         let limits = [1024, 1024, 1024, 8, 8].map(|rate| respond(&mut sizer, &mut now, rate));
         assert_eq!(limits, [1 << 20, 8_192_000, 8_192_000, 64_000, 64_000]);
         sizer.on_response(100, now, now + 60_000, TARGET_MS);
-        assert_eq!(sizer.limit(0), 64_000);
+        assert_eq!(sizer.max_bytes(0), 64_000);
     }
 
     #[test]
@@ -146,27 +151,27 @@ mod tests {
         for _ in 0..3 {
             sizer.on_request_lost(9000, 16_000);
         }
-        assert_eq!((sizer.limit(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN, false));
+        assert_eq!((sizer.max_bytes(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN, false));
         now = 16_000;
         assert_eq!(respond(&mut sizer, &mut now, 64), 64 * 2000);
         now = 100_000;
         assert_eq!(respond(&mut sizer, &mut now, 64), 64 * TARGET_MS);
         sizer.on_request_lost(now, now + 10);
         sizer.on_request_lost(now + 20, now + 30);
-        assert_eq!((sizer.limit(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN / 2, true));
+        assert_eq!((sizer.max_bytes(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN / 2, true));
     }
 
     #[test]
     fn the_smallest_limit_grows_despite_a_long_round_trip() {
-        let mut sizer = LinkFetchSizer { len: MIN_LEN, ..LinkFetchSizer::NEW };
+        let mut sizer = LinkFetchSizer { estimated_max_bytes: MIN_LEN, ..LinkFetchSizer::NEW };
         sizer.on_response(1000, 0, 2000, TARGET_MS);
-        assert_eq!(sizer.limit(0), 4000);
+        assert_eq!(sizer.max_bytes(0), 4000);
     }
 
     #[test]
     fn the_limit_ends_just_after_a_batch() {
         assert_eq!(
-            [0, 6400, 20_000].map(|len| LinkFetchSizer::NEW.limit(len)),
+            [0, 6400, 20_000].map(|len| LinkFetchSizer::NEW.max_bytes(len)),
             [INITIAL_FETCH_LEN, 19_400, INITIAL_FETCH_LEN]
         );
     }

@@ -9,7 +9,7 @@ use core::task::Poll;
 use kafka_view::ErrorCode;
 
 /// The error that the application gets next. There is at most one at a time.
-pub(crate) struct NextError {
+pub(crate) struct NextConsumeError {
     /// When to report a topic or partition that does not exist.
     report_missing_at: u64,
     error: Option<ConsumeError>,
@@ -17,7 +17,7 @@ pub(crate) struct NextError {
     /// changes.
     checked_revision: Option<usize>,
     /// Whether the latest check found a topic without metadata.
-    needs_refresh: bool,
+    needs_metadata_refresh: bool,
 }
 
 /// A topic or partition that the consumer uses, but the cluster lacks.
@@ -36,9 +36,13 @@ pub(crate) enum AssignedBy {
     Coordinator,
 }
 
-impl NextError {
-    pub(super) const NONE: Self =
-        NextError { report_missing_at: NEVER, error: None, checked_revision: None, needs_refresh: false };
+impl NextConsumeError {
+    pub(super) const NONE: Self = NextConsumeError {
+        report_missing_at: NEVER,
+        error: None,
+        checked_revision: None,
+        needs_metadata_refresh: false,
+    };
 
     pub fn is_empty(&self) -> bool {
         self.error.is_none()
@@ -66,7 +70,7 @@ impl NextError {
 
     /// Puts [`Error::Internal`] ahead of the buffered records once the client's tables may be corrupt.
     pub fn fail_if_corrupt(&mut self, context: &Context<'_>) {
-        if context.is_corrupt() {
+        if context.are_tables_corrupt() {
             self.error = Some(Error::Internal.into());
         }
     }
@@ -96,16 +100,16 @@ impl NextError {
     }
 
     /// Reports a topic or partition that has been missing for `request_timeout_ms`. The delay lets a new topic appear.
-    pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
+    pub fn report_missing_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
         if self.checked_revision == Some(brokers.topics.revision()) {
-            if self.needs_refresh {
+            if self.needs_metadata_refresh {
                 brokers.request_metadata_refresh();
             }
             if brokers.context.poll_timer(self.report_missing_at).is_pending() {
                 return;
             }
         }
-        let missing = self.find_missing(brokers, assigned_by);
+        let missing = self.find_missing_partition(brokers, assigned_by);
         self.checked_revision = Some(brokers.topics.revision());
         let Some(missing) = missing else {
             self.report_missing_at = NEVER;
@@ -122,9 +126,13 @@ impl NextError {
     }
 
     /// Finds a missing topic or partition. It also reports the errors of topics, and asks for metadata where that is lacking.
-    fn find_missing(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> Option<MissingPartition> {
+    fn find_missing_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        assigned_by: AssignedBy,
+    ) -> Option<MissingPartition> {
         let mut missing = None;
-        self.needs_refresh = false;
+        self.needs_metadata_refresh = false;
         for topic in brokers.topics.slots() {
             let topics = &mut brokers.topics;
             let partition_count = topics.partition_count(topic);
@@ -149,7 +157,7 @@ impl NextError {
             if partition_count == 0 || error.is_some() {
                 brokers.request_metadata_refresh();
             }
-            self.needs_refresh |= partition_count == 0 || brokers.topics.is_missing(topic);
+            self.needs_metadata_refresh |= partition_count == 0 || brokers.topics.is_missing(topic);
         }
         missing
     }
@@ -162,7 +170,7 @@ mod tests {
     #[test]
     fn after_an_invalid_slot_an_error_always_precedes_the_records() {
         let context = Context::at(0);
-        let mut next_error = NextError::NONE;
+        let mut next_error = NextConsumeError::NONE;
         next_error.fail_if_corrupt(&context);
         assert!(next_error.is_empty());
 

@@ -13,7 +13,7 @@ const DEFAULT_MAX_BATCH_LEN: usize = 1 << 20;
 /// The bytes to ask of each partition, adjusted after each response.
 pub(super) struct PartitionFetchSizer {
     buffer_len: usize,
-    limit: usize,
+    partition_max_bytes: usize,
     /// The size of the largest recent batch. It decays with each response, so that small batches get small responses.
     max_batch_len: usize,
     current_response: ResponseUsage,
@@ -32,11 +32,16 @@ impl PartitionFetchSizer {
     pub fn new(buffer_len: usize) -> Self {
         let max_batch_len = buffer_len.min(DEFAULT_MAX_BATCH_LEN);
         let limit = buffer_len.max(BATCHES_PER_FETCH * max_batch_len);
-        PartitionFetchSizer { buffer_len, limit, max_batch_len, current_response: ResponseUsage::NoBatches }
+        PartitionFetchSizer {
+            buffer_len,
+            partition_max_bytes: limit,
+            max_batch_len,
+            current_response: ResponseUsage::NoBatches,
+        }
     }
 
-    pub fn limit(&self) -> usize {
-        self.limit
+    pub fn partition_max_bytes(&self) -> usize {
+        self.partition_max_bytes
     }
 
     /// Records a batch of `len` bytes in the current response.
@@ -57,11 +62,11 @@ impl PartitionFetchSizer {
         let limit = match self.current_response {
             ResponseUsage::NoBatches => return,
             ResponseUsage::AllRead => {
-                self.limit.saturating_mul(2).min(self.max_batch_len.saturating_mul(BATCHES_PER_FETCH))
+                self.partition_max_bytes.saturating_mul(2).min(self.max_batch_len.saturating_mul(BATCHES_PER_FETCH))
             }
             ResponseUsage::PartlyWasted => 0,
         };
-        self.limit = limit.max(self.buffer_len);
+        self.partition_max_bytes = limit.max(self.buffer_len);
         self.max_batch_len -= self.max_batch_len / 8;
         self.current_response = ResponseUsage::NoBatches;
     }
@@ -81,7 +86,7 @@ mod tests {
                 sizer.on_batches_wasted();
             }
             sizer.on_response_end();
-            sizer.limit()
+            sizer.partition_max_bytes()
         };
         assert_eq!(respond(1000, AllRead), 16_000);
         assert_eq!(respond(1000, PartlyWasted), 1000);

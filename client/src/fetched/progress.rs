@@ -45,7 +45,7 @@ impl FetchProgress {
     }
 
     /// Why the records at the offset are unreadable, and the last offset that is affected.
-    pub fn unreadable(&self) -> Option<(Unreadable, i64)> {
+    pub fn unreadable_error(&self) -> Option<(Unreadable, i64)> {
         match self.error {
             Some(PartitionError::Unreadable(cause, last_offset)) => Some((cause, last_offset)),
             _ => None,

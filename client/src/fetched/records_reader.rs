@@ -3,7 +3,7 @@
 //! The reader stores whole records, in order and without gaps. From the first record that it cannot store, it skips the rest
 //! of the field. The partition's [`FetchProgress`] then says where the next Fetch has to start.
 
-use super::buffer::{PendingEntry, RecordBuffer};
+use super::buffer::{PendingBufferEntry, RecordBuffer};
 use super::decompressor::DynDecompressor;
 use super::partition_sizer::PartitionFetchSizer;
 use super::progress::FetchProgress;
@@ -28,7 +28,7 @@ pub(crate) struct RecordsReader<'m> {
     pub(super) batch: Option<IncomingBatch>,
     /// Whether the rest of the field is being skipped.
     pub(super) is_skipping: bool,
-    pub(super) streaming: StreamingState,
+    pub(super) streaming: BatchStreamingState,
     /// A microcontroller has no sizer, and asks for as many bytes per partition as the buffer holds.
     sizer: HostOnly<PartitionFetchSizer>,
 }
@@ -44,11 +44,11 @@ pub(super) struct IncomingBatch {
     /// batch's whole range of offsets. Otherwise it names only the base offset.
     is_last_offset_confirmed: bool,
     /// The buffer entry that collects the records. It is `None` if no record is wanted.
-    pub entry: Result<Option<PendingEntry>, Unreadable>,
+    pub entry: Result<Option<PendingBufferEntry>, Unreadable>,
 }
 
 /// The state that a [`RecordsReader`] keeps for [streaming](super::streaming).
-pub(super) struct StreamingState {
+pub(super) struct BatchStreamingState {
     /// Whether the current batch is streamed.
     pub is_active: bool,
     /// Whether the latest batch was too small to be worth a request of its own.
@@ -61,7 +61,7 @@ pub(super) struct StreamingState {
 
 /// What a consumer wants done with a batch.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum BatchAction {
+pub(super) enum FetchedBatchAction {
     Keep,
     /// The records are not for the application, so the position moves past them.
     Discard,
@@ -71,7 +71,7 @@ pub(super) enum BatchAction {
 
 /// Why reading has stopped before the end of the field.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum ReadInterruption {
+pub(super) enum RecordsReadInterruption {
     /// The window needs more bytes.
     NeedsInput,
     /// The application has to receive the buffered records first.
@@ -82,7 +82,7 @@ pub(super) enum ReadInterruption {
 
 /// What to do with the rest of a field.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum RestOfField {
+pub(super) enum RestOfRecordsField {
     Read,
     Skip,
 }
@@ -94,15 +94,19 @@ pub(super) struct RecordsDestination<'a> {
     /// Whether to pause when the buffer is full, instead of skipping the rest of the field.
     pub can_wait: bool,
     /// Decides what to do with each batch.
-    pub on_batch: &'a mut dyn FnMut(&BatchHeader<'_>) -> BatchAction,
+    pub on_batch: &'a mut dyn FnMut(&BatchHeader<'_>) -> FetchedBatchAction,
 }
 
 impl<'m> RecordsReader<'m> {
     pub(super) fn new(memory: &'m mut [u8], decompressor: Option<&'m mut dyn DynDecompressor>) -> Self {
         let buffer = RecordBuffer::new(memory);
         let sizer = HostOnly::new(|| PartitionFetchSizer::new(buffer.capacity()));
-        let streaming =
-            StreamingState { is_active: false, has_small_batches: false, copied_len: 0, digest: RecordsDigest::NONE };
+        let streaming = BatchStreamingState {
+            is_active: false,
+            has_small_batches: false,
+            copied_len: 0,
+            digest: RecordsDigest::NONE,
+        };
         RecordsReader {
             buffer,
             decompressor,
@@ -127,8 +131,8 @@ impl<'m> RecordsReader<'m> {
     }
 
     /// The bytes to ask of each partition.
-    pub(super) fn partition_limit(&self) -> usize {
-        self.sizer.get().map_or(self.buffer.capacity(), PartitionFetchSizer::limit)
+    pub(super) fn partition_max_bytes(&self) -> usize {
+        self.sizer.get().map_or(self.buffer.capacity(), PartitionFetchSizer::partition_max_bytes)
     }
 
     pub(super) fn on_response_end(&mut self) {
@@ -145,7 +149,7 @@ impl<'m> RecordsReader<'m> {
     }
 
     /// Starts a field of `len` bytes, and forgets the previous field.
-    pub(crate) fn start_field(&mut self, len: usize) {
+    pub(crate) fn start_records_field(&mut self, len: usize) {
         self.remaining_len = len;
         self.previous_last_offset = -1;
         self.batch = None;
@@ -157,23 +161,23 @@ impl<'m> RecordsReader<'m> {
         &mut self,
         window: &mut Window<'_>,
         destination: Option<RecordsDestination<'_>>,
-    ) -> Result<(), ReadInterruption> {
+    ) -> Result<(), RecordsReadInterruption> {
         if let Some(mut destination) = destination {
-            while self.should_read(&destination) {
-                let rest = self.read_next(window, &mut destination)?;
-                self.is_skipping = rest == RestOfField::Skip;
+            while self.should_keep_reading(&destination) {
+                let rest = self.read_header_or_payload(window, &mut destination)?;
+                self.is_skipping = rest == RestOfRecordsField::Skip;
             }
         } else if !self.is_skipping && self.previous_last_offset >= 0 && self.remaining_len > 0 {
             self.on_batches_wasted();
         }
-        self.skip_rest(window)
+        self.skip_rest_of_field(window)
     }
 
-    pub(super) fn should_read(&self, destination: &RecordsDestination<'_>) -> bool {
+    pub(super) fn should_keep_reading(&self, destination: &RecordsDestination<'_>) -> bool {
         !self.is_skipping && destination.progress.error.is_none()
     }
 
-    fn skip_rest(&mut self, window: &mut Window<'_>) -> Result<(), ReadInterruption> {
+    fn skip_rest_of_field(&mut self, window: &mut Window<'_>) -> Result<(), RecordsReadInterruption> {
         self.is_skipping = true;
         if let Some(batch) = self.batch.take() {
             self.remaining_len += batch.payload.left();
@@ -181,26 +185,26 @@ impl<'m> RecordsReader<'m> {
         let skipped_len = window.unread().len().min(self.remaining_len);
         window.consume(skipped_len);
         self.remaining_len -= skipped_len;
-        if self.remaining_len == 0 { Ok(()) } else { Err(ReadInterruption::NeedsInput) }
+        if self.remaining_len == 0 { Ok(()) } else { Err(RecordsReadInterruption::NeedsInput) }
     }
 
     /// Reads the header of the next batch, or the payload of the current batch.
-    pub(super) fn read_next(
+    pub(super) fn read_header_or_payload(
         &mut self,
         window: &mut Window<'_>,
         destination: &mut RecordsDestination<'_>,
-    ) -> Result<RestOfField, ReadInterruption> {
+    ) -> Result<RestOfRecordsField, RecordsReadInterruption> {
         match self.batch {
             Some(_) => self.read_payload(window, destination),
             None if self.remaining_len > 0 => self.read_header(window, destination),
-            None => Ok(RestOfField::Skip),
+            None => Ok(RestOfRecordsField::Skip),
         }
     }
 
     /// Leaves the rest of the field to another Fetch.
-    fn refetch_rest(&mut self) -> RestOfField {
+    fn leave_rest_to_next_fetch(&mut self) -> RestOfRecordsField {
         self.on_batches_wasted();
-        RestOfField::Skip
+        RestOfRecordsField::Skip
     }
 
     /// Reads the header of a batch, and starts a buffer entry if any of its records are wanted.
@@ -208,8 +212,9 @@ impl<'m> RecordsReader<'m> {
         &mut self,
         window: &mut Window<'_>,
         destination: &mut RecordsDestination<'_>,
-    ) -> Result<RestOfField, ReadInterruption> {
-        let bytes = window.unread().get(..HEADER_LEN.min(self.remaining_len)).ok_or(ReadInterruption::NeedsInput)?;
+    ) -> Result<RestOfRecordsField, RecordsReadInterruption> {
+        let bytes =
+            window.unread().get(..HEADER_LEN.min(self.remaining_len)).ok_or(RecordsReadInterruption::NeedsInput)?;
         let header = match BatchHeader::decode_prefix(bytes) {
             Ok((header, _)) if header.size() <= self.remaining_len => header,
             #[cfg(feature = "legacy")]
@@ -218,7 +223,7 @@ impl<'m> RecordsReader<'m> {
             }
             Err(error) if !error.is_incomplete() => {
                 destination.progress.set_unreadable(error.into(), -1);
-                return Ok(RestOfField::Skip);
+                return Ok(RestOfRecordsField::Skip);
             }
             _ => return Ok(self.on_truncated_batch(destination)),
         };
@@ -231,26 +236,26 @@ impl<'m> RecordsReader<'m> {
         let last_offset = header.last_offset();
         if base_offset <= self.previous_last_offset || last_offset < base_offset || last_offset == i64::MAX {
             destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
-            return Ok(RestOfField::Skip);
+            return Ok(RestOfRecordsField::Skip);
         }
 
         let codec = if header.size() == HEADER_LEN { Codec::None } else { header.codec() };
         let max_stored_len = if codec == Codec::None { header.size() } else { usize::MAX };
-        if destination.can_wait && self.buffer.should_drain_before(max_stored_len) {
-            return Err(ReadInterruption::BufferFull);
+        if destination.can_wait && self.buffer.should_drain_before_batch(max_stored_len) {
+            return Err(RecordsReadInterruption::BufferFull);
         }
 
         let fetch_offset = destination.progress.offset;
         let entry = match (destination.on_batch)(&header) {
-            BatchAction::Refetch => return Ok(self.refetch_rest()),
-            BatchAction::Keep if !header.is_control() && last_offset >= fetch_offset => {
+            FetchedBatchAction::Refetch => return Ok(self.leave_rest_to_next_fetch()),
+            FetchedBatchAction::Keep if !header.is_control() && last_offset >= fetch_offset => {
                 let first_wanted_delta = fetch_offset.max(base_offset) - base_offset;
                 let Some(entry) = self.buffer.start_entry(bytes, first_wanted_delta) else {
-                    return Ok(self.refetch_rest());
+                    return Ok(self.leave_rest_to_next_fetch());
                 };
                 Some(entry)
             }
-            BatchAction::Keep | BatchAction::Discard => None,
+            FetchedBatchAction::Keep | FetchedBatchAction::Discard => None,
         };
         self.batch = Some(IncomingBatch {
             payload: ChunkedPayload::new(&header),
@@ -264,16 +269,16 @@ impl<'m> RecordsReader<'m> {
         self.remaining_len -= header.size();
         self.previous_last_offset = last_offset;
         window.consume(HEADER_LEN);
-        Ok(RestOfField::Read)
+        Ok(RestOfRecordsField::Read)
     }
 
     /// Skips a batch that extends beyond the field. A broker may truncate the last batch of a field, but never the first one
     /// (KIP-74), so a truncated first batch is an error.
-    fn on_truncated_batch(&self, destination: &mut RecordsDestination<'_>) -> RestOfField {
+    fn on_truncated_batch(&self, destination: &mut RecordsDestination<'_>) -> RestOfRecordsField {
         if self.previous_last_offset < 0 {
             destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
         }
-        RestOfField::Skip
+        RestOfRecordsField::Skip
     }
 
     /// Reads what has arrived of the current batch's payload, and verifies the batch at its end.
@@ -281,9 +286,9 @@ impl<'m> RecordsReader<'m> {
         &mut self,
         window: &mut Window<'_>,
         destination: &mut RecordsDestination<'_>,
-    ) -> Result<RestOfField, ReadInterruption> {
-        let Some(batch) = &mut self.batch else { return Ok(RestOfField::Read) };
-        while let Ok(Some(entry @ PendingEntry { overflow: None, .. })) = &mut batch.entry {
+    ) -> Result<RestOfRecordsField, RecordsReadInterruption> {
+        let Some(batch) = &mut self.batch else { return Ok(RestOfRecordsField::Read) };
+        while let Ok(Some(entry @ PendingBufferEntry { first_unstored: None, .. })) = &mut batch.entry {
             let chunk = match (batch.codec, &mut self.decompressor) {
                 (Codec::None, _) if batch.payload.left() == 0 => Ok(None),
                 (Codec::None, _) => Ok(Some(batch.payload.take(window))),
@@ -294,7 +299,7 @@ impl<'m> RecordsReader<'m> {
             };
             match chunk {
                 Ok(None) => break,
-                Ok(Some([])) => return Err(ReadInterruption::NeedsInput),
+                Ok(Some([])) => return Err(RecordsReadInterruption::NeedsInput),
                 Ok(Some(bytes)) => self.buffer.extend_entry(entry, bytes),
                 Err(cause) => batch.entry = Err(cause),
             }
@@ -302,17 +307,17 @@ impl<'m> RecordsReader<'m> {
         // The bytes that are not stored still have to pass through the checksum.
         batch.payload.take(window);
         if batch.payload.left() > 0 {
-            return Err(ReadInterruption::NeedsInput);
+            return Err(RecordsReadInterruption::NeedsInput);
         }
-        let rest = match batch.verify_and_commit(&mut self.buffer, destination) {
+        let rest = match batch.verify_and_make_readable(&mut self.buffer, destination) {
             Ok(rest) => rest,
             Err(cause) => {
                 destination.progress.set_unreadable(cause, batch.last_offset);
-                RestOfField::Skip
+                RestOfRecordsField::Skip
             }
         };
         self.batch = None;
-        if rest == RestOfField::Skip {
+        if rest == RestOfRecordsField::Skip {
             self.on_batches_wasted();
         }
         Ok(rest)
@@ -324,8 +329,8 @@ impl<'m> RecordsReader<'m> {
         &mut self,
         window: &mut Window<'_>,
         destination: &mut RecordsDestination<'_>,
-    ) -> Result<RestOfField, ReadInterruption> {
-        use super::legacy::{self, LegacyStored};
+    ) -> Result<RestOfRecordsField, RecordsReadInterruption> {
+        use super::legacy::{self, LegacyStoreOutcome};
         let (offset, size) = legacy::offset_and_size(window.unread());
         if size > self.remaining_len {
             return Ok(self.on_truncated_batch(destination));
@@ -333,22 +338,22 @@ impl<'m> RecordsReader<'m> {
         if size > window.capacity() {
             let cause = Unreadable::Batch(kafka_view::ReadError::WindowTooSmall { needed: size });
             destination.progress.set_unreadable(cause, offset);
-            return Ok(RestOfField::Skip);
+            return Ok(RestOfRecordsField::Skip);
         }
-        let message = window.unread().get(..size).ok_or(ReadInterruption::NeedsInput)?;
+        let message = window.unread().get(..size).ok_or(RecordsReadInterruption::NeedsInput)?;
         let decompressor = self.decompressor.as_deref_mut();
-        match legacy::store(message, decompressor, &mut self.buffer, destination.slot, destination.progress) {
-            Ok(LegacyStored::AllRecords) => {
+        match legacy::store_message(message, decompressor, &mut self.buffer, destination.slot, destination.progress) {
+            Ok(LegacyStoreOutcome::AllRecords) => {
                 window.consume(size);
                 self.remaining_len -= size;
                 self.previous_last_offset = offset.max(0);
-                Ok(RestOfField::Read)
+                Ok(RestOfRecordsField::Read)
             }
-            Ok(LegacyStored::UntilBufferFull) if destination.can_wait => Err(ReadInterruption::BufferFull),
-            Ok(LegacyStored::UntilBufferFull) => Ok(RestOfField::Skip),
+            Ok(LegacyStoreOutcome::UntilBufferFull) if destination.can_wait => Err(RecordsReadInterruption::BufferFull),
+            Ok(LegacyStoreOutcome::UntilBufferFull) => Ok(RestOfRecordsField::Skip),
             Err(cause) => {
                 destination.progress.set_unreadable(cause, offset);
-                Ok(RestOfField::Skip)
+                Ok(RestOfRecordsField::Skip)
             }
         }
     }
@@ -358,11 +363,11 @@ impl IncomingBatch {
     /// Verifies the checksum, makes the stored records readable, and moves the partition's progress past them.
     ///
     /// The rest of the field has to be skipped if some records of the batch did not fit.
-    fn verify_and_commit(
+    fn verify_and_make_readable(
         &mut self,
         buffer: &mut RecordBuffer<'_>,
         destination: &mut RecordsDestination<'_>,
-    ) -> Result<RestOfField, Unreadable> {
+    ) -> Result<RestOfRecordsField, Unreadable> {
         if let Err(error) = self.payload.verify_crc() {
             if !self.is_last_offset_confirmed {
                 self.last_offset = self.base_offset;
@@ -372,23 +377,23 @@ impl IncomingBatch {
         let mut next_offset = self.last_offset + 1;
         let mut overflow = None;
         if let Some(entry) = self.entry.as_mut().map_err(|cause| *cause)? {
-            overflow = entry.overflow;
+            overflow = entry.first_unstored;
             if let Some(overflow) = overflow {
                 if overflow.offset_delta > self.last_offset - self.base_offset {
                     return Err(Unreadable::Inconsistent);
                 }
                 next_offset = self.base_offset + overflow.offset_delta;
             }
-            buffer.commit_entry(entry, destination.slot)?;
+            buffer.finish_verified_entry(entry, destination.slot)?;
         }
         if next_offset > destination.progress.offset {
             destination.progress.offset = next_offset;
             destination.progress.leader_epoch = self.leader_epoch;
         }
-        let Some(overflow) = overflow else { return Ok(RestOfField::Read) };
+        let Some(overflow) = overflow else { return Ok(RestOfRecordsField::Read) };
         match overflow.unreadable {
             Some(cause) => Err(cause),
-            None => Ok(RestOfField::Skip),
+            None => Ok(RestOfRecordsField::Skip),
         }
     }
 }

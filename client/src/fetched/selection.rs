@@ -2,7 +2,7 @@
 
 use crate::cluster::{PartitionInfo, TopicCache};
 use crate::platform::SIZES;
-use crate::slot::{PartitionSlot, Slot, TopicSlot, slots_from};
+use crate::slot::{PartitionSlot, Slot, TopicSlot, slots_wrapping_from};
 use kafka_view::Uuid;
 
 /// The most partitions in one request.
@@ -30,7 +30,12 @@ impl PartitionSelection {
         budget: usize,
         partition_len: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
-        Self::from_candidates(topics, slots_from(first.index(), topics.partition_slot_count()), budget, partition_len)
+        Self::from_candidates(
+            topics,
+            slots_wrapping_from(first.index(), topics.partition_slot_count()),
+            budget,
+            partition_len,
+        )
     }
 
     /// Like `new`, but considers only the `candidates`, in their order.
@@ -87,14 +92,14 @@ impl PartitionSelection {
 
     /// An array for the partition entries or the topic entries of a request.
     #[inline(never)]
-    pub fn entry_array<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
+    pub fn new_request_entry_array<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
         [T::default(); MAX_PARTITIONS]
     }
 
-    /// Builds the topic entries of a request in two arrays from [`entry_array`](Self::entry_array).
+    /// Builds the topic entries of a request in two arrays from [`new_request_entry_array`](Self::new_request_entry_array).
     ///
     /// Consecutive partitions of the same topic share a topic entry. `fill_topic` gets their partition entries.
-    pub fn build_topics<'p, 't, P, T>(
+    pub fn build_request_topics<'p, 't, P, T>(
         &self,
         topics: &TopicCache<'_>,
         partition_entries: &'p mut [P; MAX_PARTITIONS],
@@ -119,7 +124,7 @@ impl PartitionSelection {
         topic_entries.get(..topic_count).unwrap_or_default()
     }
 
-    /// Like [`build_topics`](Self::build_topics), but gives each partition a topic entry of its own.
+    /// Like [`build_request_topics`](Self::build_request_topics), but gives each partition a topic entry of its own.
     pub fn build_topic_per_partition<'p, 't, P, T>(
         &self,
         partition_entries: &'p mut [P; MAX_PARTITIONS],
@@ -151,13 +156,13 @@ mod tests {
         with_brokers(|brokers| {
             let topics = &mut brokers.topics;
             for (name, index) in ["a", "a", "b", "a"].into_iter().zip(0..) {
-                let topic = topics.add(name, PartitionScope::Selected).unwrap();
+                let topic = topics.find_or_add_topic(name, PartitionScope::Selected).unwrap();
                 topics.add_partition(topic, index).unwrap();
             }
             let selection = PartitionSelection::new(topics, Slot::at(first), budget, &|_| 10);
-            let mut indexes = PartitionSelection::entry_array::<i32>();
-            let mut entries = PartitionSelection::entry_array::<(&str, &[i32])>();
-            let entries = selection.build_topics(
+            let mut indexes = PartitionSelection::new_request_entry_array::<i32>();
+            let mut entries = PartitionSelection::new_request_entry_array::<(&str, &[i32])>();
+            let entries = selection.build_request_topics(
                 topics,
                 &mut indexes,
                 &mut entries,

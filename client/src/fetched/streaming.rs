@@ -4,10 +4,12 @@
 //! of the batch waits for the checksum, and is then delivered like any other. So the position only passes verified records.
 
 use super::buffer::{
-    ENTRY_OVERHEAD, EntryOverflow, MAX_RECORD_PREFIX_LEN, PendingEntry, RecordBuffer, record_size_and_delta,
+    ENTRY_OVERHEAD, FirstUnstoredRecord, MAX_RECORD_PREFIX_LEN, PendingBufferEntry, RecordBuffer, record_size_and_delta,
 };
 use super::provisional::RecordsDigest;
-use super::records_reader::{ReadInterruption, RecordsDestination, RecordsReader, RestOfField, StreamingState};
+use super::records_reader::{
+    BatchStreamingState, RecordsDestination, RecordsReadInterruption, RecordsReader, RestOfRecordsField,
+};
 use super::unreadable::Unreadable;
 use crate::bytes::copy;
 use core::fmt;
@@ -31,7 +33,7 @@ pub struct BatchMode(Option<ReadRecordsFn>);
 
 /// A replacement for [`RecordsReader::read`]. As a pointer, it keeps the code for streaming out of programs that do not use it.
 type ReadRecordsFn =
-    fn(&mut RecordsReader<'_>, &mut Window<'_>, Option<RecordsDestination<'_>>) -> Result<(), ReadInterruption>;
+    fn(&mut RecordsReader<'_>, &mut Window<'_>, Option<RecordsDestination<'_>>) -> Result<(), RecordsReadInterruption>;
 
 impl BatchMode {
     /// Hands over a record only after the checksum of its batch has matched. The batch is fetched again for each bufferful.
@@ -54,12 +56,12 @@ impl BatchMode {
     }
 
     /// Like [`RecordsReader::read`], in this mode.
-    pub(super) fn read(
+    pub(super) fn read_records(
         self,
         reader: &mut RecordsReader<'_>,
         window: &mut Window<'_>,
         destination: Option<RecordsDestination<'_>>,
-    ) -> Result<(), ReadInterruption> {
+    ) -> Result<(), RecordsReadInterruption> {
         match self.0 {
             Some(read) => read(reader, window, destination),
             None => reader.read(window, destination),
@@ -67,9 +69,9 @@ impl BatchMode {
     }
 
     /// The bytes to ask of each partition, chosen so that few bytes are transferred in vain.
-    pub(super) fn partition_limit(self, reader: &RecordsReader<'_>) -> usize {
+    pub(super) fn partition_max_bytes(self, reader: &RecordsReader<'_>) -> usize {
         if !self.is_streamed() {
-            reader.partition_limit()
+            reader.partition_max_bytes()
         } else if reader.streaming.has_small_batches {
             reader.buffer.capacity()
         } else {
@@ -108,23 +110,23 @@ fn read_streaming(
     reader: &mut RecordsReader<'_>,
     window: &mut Window<'_>,
     destination: Option<RecordsDestination<'_>>,
-) -> Result<(), ReadInterruption> {
+) -> Result<(), RecordsReadInterruption> {
     if let Some(mut destination) = destination {
-        while reader.should_read(&destination) {
+        while reader.should_keep_reading(&destination) {
             let result = if reader.is_streaming() {
                 read_streamed_batch(reader, window, &mut destination)
             } else {
                 read_until_streamed_batch(reader, window, &mut destination)
             };
             let rest = match result {
-                Err(ReadInterruption::BufferFull) if !destination.can_wait => RestOfField::Skip,
+                Err(RecordsReadInterruption::BufferFull) if !destination.can_wait => RestOfRecordsField::Skip,
                 result => result?,
             };
-            reader.is_skipping = rest == RestOfField::Skip;
+            reader.is_skipping = rest == RestOfRecordsField::Skip;
         }
     }
     if reader.is_streaming() && reader.batch.as_ref().is_some_and(|batch| batch.payload.left() > MAX_SKIPPED_LEN) {
-        return Err(ReadInterruption::TooLongToSkip);
+        return Err(RecordsReadInterruption::TooLongToSkip);
     }
     reader.read(window, None)
 }
@@ -140,24 +142,24 @@ fn read_until_streamed_batch(
     reader: &mut RecordsReader<'_>,
     window: &mut Window<'_>,
     destination: &mut RecordsDestination<'_>,
-) -> Result<RestOfField, ReadInterruption> {
+) -> Result<RestOfRecordsField, RecordsReadInterruption> {
     let progress_before = *destination.progress;
     let is_at_header = reader.batch.is_none();
     // An earlier transfer of the batch has delivered provisional records.
     let is_resumed = progress_before.delivered_digest().is_some();
-    let is_buffer_empty = reader.buffer.front().is_none();
+    let is_buffer_empty = reader.buffer.next_record_partition().is_none();
     if is_resumed && !is_buffer_empty {
-        return Err(ReadInterruption::BufferFull);
+        return Err(RecordsReadInterruption::BufferFull);
     }
 
-    let result = reader.read_next(window, destination);
+    let result = reader.read_header_or_payload(window, destination);
     if is_resumed && destination.progress.offset != progress_before.offset {
         // A compressed or aborted batch has arrived in place of the streamed batch, so the log has changed.
         let last_offset = destination.progress.offset - 1;
-        reader.buffer.discard(destination.slot);
+        reader.buffer.discard_partition(destination.slot);
         *destination.progress = progress_before;
         destination.progress.set_unreadable(Unreadable::Changed, last_offset);
-        return Ok(RestOfField::Skip);
+        return Ok(RestOfRecordsField::Skip);
     }
 
     if let Some(batch) = reader.batch.as_ref().filter(|_| is_at_header) {
@@ -183,21 +185,23 @@ fn read_streamed_batch(
     reader: &mut RecordsReader<'_>,
     window: &mut Window<'_>,
     destination: &mut RecordsDestination<'_>,
-) -> Result<RestOfField, ReadInterruption> {
-    let RecordsReader { buffer, batch: Some(batch), streaming, .. } = reader else { return Ok(RestOfField::Read) };
-    if let Ok(Some(entry @ PendingEntry { overflow: None, .. })) = &mut batch.entry {
-        if buffer.front().is_some() {
-            return Err(ReadInterruption::BufferFull);
+) -> Result<RestOfRecordsField, RecordsReadInterruption> {
+    let RecordsReader { buffer, batch: Some(batch), streaming, .. } = reader else {
+        return Ok(RestOfRecordsField::Read);
+    };
+    if let Ok(Some(entry @ PendingBufferEntry { first_unstored: None, .. })) = &mut batch.entry {
+        if buffer.next_record_partition().is_some() {
+            return Err(RecordsReadInterruption::BufferFull);
         }
         let delivered = destination.progress.delivered_digest().unwrap_or(RecordsDigest::NONE);
         match streaming.copy_next_record(buffer, entry, &mut batch.payload, window, delivered) {
-            Ok(RecordCopy::Incomplete) => return Err(ReadInterruption::NeedsInput),
-            Ok(RecordCopy::Provisional) => {
+            Ok(RecordCopyOutcome::Incomplete) => return Err(RecordsReadInterruption::NeedsInput),
+            Ok(RecordCopyOutcome::Provisional) => {
                 buffer.push_provisional(destination.slot, entry.records_len);
                 entry.records_len = 0;
-                return Err(ReadInterruption::BufferFull);
+                return Err(RecordsReadInterruption::BufferFull);
             }
-            Ok(RecordCopy::EndOfBatch) => {
+            Ok(RecordCopyOutcome::EndOfBatch) => {
                 if streaming.digest.record_count < delivered.record_count {
                     batch.entry = Err(Unreadable::Changed);
                 }
@@ -207,11 +211,11 @@ fn read_streamed_batch(
         // The window may still hold the end of the batch, which must not be stored a second time.
         batch.payload.take(window);
     }
-    reader.read_next(window, destination)
+    reader.read_header_or_payload(window, destination)
 }
 
 /// The outcome of copying the next record of a streamed batch.
-enum RecordCopy {
+enum RecordCopyOutcome {
     /// The window needs more bytes.
     Incomplete,
     /// The pending entry holds a record for the application, and more records follow.
@@ -221,17 +225,17 @@ enum RecordCopy {
     EndOfBatch,
 }
 
-impl StreamingState {
+impl BatchStreamingState {
     /// Copies the next wanted record to the start of the empty buffer. `delivered` describes the records that the application has
     /// received from an earlier transfer of the batch. Those records are checked, but not delivered again.
     fn copy_next_record(
         &mut self,
         buffer: &mut RecordBuffer<'_>,
-        entry: &mut PendingEntry,
+        entry: &mut PendingBufferEntry,
         payload: &mut ChunkedPayload,
         window: &mut Window<'_>,
         delivered: RecordsDigest,
-    ) -> Result<RecordCopy, Unreadable> {
+    ) -> Result<RecordCopyOutcome, Unreadable> {
         let (header, memory) =
             buffer.next_entry_space().split_at_mut_checked(HEADER_LEN).ok_or(Unreadable::Inconsistent)?;
         let (header, _) = BatchHeader::decode_prefix(header)?;
@@ -252,20 +256,20 @@ impl StreamingState {
                 }
                 Some((size, offset_delta)) if size > memory.len() => {
                     let unreadable = Some(Unreadable::TooLarge { needed: size.saturating_add(ENTRY_OVERHEAD) });
-                    entry.overflow = Some(EntryOverflow { offset_delta, unreadable });
+                    entry.first_unstored = Some(FirstUnstoredRecord { offset_delta, unreadable });
                     entry.records_len = 0;
-                    return Ok(RecordCopy::EndOfBatch);
+                    return Ok(RecordCopyOutcome::EndOfBatch);
                 }
                 Some((size, _)) if size > entry.records_len => size - entry.records_len,
                 Some((_, delta)) => {
-                    self.check_record(&header, record, delta, delivered)?;
+                    self.validate_and_digest_record(&header, record, delta, delivered)?;
                     let is_new = self.digest.record_count > delivered.record_count;
                     if is_new && uncopied_len == 0 {
-                        return Ok(RecordCopy::EndOfBatch);
+                        return Ok(RecordCopyOutcome::EndOfBatch);
                     }
                     entry.first_wanted_delta = delta + 1;
                     if is_new {
-                        return Ok(RecordCopy::Provisional);
+                        return Ok(RecordCopyOutcome::Provisional);
                     }
                     entry.records_len = 0;
                     continue;
@@ -273,7 +277,11 @@ impl StreamingState {
             };
             if uncopied_len == 0 {
                 let is_within_record = entry.records_len > 0 || entry.skip_len > 0;
-                return if is_within_record { Err(Unreadable::Inconsistent) } else { Ok(RecordCopy::EndOfBatch) };
+                return if is_within_record {
+                    Err(Unreadable::Inconsistent)
+                } else {
+                    Ok(RecordCopyOutcome::EndOfBatch)
+                };
             }
 
             let arrived = window.unread().get(self.copied_len..).unwrap_or_default();
@@ -281,7 +289,7 @@ impl StreamingState {
             if chunk.is_empty() {
                 payload.take(window);
                 self.copied_len = 0;
-                return Ok(RecordCopy::Incomplete);
+                return Ok(RecordCopyOutcome::Incomplete);
             }
             self.copied_len += chunk.len();
             if entry.skip_len > 0 {
@@ -295,7 +303,7 @@ impl StreamingState {
 
     /// Validates a complete record, and adds it to the digest. When the digest covers as many records as `delivered`, the two
     /// digests must match.
-    fn check_record(
+    fn validate_and_digest_record(
         &mut self,
         header: &BatchHeader<'_>,
         record: &[u8],

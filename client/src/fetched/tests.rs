@@ -3,7 +3,7 @@
 use super::aborted_transactions::AbortedTransactions;
 use super::buffer::{ENTRY_OVERHEAD, RecordBuffer};
 use super::progress::FetchProgress;
-use super::records_reader::{ReadInterruption, RecordsDestination, RecordsReader};
+use super::records_reader::{RecordsDestination, RecordsReadInterruption, RecordsReader};
 use super::unreadable::Unreadable;
 use crate::slot::Slot;
 use kafka_view::compression::{Codec, Decompressor, compress};
@@ -109,11 +109,11 @@ impl TestLog {
             let field: Vec<u8> =
                 self.batches[first..].iter().flat_map(|(_, bytes)| bytes).copied().take(limit).collect();
             let mut rest = &field[..];
-            reader.start_field(field.len());
+            reader.start_records_field(field.len());
             loop {
                 let on_batch = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
                     latest_producer_id = batch.producer_id();
-                    aborted.on_batch(batch)
+                    aborted.choose_batch_action(batch)
                 };
                 let destination = RecordsDestination {
                     slot: Slot::at(3),
@@ -130,13 +130,13 @@ impl TestLog {
                 rest = &rest[n..];
                 match result {
                     Ok(()) => break,
-                    Err(ReadInterruption::NeedsInput) => assert!(n > 0, "it waits for bytes that cannot come"),
-                    Err(ReadInterruption::BufferFull) => assert!(setup.can_wait),
-                    Err(ReadInterruption::TooLongToSkip) => unreachable!("only a streamed batch is abandoned"),
+                    Err(RecordsReadInterruption::NeedsInput) => assert!(n > 0, "it waits for bytes that cannot come"),
+                    Err(RecordsReadInterruption::BufferFull) => assert!(setup.can_wait),
+                    Err(RecordsReadInterruption::TooLongToSkip) => unreachable!("only a streamed batch is abandoned"),
                 }
             }
             assert!(rest.is_empty() && window.unread().is_empty());
-            if let Some((cause, last)) = progress.unreadable() {
+            if let Some((cause, last)) = progress.unreadable_error() {
                 outcome.failures.push((progress.offset..=last, cause));
                 progress = FetchProgress::new(last + 1, -1);
             }
@@ -147,9 +147,9 @@ impl TestLog {
 
 impl ConsumedLog {
     fn drain(&mut self, buffer: &mut RecordBuffer<'_>) {
-        while let Some(slot) = buffer.front() {
+        while let Some(slot) = buffer.next_record_partition() {
             let offset = buffer.peek_offset().unwrap();
-            let (record, _) = buffer.pop(offset).unwrap();
+            let (record, _) = buffer.pop_record(offset).unwrap();
             let entry = (offset, record.value.unwrap().len());
             assert_eq!((slot.index(), record.offset, record.timestamp), (3, offset, offset << 20));
             assert_eq!(record.value.unwrap(), value(entry));
@@ -265,11 +265,11 @@ fn an_invalid_record_hides_the_later_ones_of_its_partition_only() {
         batch[HEADER_LEN + 3] = if offset == 0 { 2 } else { 0 }; // an offset delta beyond the batch
         let mut entry = buffer.start_entry(batch, 0).unwrap();
         buffer.extend_entry(&mut entry, &batch[HEADER_LEN..]);
-        buffer.commit_entry(&mut entry, slot).unwrap();
+        buffer.finish_verified_entry(&mut entry, slot).unwrap();
     }
-    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(Slot::at(1)), None));
-    assert_eq!(buffer.pop(0), Err((Unreadable::Inconsistent, 0)));
-    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(Slot::at(2)), Some(2)));
+    assert_eq!((buffer.next_record_partition(), buffer.peek_offset()), (Some(Slot::at(1)), None));
+    assert_eq!(buffer.pop_record(0), Err((Unreadable::Inconsistent, 0)));
+    assert_eq!((buffer.next_record_partition(), buffer.peek_offset()), (Some(Slot::at(2)), Some(2)));
 }
 
 #[test]

@@ -18,19 +18,19 @@ pub(super) struct GroupCommitter {
     /// The partition of the latest record that the application has taken, and the position before that record.
     latest_record: Option<(PartitionSlot, FetchPosition)>,
     /// Whether the application has finished the latest record.
-    is_finished: bool,
+    is_latest_record_finished: bool,
     /// `None` leaves commits to the application.
     auto_commit_ms: Option<u32>,
     /// When the next automatic commit is due.
     auto_commit_at: u64,
     /// From this time on, the next commit includes the positions that have not moved.
     recommit_at: u64,
-    manual: ManualCommit,
+    manual_commit: ManualCommitState,
 }
 
 /// The commit that the application has asked for.
 #[derive(Clone, Copy)]
-enum ManualCommit {
+enum ManualCommitState {
     None,
     InProgress,
     Completed(Result<(), Error>),
@@ -40,11 +40,11 @@ impl GroupCommitter {
     pub fn new(auto_commit_ms: Option<u32>) -> Self {
         GroupCommitter {
             latest_record: None,
-            is_finished: true,
+            is_latest_record_finished: true,
             auto_commit_ms,
             auto_commit_at: 0,
             recommit_at: 0,
-            manual: ManualCommit::None,
+            manual_commit: ManualCommitState::None,
         }
     }
 
@@ -53,12 +53,12 @@ impl GroupCommitter {
     pub fn on_record_started(&mut self, consumer: &mut Consumer<'_>) {
         if let Some(record) = consumer.position_before_next_record() {
             self.latest_record = Some(record);
-            self.is_finished = false;
+            self.is_latest_record_finished = false;
         }
     }
 
     pub fn finish_record(&mut self) {
-        self.is_finished = true;
+        self.is_latest_record_finished = true;
     }
 
     pub fn latest_record(&self) -> Option<(PartitionSlot, FetchPosition)> {
@@ -67,44 +67,44 @@ impl GroupCommitter {
 
     /// The latest record, if the application is still working on it.
     pub fn unfinished_record(&self) -> Option<(PartitionSlot, FetchPosition)> {
-        self.latest_record.filter(|_| !self.is_finished)
+        self.latest_record.filter(|_| !self.is_latest_record_finished)
     }
 
     /// Forgets the latest record if `is_obsolete` is true for its partition.
-    pub fn forget_record_if(&mut self, is_obsolete: impl FnOnce(PartitionSlot) -> bool) {
+    pub fn forget_latest_record_if(&mut self, is_obsolete: impl FnOnce(PartitionSlot) -> bool) {
         if self.latest_record.is_some_and(|(slot, _)| is_obsolete(slot)) {
             self.latest_record = None;
         }
     }
 
     /// Starts the application's commit, to which the partitions are then added.
-    pub fn start_manual(&mut self, consumer: &mut Consumer<'_>) {
-        self.manual = ManualCommit::InProgress;
+    pub fn start_manual_commit(&mut self, consumer: &mut Consumer<'_>) {
+        self.manual_commit = ManualCommitState::InProgress;
         consumer.offsets().start_commit();
     }
 
     pub fn take_manual_result(&mut self) -> Option<Result<(), Error>> {
-        let ManualCommit::Completed(result) = self.manual else { return None };
-        self.manual = ManualCommit::None;
+        let ManualCommitState::Completed(result) = self.manual_commit else { return None };
+        self.manual_commit = ManualCommitState::None;
         Some(result)
     }
 
-    pub fn is_automatic(&self) -> bool {
+    pub fn is_auto_commit_enabled(&self) -> bool {
         self.auto_commit_ms.is_some()
     }
 
     /// Commits the finished records, unless that is left to the application.
     pub fn auto_commit(&mut self, consumer: &mut Consumer<'_>) {
         let Some(auto_commit_ms) = self.auto_commit_ms else { return };
-        if !consumer.offsets().has_commit() {
+        if !consumer.offsets().has_started_commit() {
             consumer.offsets().start_commit();
         }
-        self.add_positions(consumer);
+        self.add_positions_to_commit(consumer);
         self.auto_commit_at = consumer.context().time_after_ms(auto_commit_ms);
     }
 
     /// Adds the positions after the finished records to the commit that has been started.
-    pub fn add_positions(&mut self, consumer: &mut Consumer<'_>) {
+    pub fn add_positions_to_commit(&mut self, consumer: &mut Consumer<'_>) {
         let scope = if consumer.context().now() >= self.recommit_at { CommitScope::All } else { CommitScope::Changed };
         if scope == CommitScope::All {
             self.recommit_at = consumer.context().time_after_ms(RECOMMIT_INTERVAL_MS);
@@ -119,8 +119,8 @@ impl GroupCommitter {
 
     /// Starts the periodic commit if it is due. It waits for an earlier commit to end, which may take several requests.
     pub fn auto_commit_if_due(&mut self, consumer: &mut Consumer<'_>) {
-        if self.is_automatic()
-            && !consumer.offsets().has_commit()
+        if self.is_auto_commit_enabled()
+            && !consumer.offsets().has_started_commit()
             && consumer.context().poll_timer(self.auto_commit_at).is_ready()
         {
             self.auto_commit(consumer);
@@ -129,17 +129,17 @@ impl GroupCommitter {
 
     /// Ready if no commit is in progress. When a commit has ended, it keeps the result for the application if the commit was
     /// manual, and reports the error of an automatic commit.
-    pub fn poll_idle(&mut self, consumer: &mut Consumer<'_>) -> Poll<()> {
+    pub fn poll_commit_finished(&mut self, consumer: &mut Consumer<'_>) -> Poll<()> {
         let Some(result) = consumer.offsets().take_commit_result() else {
-            let is_in_progress = consumer.offsets().has_commit() || consumer.offsets().has_pending_commits();
+            let is_in_progress = consumer.offsets().has_started_commit() || consumer.offsets().has_pending_commits();
             return if is_in_progress { Poll::Pending } else { Poll::Ready(()) };
         };
-        match (self.manual, result) {
-            (ManualCommit::InProgress, _) => self.manual = ManualCommit::Completed(result),
+        match (self.manual_commit, result) {
+            (ManualCommitState::InProgress, _) => self.manual_commit = ManualCommitState::Completed(result),
             (_, Ok(()) | Err(Error::PartitionsLost)) => {} // the application learns of a loss from its events
             (_, Err(error)) => consumer.context().report_error(error),
         }
-        if self.is_automatic() {
+        if self.is_auto_commit_enabled() {
             consumer.context().wake_at(self.auto_commit_at);
         }
         Poll::Ready(())

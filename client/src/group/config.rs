@@ -63,7 +63,7 @@ impl<'a> GroupConfig<'a> {
         self.consumer.group.unwrap_or_default()
     }
 
-    pub(super) fn check(&self) -> Result<(), Invalid> {
+    pub(super) fn validate(&self) -> Result<(), Invalid> {
         if self.group().is_empty() {
             Err(Invalid::Group)
         } else if !(1..=MAX_TOPICS).contains(&self.topics.len()) {

@@ -6,7 +6,9 @@
 use super::config::GroupConfig;
 use super::ownership::OwnedPartitions;
 use crate::cluster::{Brokers, Context, RequestSender, SentRequest, TopicCache};
-use crate::coordination::{AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent};
+use crate::coordination::{
+    AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, Membership, MembershipChange, MembershipIntent,
+};
 use crate::error::Error;
 use crate::fetched::saturating_i32;
 use crate::slot::{List, SocketSlot};
@@ -31,35 +33,35 @@ pub(super) struct HeartbeatManager<'m> {
     member: Membership,
     timing: HeartbeatTiming,
     /// Room for the owned partitions in a request.
-    indexes: List<'m, i32>,
+    partition_indexes: List<'m, i32>,
 }
 
 /// When heartbeats were accepted and are expected, and what has delayed them.
 struct HeartbeatTiming {
     /// When the latest accepted heartbeat was sent. The coordinator restarted its session timer no earlier than that.
-    confirmed_at: u64,
+    accepted_heartbeat_sent_at: u64,
     /// The next heartbeat is late unless it has been accepted by this time.
     late_at: u64,
-    urgent_heartbeat: UrgentHeartbeat,
+    urgent_heartbeat: UrgentHeartbeatState,
     stall: ApplicationStall,
 }
 
 impl HeartbeatTiming {
     fn on_heartbeat_sent(&mut self, context: &Context<'_>) {
-        if self.urgent_heartbeat == UrgentHeartbeat::Unsent {
-            self.urgent_heartbeat = UrgentHeartbeat::Unanswered;
+        if self.urgent_heartbeat == UrgentHeartbeatState::Unsent {
+            self.urgent_heartbeat = UrgentHeartbeatState::Unanswered;
         }
         self.late_at = self.late_at.min(context.time_after_ms(HEARTBEAT_GRACE_MS));
     }
 
     fn on_heartbeat_accepted(&mut self, sent_at: u64, interval_ms: u32) {
-        if self.urgent_heartbeat == UrgentHeartbeat::Unanswered {
-            self.urgent_heartbeat = UrgentHeartbeat::None;
+        if self.urgent_heartbeat == UrgentHeartbeatState::Unanswered {
+            self.urgent_heartbeat = UrgentHeartbeatState::None;
         }
         if sent_at >= self.stall.ended_at {
             self.stall.ms = 0;
         }
-        self.confirmed_at = sent_at;
+        self.accepted_heartbeat_sent_at = sent_at;
         self.late_at = sent_at + u64::from(interval_ms + HEARTBEAT_GRACE_MS);
     }
 }
@@ -67,7 +69,7 @@ impl HeartbeatTiming {
 /// The state of a heartbeat that has to be accepted before more records are handed over. A heartbeat is urgent if the member may
 /// have been fenced, or if other members are waiting for partitions that it has released.
 #[derive(Clone, Copy, PartialEq)]
-enum UrgentHeartbeat {
+enum UrgentHeartbeatState {
     None,
     Unsent,
     Unanswered,
@@ -105,12 +107,12 @@ impl<'m> HeartbeatManager<'m> {
             config,
             member: Membership::new(context),
             timing: HeartbeatTiming {
-                confirmed_at: 0,
+                accepted_heartbeat_sent_at: 0,
                 late_at: NEVER,
-                urgent_heartbeat: UrgentHeartbeat::None,
+                urgent_heartbeat: UrgentHeartbeatState::None,
                 stall: ApplicationStall::default(),
             },
-            indexes,
+            partition_indexes: indexes,
         }
     }
 
@@ -120,7 +122,7 @@ impl<'m> HeartbeatManager<'m> {
 
     /// Sends the next heartbeat without a pause, and holds back records until it is accepted.
     pub fn request_urgent_heartbeat(&mut self) {
-        self.timing.urgent_heartbeat = UrgentHeartbeat::Unsent;
+        self.timing.urgent_heartbeat = UrgentHeartbeatState::Unsent;
     }
 
     /// Starts to leave without waiting for the heartbeat in flight.
@@ -130,7 +132,7 @@ impl<'m> HeartbeatManager<'m> {
     }
 
     /// Notes how late a step is that should have run at `due_at`. A long delay counts as a stall of the application.
-    pub fn on_step(&mut self, due_at: u64, now: u64) {
+    pub fn record_step_delay(&mut self, due_at: u64, now: u64) {
         let ms = now.saturating_sub(due_at);
         if ms >= u64::from(HEARTBEAT_GRACE_MS) {
             self.timing.stall = ApplicationStall { ms: ms.max(self.timing.stall.ms), ended_at: now };
@@ -140,7 +142,7 @@ impl<'m> HeartbeatManager<'m> {
     pub fn timeliness(&self, context: &mut Context<'_>) -> HeartbeatTimeliness {
         if self.member.epoch() == 0 {
             HeartbeatTimeliness::OnTime
-        } else if self.timing.urgent_heartbeat != UrgentHeartbeat::None
+        } else if self.timing.urgent_heartbeat != UrgentHeartbeatState::None
             || self.is_last_heartbeat_older_than(context, self.config.session_timeout_ms / 3)
         {
             HeartbeatTimeliness::Urgent
@@ -153,29 +155,30 @@ impl<'m> HeartbeatManager<'m> {
 
     /// Whether the latest accepted heartbeat was sent at least `ms` ago.
     fn is_last_heartbeat_older_than(&self, context: &mut Context<'_>, ms: u32) -> bool {
-        context.poll_timer(self.timing.confirmed_at + u64::from(ms)).is_ready()
+        context.poll_timer(self.timing.accepted_heartbeat_sent_at + u64::from(ms)).is_ready()
     }
 
     /// Reads the heartbeat response, if it has arrived, and notes the changes of the assignment in `ownership`. Returns whether
     /// the member has lost its session.
     #[inline(never)]
-    pub fn receive(
+    pub fn receive_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         ownership: &mut OwnedPartitions<'_>,
         intent: MembershipIntent,
     ) -> GroupSessionChange {
         let was_joining = self.member.epoch() == 0;
-        let sent_at = self.member.sent_at();
+        let sent_at = self.member.heartbeat_sent_at();
         let mut code = ErrorCode::NONE;
-        let change = self.member.receive::<ConsumerGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
-            let outcome = read_response(response, self.config, topics, ownership, intent);
-            code = outcome.code;
-            if code.is_ok() {
-                self.timing.on_heartbeat_accepted(sent_at, outcome.interval_ms.unsigned_abs());
-            }
-            outcome
-        });
+        let change =
+            self.member.receive_heartbeat_response::<ConsumerGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
+                let outcome = read_heartbeat_response(response, self.config, topics, ownership, intent);
+                code = outcome.code;
+                if code.is_ok() {
+                    self.timing.on_heartbeat_accepted(sent_at, outcome.interval_ms.unsigned_abs());
+                }
+                outcome
+            });
         match code {
             // A broker can advertise the API and still refuse it: Kafka 3.9 does, and later brokers can turn the protocol off.
             ErrorCode::UNSUPPORTED_VERSION => brokers.context.report_error(Error::Unsupported(API)),
@@ -184,7 +187,7 @@ impl<'m> HeartbeatManager<'m> {
             _ => {}
         }
         let has_lost_epoch = !was_joining && self.member.epoch() == 0;
-        if change == MemberChange::Fenced || has_lost_epoch {
+        if change == MembershipChange::Fenced || has_lost_epoch {
             // Even a short stall may be the cause, because the broker's session timeout may be much shorter than the configured
             // one.
             return self.lose_session(ownership, HEARTBEAT_GRACE_MS);
@@ -193,7 +196,7 @@ impl<'m> HeartbeatManager<'m> {
     }
 
     /// Loses the partitions and joins again, once the coordinator may have ended the session.
-    pub fn check_session_timeout(
+    pub fn rejoin_if_session_expired(
         &mut self,
         brokers: &mut Brokers<'_>,
         ownership: &mut OwnedPartitions<'_>,
@@ -221,20 +224,26 @@ impl<'m> HeartbeatManager<'m> {
 
     /// Sends a heartbeat if one is due.
     #[inline(never)]
-    pub fn send(&mut self, brokers: &mut Brokers<'_>, ownership: &OwnedPartitions<'_>, intent: MembershipIntent) {
-        if self.timing.urgent_heartbeat == UrgentHeartbeat::Unsent {
+    pub fn send_if_due(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ownership: &OwnedPartitions<'_>,
+        intent: MembershipIntent,
+    ) {
+        if self.timing.urgent_heartbeat == UrgentHeartbeatState::Unsent {
             self.member.request_immediate_heartbeat();
         }
-        self.member.send(brokers, self.config.group(), intent, |brokers, socket, id, epoch| {
+        self.member.send_heartbeat_if_due(brokers, self.config.group(), intent, |brokers, socket, id, epoch| {
             self.timing.on_heartbeat_sent(&brokers.context);
-            let send = if brokers.topics.len() <= FEW_TOPICS { send::<FEW_TOPICS> } else { send::<MAX_TOPICS> };
-            send(brokers, socket, self.config, id, epoch, ownership, &mut self.indexes)
+            let send =
+                if brokers.topics.topic_slot_count() <= FEW_TOPICS { send::<FEW_TOPICS> } else { send::<MAX_TOPICS> };
+            send(brokers, socket, self.config, id, epoch, ownership, &mut self.partition_indexes)
         });
     }
 }
 
 /// Reads a response, and notes the changes of its assignment in `ownership`.
-fn read_response(
+fn read_heartbeat_response(
     response: &ConsumerGroupHeartbeatResponseView<'_>,
     config: &GroupConfig<'_>,
     topics: &mut TopicCache<'_>,
@@ -295,7 +304,7 @@ fn send<const TOPICS: usize>(
         member_id,
         member_epoch,
         rebalance_timeout_ms: saturating_i32(config.rebalance_timeout_ms),
-        subscribed_topic_names: Some(names.get(..topics.len())?.into()),
+        subscribed_topic_names: Some(names.get(..topics.topic_slot_count())?.into()),
         server_assignor: config.assignor.map(Str::from),
         topic_partitions: Some(owned.get(..count)?.into()),
         ..Default::default()

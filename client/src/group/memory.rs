@@ -50,7 +50,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Consumer<'m>, OwnedPartitions<'m>, HeartbeatManager<'m>), Error> {
         let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
-        let partitions = self.partitions.table(consumer.context().invalid_slot())?;
+        let partitions = self.partitions.table(consumer.context().invalid_slot_flag())?;
         let heartbeats = HeartbeatManager::new(config, self.indexes.list(), consumer.context());
         Ok((consumer, OwnedPartitions::new(partitions), heartbeats))
     }

@@ -14,7 +14,7 @@ use crate::cluster::TopicCache;
 use crate::consumer::{Consumer, Start};
 use crate::coordination::AssignmentStatus;
 use crate::error::{Error, Resource};
-use crate::slot::{PartitionSlot, Slot, Table, slots_from};
+use crate::slot::{PartitionSlot, Slot, Table, slots_wrapping_from};
 use kafka_view::messages::consumer_group_heartbeat::AssignmentView;
 
 /// Follows the group's assignment by starting and stopping partitions in the partition consumer.
@@ -29,8 +29,8 @@ pub(super) struct OwnedPartitions<'m> {
     /// Whether the application is done with the revoked partitions, so that they can be released once the commit has ended.
     can_release_revoked: bool,
     /// Whether a partition has a change that [`apply_changes`](Self::apply_changes) has not seen.
-    has_changes: bool,
-    loss: LossNotification,
+    has_unapplied_changes: bool,
+    loss_report: LossReportState,
     /// Whether a slot has become free since the latest heartbeat was sent.
     has_freed_slot: bool,
 }
@@ -59,7 +59,7 @@ enum OwnershipStage {
 
 /// How much the application knows of the latest loss of partitions.
 #[derive(Clone, Copy, PartialEq)]
-enum LossNotification {
+enum LossReportState {
     None,
     /// The application has not polled since the loss.
     Unseen,
@@ -101,8 +101,8 @@ impl<'m> OwnedPartitions<'m> {
             next_event_index: 0,
             revoking_count: 0,
             can_release_revoked: false,
-            has_changes: false,
-            loss: LossNotification::None,
+            has_unapplied_changes: false,
+            loss_report: LossReportState::None,
             has_freed_slot: false,
         }
     }
@@ -129,12 +129,12 @@ impl<'m> OwnedPartitions<'m> {
 
     /// Whether partitions were lost since the application last polled.
     pub fn has_unseen_loss(&self) -> bool {
-        self.loss == LossNotification::Unseen
+        self.loss_report == LossReportState::Unseen
     }
 
     /// Whether the application may still believe that it owns a lost partition. That ends at the poll after the last event.
     pub fn is_reporting_loss(&self) -> bool {
-        self.loss != LossNotification::None
+        self.loss_report != LossReportState::None
     }
 
     /// Returns `true` once after a slot has become free. A heartbeat is urgent then: the group may be waiting for the released
@@ -157,7 +157,7 @@ impl<'m> OwnedPartitions<'m> {
         topics: &mut TopicCache<'_>,
         assignment: &AssignmentView<'_>,
     ) -> Result<AssignmentStatus, Error> {
-        self.mark_all(AssignmentChange::Revoke);
+        self.mark_all_with_change(AssignmentChange::Revoke);
         let mut count = 0;
         let mut status = AssignmentStatus::Complete;
         for assigned in assignment.topic_partitions {
@@ -172,40 +172,40 @@ impl<'m> OwnedPartitions<'m> {
                 partition.change = (partition.stage == OwnershipStage::Unowned).then_some(AssignmentChange::Gain);
             }
         }
-        Resource::Partitions.check(topics.partition_capacity(), count)?;
+        Resource::Partitions.check_capacity(topics.partition_capacity(), count)?;
         Ok(if count == 0 { AssignmentStatus::Empty } else { status })
     }
 
     pub fn mark_lost(&mut self, slot: PartitionSlot) {
         self.partitions[slot].change = Some(AssignmentChange::Lose);
-        self.has_changes = true;
+        self.has_unapplied_changes = true;
     }
 
     pub fn mark_all_lost(&mut self) {
-        self.mark_all(AssignmentChange::Lose);
+        self.mark_all_with_change(AssignmentChange::Lose);
     }
 
-    fn mark_all(&mut self, change: AssignmentChange) {
-        debug_assert!(!self.has_changes, "the earlier changes should have been applied");
+    fn mark_all_with_change(&mut self, change: AssignmentChange) {
+        debug_assert!(!self.has_unapplied_changes, "the earlier changes should have been applied");
         for slot in self.partitions.slots() {
             self.partitions[slot].change = Some(change);
         }
-        self.has_changes = true;
+        self.has_unapplied_changes = true;
     }
 
     /// Starts and stops the partitions that have changed.
     #[inline(never)]
     pub fn apply_changes(&mut self, consumer: &mut Consumer<'_>) {
-        if !self.has_changes {
+        if !self.has_unapplied_changes {
             return;
         }
-        self.has_changes = false;
+        self.has_unapplied_changes = false;
         for slot in self.partitions.slots() {
             let partition = &mut self.partitions[slot];
             let change = partition.change.take();
             let stage = match (change, partition.stage) {
                 (Some(AssignmentChange::Gain), _) => {
-                    let _ = consumer.start_at(slot, Start::Committed); // cannot fail, because the settings have a group
+                    let _ = consumer.start_partition_at(slot, Start::Committed); // cannot fail, because the settings have a group
                     OwnershipStage::Assigned
                 }
                 (Some(AssignmentChange::Revoke), stage @ (OwnershipStage::Assigned | OwnershipStage::Owned)) => {
@@ -219,7 +219,7 @@ impl<'m> OwnedPartitions<'m> {
                 }
                 (Some(AssignmentChange::Lose), stage) if self.is_owned(slot) => {
                     consumer.clear_partition(slot);
-                    self.loss = LossNotification::Unseen;
+                    self.loss_report = LossReportState::Unseen;
                     consumer.offsets().fail_commit(Error::PartitionsLost);
                     if matches!(stage, OwnershipStage::Owned | OwnershipStage::Revoked) {
                         OwnershipStage::Lost
@@ -240,7 +240,7 @@ impl<'m> OwnedPartitions<'m> {
     /// application has taken all events of a revocation. That poll means that it is done with the revoked partitions.
     pub fn on_poll(&mut self) -> bool {
         let has_loss_to_report = self.is_reporting_loss() && self.has_event();
-        self.loss = if has_loss_to_report { LossNotification::Reporting } else { LossNotification::None };
+        self.loss_report = if has_loss_to_report { LossReportState::Reporting } else { LossReportState::None };
         let lets_go_of_revoked = self.is_revoking() && !self.has_event() && !self.can_release_revoked;
         self.can_release_revoked |= lets_go_of_revoked;
         lets_go_of_revoked
@@ -249,7 +249,7 @@ impl<'m> OwnedPartitions<'m> {
     /// Removes and returns the next event. Call it only if there is one.
     #[inline(never)]
     pub fn take_event<'c>(&mut self, consumer: &'c mut Consumer<'_>) -> Option<Event<'c>> {
-        let slot = slots_from(self.next_event_index, self.partitions.len())
+        let slot = slots_wrapping_from(self.next_event_index, self.partitions.len())
             .find(|slot| self.partitions[*slot].stage.has_event());
         debug_assert!(slot.is_some(), "the events should have been counted");
         let slot: PartitionSlot = slot?;
@@ -274,16 +274,16 @@ impl<'m> OwnedPartitions<'m> {
     /// Releases the revoked partitions, if the application is done with them. No commit may be in progress.
     pub fn release_revoked(&mut self, consumer: &mut Consumer<'_>) {
         if self.can_release_revoked {
-            self.release_if(consumer, |stage| stage == OwnershipStage::AwaitingCommit);
+            self.release_partitions_if(consumer, |stage| stage == OwnershipStage::AwaitingCommit);
         }
     }
 
     /// Releases all partitions, so that the member can leave. No commit may be in progress.
     pub fn release_all(&mut self, consumer: &mut Consumer<'_>) {
-        self.release_if(consumer, |stage| stage != OwnershipStage::Unowned);
+        self.release_partitions_if(consumer, |stage| stage != OwnershipStage::Unowned);
     }
 
-    fn release_if(&mut self, consumer: &mut Consumer<'_>, should_release: fn(OwnershipStage) -> bool) {
+    fn release_partitions_if(&mut self, consumer: &mut Consumer<'_>, should_release: fn(OwnershipStage) -> bool) {
         self.can_release_revoked = false;
         for slot in self.partitions.slots() {
             if should_release(self.partitions[slot].stage) {

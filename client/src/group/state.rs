@@ -32,7 +32,7 @@ use kafka_view::compression::Decompressor;
 /// The consumer reads the time only when it is advanced. So advance it whenever it asks for that, even between the polls of
 /// buffered records.
 pub struct GroupConsumer<'m> {
-    record_gate: RecordGate,
+    record_gate: RecordDeliveryGate,
     /// Whether the consumer should fetch. A poll sets this. It is cleared when the application waits for something else, such as
     /// a commit.
     wants_records: bool,
@@ -48,7 +48,7 @@ pub struct GroupConsumer<'m> {
 
 /// Whether records may be handed over.
 #[derive(Clone, Copy, PartialEq)]
-enum RecordGate {
+enum RecordDeliveryGate {
     /// A poll has found no event that has to be returned before the records.
     Open,
     /// Records are allowed, but no poll since the latest step has found that all events are taken.
@@ -68,13 +68,13 @@ impl<'m> GroupConsumer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        config.check()?;
+        config.validate()?;
         let (mut consumer, ownership, heartbeats) = memory.divide(config, entropy)?;
         for topic in config.topics {
-            consumer.brokers().topics.add(topic, PartitionScope::Selected)?;
+            consumer.brokers().topics.find_or_add_topic(topic, PartitionScope::Selected)?;
         }
         Ok(GroupConsumer {
-            record_gate: RecordGate::EventsUnchecked,
+            record_gate: RecordDeliveryGate::EventsUnchecked,
             wants_records: false,
             intent: MembershipIntent::Stay,
             next_step_at: NEVER,
@@ -152,10 +152,10 @@ impl GroupConsumer<'_> {
     pub fn close(&mut self) {
         if self.intent == MembershipIntent::Stay {
             self.intent = MembershipIntent::FinishBeforeLeaving;
-            self.record_gate = RecordGate::Blocked;
-            self.committer.start_manual(&mut self.consumer);
-            if self.committer.is_automatic() {
-                self.fail_commit_after_loss();
+            self.record_gate = RecordDeliveryGate::Blocked;
+            self.committer.start_manual_commit(&mut self.consumer);
+            if self.committer.is_auto_commit_enabled() {
+                self.fail_commit_if_partitions_lost();
             }
             self.committer.include_unchanged_positions();
             self.committer.auto_commit(&mut self.consumer);
@@ -180,7 +180,7 @@ impl GroupConsumer<'_> {
         self.intent != MembershipIntent::Stay
     }
 
-    fn check_open(&self) -> Result<(), Error> {
+    fn check_not_closing(&self) -> Result<(), Error> {
         if self.is_closing() { Err(Invalid::Closed.into()) } else { Ok(()) }
     }
 }
@@ -204,7 +204,7 @@ impl GroupConsumer<'_> {
     pub fn poll_ready(&mut self) -> Poll<()> {
         self.wants_records = true;
         self.committer.finish_record();
-        if self.record_gate == RecordGate::Open && self.consumer.has_record() {
+        if self.record_gate == RecordDeliveryGate::Open && self.consumer.has_buffered_record() {
             Poll::Ready(())
         } else {
             self.poll_event_or_error()
@@ -221,10 +221,12 @@ impl GroupConsumer<'_> {
         if is_done_with_revoked {
             self.committer.auto_commit(&mut self.consumer);
         }
-        if self.record_gate == RecordGate::EventsUnchecked && !self.ownership.has_event() {
-            self.record_gate = RecordGate::Open;
+        if self.record_gate == RecordDeliveryGate::EventsUnchecked && !self.ownership.has_event() {
+            self.record_gate = RecordDeliveryGate::Open;
         }
-        if self.ownership.has_event() || (self.record_gate == RecordGate::Open && self.consumer.has_record()) {
+        if self.ownership.has_event()
+            || (self.record_gate == RecordDeliveryGate::Open && self.consumer.has_buffered_record())
+        {
             return Poll::Ready(());
         }
         self.consumer.poll_error()
@@ -262,7 +264,7 @@ impl GroupConsumer<'_> {
     /// Returns the record or the error that [`poll_record_ready`](Self::poll_record_ready) has found.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn take_record(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        self.check_open()?;
+        self.check_not_closing()?;
         self.committer.on_record_started(&mut self.consumer);
         self.consumer.deliver_next()
     }
@@ -286,9 +288,9 @@ impl GroupConsumer<'_> {
     ///
     /// The start is negative, or the partition is revoked or not assigned.
     pub fn seek(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
-        let slot = self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
-        self.consumer.start_at(slot, start)?;
-        self.committer.forget_record_if(|record_slot| record_slot == slot);
+        let slot = self.find_partition_if(topic, partition, OwnedPartitions::is_reading)?;
+        self.consumer.start_partition_at(slot, start)?;
+        self.committer.forget_latest_record_if(|record_slot| record_slot == slot);
         Ok(())
     }
 
@@ -298,7 +300,7 @@ impl GroupConsumer<'_> {
     ///
     /// The partition is revoked or not assigned.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
+        self.find_partition_if(topic, partition, OwnedPartitions::is_reading)?;
         self.consumer.pause(topic, partition)
     }
 
@@ -308,7 +310,7 @@ impl GroupConsumer<'_> {
     ///
     /// The partition is revoked or not assigned.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
+        self.find_partition_if(topic, partition, OwnedPartitions::is_reading)?;
         self.consumer.resume(topic, partition)
     }
 }
@@ -322,7 +324,7 @@ impl<'m> GroupConsumer<'m> {
     ///
     /// The consumer is closed.
     pub fn commit(&mut self) -> Result<(), Error> {
-        self.check_open()?;
+        self.check_not_closing()?;
         self.finish_record();
         self.commit_finished()
     }
@@ -333,16 +335,16 @@ impl<'m> GroupConsumer<'m> {
 
     /// Like [`commit`](Self::commit), but leaves out an unfinished record.
     pub(crate) fn commit_finished(&mut self) -> Result<(), Error> {
-        self.check_open()?;
+        self.check_not_closing()?;
         self.stop_fetching();
-        self.committer.start_manual(&mut self.consumer);
-        self.fail_commit_after_loss();
-        self.committer.add_positions(&mut self.consumer);
+        self.committer.start_manual_commit(&mut self.consumer);
+        self.fail_commit_if_partitions_lost();
+        self.committer.add_positions_to_commit(&mut self.consumer);
         Ok(())
     }
 
     /// Fails the commit that has just been started if partitions were lost since the latest poll.
-    fn fail_commit_after_loss(&mut self) {
+    fn fail_commit_if_partitions_lost(&mut self) {
         if self.ownership.has_unseen_loss() {
             self.consumer.offsets().fail_commit(Error::PartitionsLost);
         }
@@ -357,14 +359,14 @@ impl<'m> GroupConsumer<'m> {
     /// Whether a commit has yet to end.
     #[cfg(feature = "alloc")]
     pub(crate) fn is_committing(&mut self) -> bool {
-        self.consumer.offsets().has_commit()
+        self.consumer.offsets().has_started_commit()
     }
 
     /// Moves back to the unfinished record, so that it is handed over again.
     #[cfg(feature = "alloc")]
     pub(crate) fn rewind_to_unfinished_record(&mut self) {
         if let Some((slot, position)) = self.committer.unfinished_record() {
-            let result = self.consumer.start_at(slot, Start::Offset(position.offset));
+            let result = self.consumer.start_partition_at(slot, Start::Offset(position.offset));
             debug_assert!(result.is_ok(), "a record's offset should be a valid start");
             self.finish_record();
         }
@@ -378,12 +380,12 @@ impl<'m> GroupConsumer<'m> {
     /// The offset is negative, the member does not own the partition, or the consumer is closed. After a loss, the error for a
     /// partition that is not owned is [`Error::PartitionsLost`], until the poll that follows the last [`Event::Lost`].
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
-        self.check_open()?;
-        let owned = self.find_partition(topic, partition, OwnedPartitions::is_owned);
+        self.check_not_closing()?;
+        let owned = self.find_partition_if(topic, partition, OwnedPartitions::is_owned);
         owned.map_err(|error| if self.ownership.is_reporting_loss() { Error::PartitionsLost } else { error })?;
         self.consumer.commit_offset(topic, partition, offset)?;
         self.stop_fetching();
-        self.committer.start_manual(&mut self.consumer);
+        self.committer.start_manual_commit(&mut self.consumer);
         Ok(())
     }
 
@@ -395,7 +397,7 @@ impl<'m> GroupConsumer<'m> {
     }
 
     /// Finds a partition, and fails unless `is_allowed` returns `true` for it.
-    fn find_partition(
+    fn find_partition_if(
         &self,
         topic: &str,
         partition: i32,
@@ -408,9 +410,9 @@ impl<'m> GroupConsumer<'m> {
 
 impl<'m> Machine<'m> for GroupConsumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.follow_group(now);
+        self.begin_step_and_sync_ownership(now);
         self.commit_and_send_heartbeat();
-        self.fetch();
+        self.gate_records_and_fetch();
         self.next_step_at = self.consumer.end_step();
         self.next_step_at
     }
@@ -424,18 +426,18 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
 impl GroupConsumer<'_> {
     /// Starts the step, and updates which partitions the member owns before anything is committed. Ownership changes if a topic
     /// was recreated, a heartbeat response has arrived, or the session has timed out.
-    fn follow_group(&mut self, now: Time) {
+    fn begin_step_and_sync_ownership(&mut self, now: Time) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, long_jobs, .. } = self;
         consumer.begin_step(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
         ownership.apply_changes(consumer);
-        committer.forget_record_if(|slot| !ownership.is_owned(slot));
-        heartbeats.on_step(self.next_step_at, consumer.context().now());
-        let session = heartbeats.receive(consumer.brokers(), ownership, self.intent);
+        committer.forget_latest_record_if(|slot| !ownership.is_owned(slot));
+        heartbeats.record_step_delay(self.next_step_at, consumer.context().now());
+        let session = heartbeats.receive_response(consumer.brokers(), ownership, self.intent);
         if session == GroupSessionChange::LostDuringJob {
             long_jobs.on_session_lost(consumer, committer.latest_record());
         }
         ownership.apply_changes(consumer);
-        let session = heartbeats.check_session_timeout(consumer.brokers(), ownership);
+        let session = heartbeats.rejoin_if_session_expired(consumer.brokers(), ownership);
         if session == GroupSessionChange::LostDuringJob {
             long_jobs.on_session_lost(consumer, committer.latest_record());
         }
@@ -445,12 +447,12 @@ impl GroupConsumer<'_> {
     /// Commits, releases the partitions that have waited for the commit, and sends a heartbeat if one is due.
     fn commit_and_send_heartbeat(&mut self) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, .. } = self;
-        committer.forget_record_if(|slot| !ownership.is_owned(slot));
+        committer.forget_latest_record_if(|slot| !ownership.is_owned(slot));
         if self.intent == MembershipIntent::Stay {
             committer.auto_commit_if_due(consumer);
         }
         let is_membership_rejected = consumer.advance_offset_requests(heartbeats.member());
-        if committer.poll_idle(consumer).is_ready() {
+        if committer.poll_commit_finished(consumer).is_ready() {
             if self.intent == MembershipIntent::FinishBeforeLeaving {
                 ownership.release_all(consumer);
                 self.intent = MembershipIntent::Leave;
@@ -462,24 +464,27 @@ impl GroupConsumer<'_> {
         if has_freed_slot || is_membership_rejected {
             heartbeats.request_urgent_heartbeat();
         }
-        heartbeats.send(consumer.brokers(), ownership, self.intent);
+        heartbeats.send_if_due(consumer.brokers(), ownership, self.intent);
     }
 
     /// Decides whether records have to wait for a heartbeat or for the release of partitions. Then it fetches, unless fetching
     /// would delay the requests to the coordinator.
-    fn fetch(&mut self) {
+    fn gate_records_and_fetch(&mut self) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
         let is_releasing_partitions = self.ownership.is_revoking() || self.intent != MembershipIntent::Stay;
         let are_records_blocked = is_releasing_partitions
             || match heartbeats.timeliness(consumer.context()) {
                 HeartbeatTimeliness::OnTime => false,
-                HeartbeatTimeliness::Late => consumer.is_blocked_by_leader_request(heartbeats.member().socket()),
+                HeartbeatTimeliness::Late => {
+                    consumer.is_blocked_by_leader_request(heartbeats.member().heartbeat_socket())
+                }
                 HeartbeatTimeliness::Urgent => true,
             };
-        self.record_gate = if are_records_blocked { RecordGate::Blocked } else { RecordGate::EventsUnchecked };
+        self.record_gate =
+            if are_records_blocked { RecordDeliveryGate::Blocked } else { RecordDeliveryGate::EventsUnchecked };
         // An empty buffer is refilled even while records wait for a heartbeat. Otherwise, slow heartbeats could take every turn
         // on a shared socket.
-        let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_record());
+        let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_buffered_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
         let when_full = if are_records_blocked { WhenBufferFull::Skip } else { WhenBufferFull::Wait };
         consumer.advance_leader_requests(when_full);

@@ -71,7 +71,7 @@ impl<'m, S: Storage> Appender<'m, S> {
         if !is_legal_topic_name(record.topic) || matches!(record.topic, "." | "..") {
             return Err(Error::from(Invalid::TopicName).into());
         }
-        if !self.writer.has_room(len) {
+        if !self.writer.can_append_without_io(len) {
             let result = self.make_room(len).await;
             self.writer.finish_operation(result)?;
         }
@@ -112,7 +112,7 @@ impl<'m, S: Storage> Appender<'m, S> {
     /// Reads the storage if necessary, and marks an operation as in progress, so that the next call notices a cancellation.
     async fn begin_operation(&mut self) -> Result<(), LogError> {
         if !self.writer.is_consistent() {
-            self.writer.open(&mut self.checkpoint, &mut ()).await?;
+            self.writer.recover_from_storage(&mut self.checkpoint, &mut ()).await?;
         }
         self.writer.state = StorageState::Busy;
         Ok(())
@@ -121,7 +121,7 @@ impl<'m, S: Storage> Appender<'m, S> {
 
 impl<S: Storage> fmt::Debug for Appender<'_, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Appender({} records)", self.writer.log.end().saturating_sub(self.checkpoint.cursor))
+        write!(f, "Appender({} records)", self.writer.log.next_record_number().saturating_sub(self.checkpoint.cursor))
     }
 }
 

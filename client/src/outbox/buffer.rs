@@ -28,7 +28,7 @@ pub(super) struct LogBuffer<'m, S: Storage> {
     len: u32,
     mode: LogBufferMode,
     /// Whether the storage has writes that are not synced.
-    is_dirty: bool,
+    has_unsynced_writes: bool,
     /// Whether a write has failed or was canceled.
     is_torn: bool,
     /// Whether flash may still be working on a write or an erase that has failed or was canceled.
@@ -72,7 +72,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
             offset: 0,
             len: 0,
             mode: LogBufferMode::Reading,
-            is_dirty: false,
+            has_unsynced_writes: false,
             is_torn: false,
             may_be_busy: false,
             stored_unit_len: None,
@@ -98,7 +98,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
 
     /// Returns whether a header's geometry is compatible with the storage, and equals the geometry of the headers that were read
     /// earlier. The first compatible header sets `stored_unit_len`.
-    pub fn accept_geometry(&mut self, stored: Geometry) -> bool {
+    pub fn accept_stored_geometry(&mut self, stored: Geometry) -> bool {
         if self.stored_unit_len.is_none() && self.geometry().can_open(stored) {
             self.stored_unit_len = NonZeroU32::new(stored.unit_len);
         }
@@ -118,7 +118,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
     /// The error for a buffer that is too small for an entry of `len` bytes.
     pub fn too_small_error(&self, len: u32) -> Error {
         let len = self.geometry().align_down(len.saturating_add(2 * (self.geometry().unit_len - 1)));
-        Resource::OutboxBuffer.needs((len as usize).saturating_add(ALIGNMENT))
+        Resource::OutboxBuffer.too_small_error((len as usize).saturating_add(ALIGNMENT))
     }
 
     /// Returns [`LogError::BufferTooSmall`], and keeps the entry's length for [`take_error`](Self::take_error).
@@ -127,7 +127,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         LogError::BufferTooSmall
     }
 
-    pub fn has_error(&self) -> bool {
+    pub fn has_storage_error(&self) -> bool {
         self.error.is_some()
     }
 
@@ -152,7 +152,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
     pub fn reset(&mut self) {
         self.len = 0;
         self.mode = LogBufferMode::Reading;
-        self.is_dirty = true;
+        self.has_unsynced_writes = true;
         self.stored_unit_len = None;
     }
 
@@ -162,12 +162,12 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
     }
 
     /// Records that the flash is idle. Call it after a read has returned stored bytes, because busy flash reads as blank.
-    pub fn set_idle(&mut self) {
+    pub fn mark_flash_idle(&mut self) {
         self.may_be_busy = false;
     }
 
     /// Keeps the storage's error, if any, for [`take_error`](Self::take_error).
-    fn keep_error(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
+    fn keep_storage_error(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
         self.error = result.err();
         if self.error.is_some() { Err(LogError::Storage) } else { Ok(()) }
     }
@@ -175,14 +175,14 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
     // Reading
 
     /// The loaded bytes from `offset` on. The slice is empty if that offset is not loaded.
-    pub fn loaded(&self, sector: u32, offset: u32) -> &[u8] {
+    pub fn loaded_bytes(&self, sector: u32, offset: u32) -> &[u8] {
         let start =
             offset.checked_sub(self.offset).filter(|_| sector == self.sector && self.mode == LogBufferMode::Reading);
         start.and_then(|start| self.bytes.get(start as usize..self.len as usize)).unwrap_or_default()
     }
 
     /// Discards the loaded bytes, so that they are read again.
-    pub fn unload(&mut self) {
+    pub fn discard_loaded_bytes(&mut self) {
         debug_assert!(self.mode == LogBufferMode::Reading);
         self.len = 0;
     }
@@ -205,7 +205,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.fail_too_small(len)) };
         self.len = 0;
         let result = self.storage.read(sector, start, bytes).await;
-        self.keep_error(result)?;
+        self.keep_storage_error(result)?;
         self.sector = sector;
         self.offset = start;
         self.len = end - start;
@@ -221,7 +221,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
 
     /// Reserves `len` bytes for the caller to fill. `offset` must directly follow the buffer's unwritten bytes. If there are
     /// none, it must be the start of a unit.
-    pub fn push(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
+    pub fn reserve_for_write(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
         if self.mode == LogBufferMode::Reading {
             debug_assert_eq!(self.geometry().align_down(offset), offset);
             self.mode = LogBufferMode::Writing;
@@ -237,42 +237,42 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
 
     /// The offset for the next entry, if the previous entry ends at `offset`. After a flush that is the next unit boundary,
     /// because a unit cannot be written twice.
-    pub fn next_offset(&self, offset: u32) -> u32 {
+    pub fn next_write_offset(&self, offset: u32) -> u32 {
         if self.mode == LogBufferMode::Writing { offset } else { self.geometry().align_up(offset) }
     }
 
     /// Writes the unwritten bytes, and pads their last unit. The bytes stay loaded.
     pub fn flush(&mut self) -> impl Future<Output = Result<(), LogError>> {
-        self.write(WriteDurability::Cached)
+        self.flush_and_maybe_sync(WriteDurability::Cached)
     }
 
     /// Makes all bytes durable.
     pub fn sync(&mut self) -> impl Future<Output = Result<(), LogError>> {
-        self.write(WriteDurability::Synced)
+        self.flush_and_maybe_sync(WriteDurability::Synced)
     }
 
     /// Writes the unwritten bytes, and then syncs if `durability` asks for it. Flushing and syncing share this one future,
     /// because that needs less code.
-    async fn write(&mut self, durability: WriteDurability) -> Result<(), LogError> {
+    async fn flush_and_maybe_sync(&mut self, durability: WriteDurability) -> Result<(), LogError> {
         if self.mode == LogBufferMode::Writing {
             self.mode = LogBufferMode::Reading;
             let unpadded_len = self.len as usize;
             self.len = self.geometry().align_up(self.len);
             let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
             bytes.get_mut(unpadded_len..).unwrap_or_default().fill(PADDING);
-            self.is_dirty = true;
+            self.has_unsynced_writes = true;
             // These two flags stay set if the write is canceled.
             self.is_torn = true;
             self.may_be_busy = true;
             let result = self.storage.write(self.sector, self.offset, bytes).await;
             self.is_torn = result.is_err();
             self.may_be_busy = result.is_err();
-            self.keep_error(result)?;
+            self.keep_storage_error(result)?;
         }
-        if durability == WriteDurability::Synced && self.is_dirty {
-            self.is_dirty = false;
+        if durability == WriteDurability::Synced && self.has_unsynced_writes {
+            self.has_unsynced_writes = false;
             let result = self.storage.sync().await;
-            self.keep_error(result)?;
+            self.keep_storage_error(result)?;
         }
         Ok(())
     }
@@ -286,7 +286,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
             let may_be_ignored = self.may_be_busy;
             self.may_be_busy = true;
             let result = self.storage.erase(sector).await;
-            self.keep_error(result)?;
+            self.keep_storage_error(result)?;
             self.may_be_busy = false;
             if !may_be_ignored {
                 return Ok(());

@@ -2,7 +2,7 @@
 //! one counts. docs/outbox-format.md specifies the fields.
 
 use super::entry::FRAME_LEN;
-use super::round::{Lane, Round, RoundAttempt, RoundLimits, RoundStage, RoundTopicLayout};
+use super::round::{ForwardingRound, PartitionLane, RoundAttempt, RoundLimits, RoundStage, RoundTopicLayout};
 use crate::bytes::{SliceWriter, take_varint};
 
 /// The number of fields before the list of topics. The last ten are left out while no round is open.
@@ -23,23 +23,23 @@ pub(super) struct Checkpoint {
     /// The number of the oldest waiting record. It stays at the start of a round until the round is complete.
     pub cursor: u64,
     /// The hash of the cluster ID that the outbox is bound to. `None` accepts any cluster.
-    pub cluster: Option<u32>,
+    pub bound_cluster_hash: Option<u32>,
     pub possible_duplicates: u64,
     pub refused: u64,
     pub dropped: u64,
     pub damaged: u64,
-    pub round: Round,
+    pub round: ForwardingRound,
 }
 
 impl Checkpoint {
     pub const NEW: Self = Checkpoint {
         cursor: 0,
-        cluster: None,
+        bound_cluster_hash: None,
         possible_duplicates: 0,
         refused: 0,
         dropped: 0,
         damaged: 0,
-        round: Round::CLOSED,
+        round: ForwardingRound::CLOSED,
     };
 
     /// An upper bound for the length of a checkpoint's entry. It counts nine fields as varints of 64 bits, and the others as
@@ -52,7 +52,7 @@ impl Checkpoint {
 
     pub fn clear(&mut self) {
         self.cursor = 0;
-        self.cluster = None;
+        self.bound_cluster_hash = None;
         self.possible_duplicates = 0;
         self.refused = 0;
         self.dropped = 0;
@@ -62,14 +62,14 @@ impl Checkpoint {
 
     /// Whether the records may go to the cluster whose ID has this hash.
     pub fn accepts_cluster(&self, cluster: u32) -> bool {
-        self.cluster.is_none_or(|bound| bound == cluster)
+        self.bound_cluster_hash.is_none_or(|bound| bound == cluster)
     }
 
     /// Counts the records of the round as possible duplicates, unless they have been counted already.
     #[inline(never)]
     pub fn count_round_as_duplicates(&mut self) {
-        if !self.round.is_counted {
-            self.round.is_counted = true;
+        if !self.round.is_counted_as_duplicates {
+            self.round.is_counted_as_duplicates = true;
             self.count_duplicates(self.round.end.saturating_add(self.round.dropped_in_flight));
             self.round.whole_attempt_in_doubt = None;
         }
@@ -87,7 +87,7 @@ impl Checkpoint {
     /// Adapts a stored checkpoint to a log whose records end at the number `end`: clamps the cursor, and closes a round that is
     /// empty or reaches beyond the log. The waiting records before `maybe_sent_end` are counted as possible duplicates, because
     /// they may have been sent under a later checkpoint that is lost.
-    pub fn reconcile(&mut self, end: u64, maybe_sent_end: u64) {
+    pub fn clamp_to_log_end(&mut self, end: u64, maybe_sent_end: u64) {
         self.cursor = self.cursor.min(end);
         if self.round.end > end || self.round.end <= self.cursor {
             self.round.close();
@@ -101,21 +101,21 @@ impl Checkpoint {
             RoundStage::Closed => (STAGE_CLOSED, self.cursor..self.cursor, &[][..]),
             // Failed lanes are added while the attempt is still in flight, and are not stored until the repair starts.
             RoundStage::Whole => (STAGE_WHOLE, self.cursor..self.cursor, &[][..]),
-            RoundStage::Repair(piece) => (STAGE_REPAIR, piece.clone(), round.lanes.as_slice()),
+            RoundStage::Repair(piece) => (STAGE_REPAIR, piece.clone(), round.lanes_to_repair.as_slice()),
         };
         let attempt = round.attempt.unwrap_or(NO_ATTEMPT);
         let from_cursor = |number: u64| number.saturating_sub(self.cursor) as i64;
         let fields: [i64; FIELDS] = [
             self.cursor as i64,
-            self.cluster.map_or(-1, i64::from),
+            self.bound_cluster_hash.map_or(-1, i64::from),
             self.possible_duplicates as i64,
             self.refused as i64,
             self.dropped as i64,
             self.damaged as i64,
             stage,
             from_cursor(round.end),
-            round.missing as i64,
-            round.is_counted.into(),
+            round.unreadable_records as i64,
+            round.is_counted_as_duplicates.into(),
             from_cursor(piece.start),
             from_cursor(piece.end),
             attempt.producer_id,
@@ -155,9 +155,9 @@ impl Checkpoint {
 
     fn try_decode(&mut self, mut bytes: &[u8]) -> Option<()> {
         let bytes = &mut bytes;
-        let [cursor, cluster, possible_duplicates, refused, dropped, damaged, stage] = read_array(bytes)?;
+        let [cursor, cluster, possible_duplicates, refused, dropped, damaged, stage] = read_varint_array(bytes)?;
         self.cursor = cursor.try_into().ok()?;
-        self.cluster = if cluster == -1 { None } else { Some(cluster.try_into().ok()?) };
+        self.bound_cluster_hash = if cluster == -1 { None } else { Some(cluster.try_into().ok()?) };
         self.possible_duplicates = possible_duplicates as u64;
         self.refused = refused as u64;
         self.dropped = dropped as u64;
@@ -170,9 +170,9 @@ impl Checkpoint {
 }
 
 /// Decodes the fields after `stage` into a closed round.
-fn decode_round(round: &mut Round, cursor: i64, stage: i64, bytes: &mut &[u8]) -> Option<()> {
+fn decode_round(round: &mut ForwardingRound, cursor: i64, stage: i64, bytes: &mut &[u8]) -> Option<()> {
     let [end, missing, is_counted, piece_start, piece_end, producer_id, epoch, started_at, topic_count, lane_count] =
-        read_array(bytes)?;
+        read_varint_array(bytes)?;
     if !matches!(is_counted, 0 | 1) || topic_count < 0 || lane_count < 0 {
         return None;
     }
@@ -183,25 +183,28 @@ fn decode_round(round: &mut Round, cursor: i64, stage: i64, bytes: &mut &[u8]) -
         _ => return None,
     };
     round.end = record_number(end);
-    round.missing = missing as u64;
-    round.is_counted = is_counted != 0;
+    round.unreadable_records = missing as u64;
+    round.is_counted_as_duplicates = is_counted != 0;
     let attempt = decode_attempt([producer_id, epoch, started_at])?;
     round.attempt = (producer_id >= 0).then_some(attempt);
     for _ in 0..topic_count {
-        let [name_hash, partition_count, keyless_partition] = read_array(bytes)?;
+        let [name_hash, partition_count, keyless_partition] = read_varint_array(bytes)?;
         let partition_count = non_negative(partition_count).filter(|count| *count > 0)?;
         let topic =
             RoundTopicLayout::new(name_hash.try_into().ok()?, partition_count, non_negative(keyless_partition)?);
         round.topics.push(topic).ok()?;
     }
     for _ in 0..lane_count {
-        let [topic, partition] = read_array(bytes)?;
-        round.lanes.push(Lane { topic: topic.try_into().ok()?, partition: non_negative(partition)? }).ok()?;
+        let [topic, partition] = read_varint_array(bytes)?;
+        round
+            .lanes_to_repair
+            .push(PartitionLane { topic: topic.try_into().ok()?, partition: non_negative(partition)? })
+            .ok()?;
     }
     // The remaining fields are optional.
     if lane_count > 1 {
         round.whole_attempt_in_doubt =
-            read_array(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
+            read_varint_array(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
     }
     round.refused_probes = take_varint(bytes).and_then(|count| count.try_into().ok()).unwrap_or(0);
     Some(())
@@ -210,11 +213,11 @@ fn decode_round(round: &mut Round, cursor: i64, stage: i64, bytes: &mut &[u8]) -
 #[inline(never)]
 fn write_varints(fields: &[i64], out: &mut SliceWriter<'_>) {
     for field in fields {
-        out.varint(*field);
+        out.write_varint(*field);
     }
 }
 
-fn read_array<const N: usize>(bytes: &mut &[u8]) -> Option<[i64; N]> {
+fn read_varint_array<const N: usize>(bytes: &mut &[u8]) -> Option<[i64; N]> {
     let mut fields = [0; N];
     read_varints(bytes, &mut fields)?;
     Some(fields)
@@ -248,21 +251,22 @@ mod tests {
         let cursor = 1 << 61;
         let count = u64::MAX / 2;
         let topic = RoundTopicLayout::new(u32::MAX, i32::MAX, i32::MAX);
-        let round = Round {
+        let round = ForwardingRound {
             stage: RoundStage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
             end: cursor + (1 << 32),
-            missing: count,
+            unreadable_records: count,
             dropped_in_flight: 0,
-            is_counted: true,
+            is_counted_as_duplicates: true,
             attempt: Some(ATTEMPT),
             whole_attempt_in_doubt: None,
             refused_probes: 0,
             topics: core::iter::repeat_n(topic, limits.topics).collect(),
-            lanes: core::iter::repeat_n(Lane { topic: 63, partition: i32::MAX }, limits.lanes).collect(),
+            lanes_to_repair: core::iter::repeat_n(PartitionLane { topic: 63, partition: i32::MAX }, limits.lanes)
+                .collect(),
         };
         Checkpoint {
             cursor,
-            cluster: Some(u32::MAX),
+            bound_cluster_hash: Some(u32::MAX),
             possible_duplicates: count,
             refused: count - 1,
             dropped: count - 2,

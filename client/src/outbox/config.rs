@@ -46,7 +46,7 @@ impl<'a> OutboxConfig<'a> {
         self.producer.memory_len(sockets, batches, block_len).saturating_add(self.buffer_len)
     }
 
-    pub(super) fn check(&self) -> Result<(), Error> {
+    pub(super) fn check_producer_settings(&self) -> Result<(), Error> {
         match self.producer {
             ProducerConfig { idempotent: true, delivery_timeout_ms: None, .. } => Ok(()),
             _ => Err(Invalid::Outbox.into()),

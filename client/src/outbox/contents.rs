@@ -35,7 +35,7 @@ impl<'m, S: Storage> Contents<'m, S> {
         }
         let mut log = SectorLog::new(LogBuffer::new(storage, buffer));
         let mut checkpoint = Checkpoint::NEW;
-        let result = Self::find_oldest(&mut log, &mut checkpoint).await;
+        let result = Self::recover_and_find_oldest(&mut log, &mut checkpoint).await;
         let (position, status) = result.map_err(|error| log.buffer.take_error(error))?;
         let cursor = checkpoint.cursor;
         let in_flight = cursor..checkpoint.round.end.max(cursor);
@@ -43,14 +43,14 @@ impl<'m, S: Storage> Contents<'m, S> {
     }
 
     /// Reads the storage, and returns the position of the oldest waiting record and the status.
-    async fn find_oldest(
+    async fn recover_and_find_oldest(
         log: &mut SectorLog<'m, S>,
         checkpoint: &mut Checkpoint,
     ) -> Result<(LogPosition, Status), LogError> {
         let discarded = recover(log, checkpoint).await?;
-        let oldest = log.find(LogPosition::default(), checkpoint.cursor).await?;
+        let oldest = log.load_next_record(LogPosition::default(), checkpoint.cursor).await?;
         let position = oldest.as_ref().map(LoadedRecord::position);
-        log.release(position);
+        log.release_sectors_before(position);
         let position = position.unwrap_or_default();
         Ok((position, Status::of(log, checkpoint, position, discarded)))
     }
@@ -74,7 +74,7 @@ impl<'m, S: Storage> Contents<'m, S> {
     /// The storage fails, or the buffer is too small.
     pub async fn next_record(&mut self) -> Result<Option<StoredRecord<'_>>, OutboxError<S::Error>> {
         loop {
-            let result = self.log.find(self.position, self.next_number).await;
+            let result = self.log.load_next_record(self.position, self.next_number).await;
             let Some(found) = result.map_err(|error| self.log.buffer.take_error(error))? else { return Ok(None) };
             self.position = found.end_position();
             self.next_number = found.number + 1;

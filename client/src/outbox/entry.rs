@@ -34,7 +34,7 @@ pub(super) enum EntryKind {
     Checkpoint = 2,
     /// An empty entry that is written after a sync. It lets recovery tell damage to the synced entries from a torn write at the
     /// end of the log.
-    Mark = 3,
+    SyncMark = 3,
     Note = 4,
     /// The handler's note at the start of a sector, which replaces the notes of all earlier sectors.
     Summary = 5,
@@ -104,7 +104,7 @@ pub(super) enum ScanOutcome {
     /// The frame at the scanner's offset has to be loaded.
     NeedsFrame,
     /// The whole entry has to be loaded. If it is too long for the buffer, it has to be checksummed in chunks and passed to
-    /// [`EntryScanner::skip_verified`].
+    /// [`EntryScanner::accept_or_skip_candidate`].
     NeedsBody(UnverifiedEntry),
     End,
 }
@@ -115,7 +115,7 @@ impl LogEntry {
     }
 
     /// The totals of the sector, up to and including this entry.
-    pub fn totals(&self) -> SectorTotals {
+    pub fn sector_totals(&self) -> SectorTotals {
         SectorTotals {
             end: self.end(),
             records: self.records_before.saturating_add((self.kind == EntryKind::Record).into()),
@@ -124,7 +124,7 @@ impl LogEntry {
     }
 
     /// The range of the body within the entry's bytes.
-    pub fn body(&self) -> Range<usize> {
+    pub fn body_range(&self) -> Range<usize> {
         FRAME_LEN as usize..self.len as usize
     }
 
@@ -184,7 +184,7 @@ impl EntryScanner {
 
     /// Returns whether a candidate's checksum matches, after all of its chunks have been added. If so, the scanner moves past the
     /// entry, and otherwise it moves on by one byte.
-    pub fn skip_verified(&mut self, candidate: &UnverifiedEntry) -> bool {
+    pub fn accept_or_skip_candidate(&mut self, candidate: &UnverifiedEntry) -> bool {
         if candidate.crc == candidate.expected_crc {
             self.offset = candidate.entry.end();
             return true;
@@ -237,7 +237,7 @@ fn decode_kind(byte: u8) -> Option<EntryKind> {
     Some(match byte {
         1 => EntryKind::Record,
         2 => EntryKind::Checkpoint,
-        3 => EntryKind::Mark,
+        3 => EntryKind::SyncMark,
         4 => EntryKind::Note,
         5 => EntryKind::Summary,
         6..=127 => EntryKind::Unknown,
@@ -312,7 +312,7 @@ mod tests {
             while let Some(offset) = candidate.next_chunk_offset() {
                 candidate.add_chunk(&bytes[offset as usize..][..7]);
             }
-            assert_eq!(scanner.skip_verified(&candidate), is_valid);
+            assert_eq!(scanner.accept_or_skip_candidate(&candidate), is_valid);
             assert_eq!(scanner.offset, if is_valid { 120 } else { 101 });
         }
     }

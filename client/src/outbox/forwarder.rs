@@ -23,7 +23,7 @@ use crate::error::Error;
 use crate::producer::{BatchFailure, OutboxProducer};
 
 /// The state machine that moves records from the log to the cluster.
-pub(super) struct Forwarder<'m> {
+pub(super) struct OutboxForwarder<'m> {
     pub producer: OutboxProducer<'m>,
     pub checkpoint: Checkpoint,
     is_checkpoint_saved: bool,
@@ -70,7 +70,7 @@ enum ForwarderPhase {
 struct InFlightAttempt {
     permission: SendPermission,
     /// Whether the batches were rebuilt for an attempt in doubt.
-    is_repeat: bool,
+    is_resend_in_old_epoch: bool,
     /// The number of the first record.
     first_record: u64,
     record_count: usize,
@@ -110,7 +110,7 @@ pub(super) struct RepairResumePoint {
 
 /// The result of passing a refused record to the handler.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum HandlerOutcome {
+pub(super) enum RefusalHandlerOutcome {
     /// The record may leave the outbox.
     Accepted,
     /// The record stays, and is passed to the handler again later.
@@ -119,9 +119,9 @@ pub(super) enum HandlerOutcome {
     Unreadable,
 }
 
-impl<'m> Forwarder<'m> {
+impl<'m> OutboxForwarder<'m> {
     pub fn new(producer: OutboxProducer<'m>, limits: RoundLimits) -> Self {
-        Forwarder {
+        OutboxForwarder {
             producer,
             checkpoint: Checkpoint::NEW,
             is_checkpoint_saved: true,
@@ -130,7 +130,7 @@ impl<'m> Forwarder<'m> {
             limits,
             max_piece_records: usize::MAX,
             max_round_records: usize::MAX,
-            piece_kind: RepairPieceKind::Recovered,
+            piece_kind: RepairPieceKind::FromCheckpoint,
             resume_point: None,
             requested_refusal: None,
             repartition_end: 0,
@@ -141,7 +141,7 @@ impl<'m> Forwarder<'m> {
     }
 
     /// Discards the producer's batches, and starts again from the checkpoint.
-    pub fn restart(&mut self) {
+    pub fn restart_from_checkpoint(&mut self) {
         self.discard_batches();
         self.phase = ForwarderPhase::Idle;
         self.work_due_at = 0;
@@ -149,9 +149,9 @@ impl<'m> Forwarder<'m> {
         self.resume_point = None;
         self.max_piece_records = usize::MAX;
         self.max_round_records = usize::MAX;
-        self.piece_kind = RepairPieceKind::Recovered;
+        self.piece_kind = RepairPieceKind::FromCheckpoint;
         if self.checkpoint.round.stage == RoundStage::Whole {
-            self.checkpoint.round.lanes.clear();
+            self.checkpoint.round.lanes_to_repair.clear();
         }
     }
 
@@ -167,7 +167,7 @@ impl<'m> Forwarder<'m> {
         }
         self.checkpoint.round.close();
         self.is_checkpoint_saved = false;
-        self.restart();
+        self.restart_from_checkpoint();
     }
 
     /// Counts the round as possible duplicates, and makes sure that the attempt's producer epoch is not used again.
@@ -183,7 +183,7 @@ impl<'m> Forwarder<'m> {
     }
 
     /// Makes the outbox's next work on the storage due no later than `uptime`.
-    pub fn schedule_work(&mut self, uptime: u64) {
+    pub fn schedule_storage_work(&mut self, uptime: u64) {
         self.work_due_at = self.work_due_at.min(uptime);
     }
 
@@ -195,7 +195,7 @@ impl<'m> Forwarder<'m> {
     pub fn on_checkpoint_saved(&mut self) {
         self.is_checkpoint_saved = true;
         if let ForwarderPhase::Sending(in_flight) = &mut self.phase {
-            in_flight.permission = if self.checkpoint.round.is_counted {
+            in_flight.permission = if self.checkpoint.round.is_counted_as_duplicates {
                 SendPermission::WithDuplicates
             } else {
                 SendPermission::WithoutDuplicates
@@ -210,7 +210,7 @@ impl<'m> Forwarder<'m> {
 
     /// Whether a bug may have corrupted the producer, so that the outcomes of its batches cannot be trusted.
     pub fn is_corrupt(&self) -> bool {
-        self.producer.cluster.brokers.context.is_corrupt()
+        self.producer.cluster.brokers.context.are_tables_corrupt()
     }
 
     pub fn obstacle(&self) -> Option<Obstacle> {

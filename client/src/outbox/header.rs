@@ -15,13 +15,13 @@ const VERSION: u16 = 1;
 
 /// The limit for a header's serial, generation and record number. No outbox reaches it, and arithmetic on smaller numbers cannot
 /// overflow.
-const MAX_NUMBER: u64 = 1 << 62;
+const MAX_HEADER_COUNTER: u64 = 1 << 62;
 
 /// The fields of a sector's header, except for the geometry.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct SectorHeader {
     /// Counts the sectors that have been opened. The sector with the highest serial has the latest checkpoint.
-    pub serial: u64,
+    pub open_serial: u64,
     /// The sector's position in the log's order. The next generation is in the next sector of the ring. Unlike the serial, a
     /// generation can be reused, when the head of a full log moves back.
     pub generation: u64,
@@ -79,7 +79,7 @@ impl SectorHeader {
         let unit_len = 1u32.checked_shl(fields.unit_log2.into()).unwrap_or(0);
         let geometry = Geometry::new(medium, fields.sectors.get(), fields.sector_len.get(), unit_len);
         let header = SectorHeader {
-            serial: fields.serial.get(),
+            open_serial: fields.serial.get(),
             generation: fields.generation.get(),
             first_record: fields.first_record.get(),
             salt: fields.salt.get(),
@@ -87,7 +87,7 @@ impl SectorHeader {
             earlier_generations: fields.earlier_generations.get(),
             max_entry_len: fields.max_entry_len.get(),
         };
-        let is_valid = header.serial.max(header.generation).max(header.first_record) < MAX_NUMBER
+        let is_valid = header.open_serial.max(header.generation).max(header.first_record) < MAX_HEADER_COUNTER
             && header.earlier_generations < geometry.sectors
             && u64::from(header.earlier_generations) < header.generation;
         Ok(is_valid.then_some((header, geometry)))
@@ -106,7 +106,7 @@ impl SectorHeader {
             sectors: geometry.sectors.into(),
             index: self.index.into(),
             max_entry_len: self.max_entry_len.into(),
-            serial: self.serial.into(),
+            serial: self.open_serial.into(),
             generation: self.generation.into(),
             first_record: self.first_record.into(),
             salt: self.salt.into(),
@@ -146,7 +146,7 @@ impl Geometry {
     }
 
     /// The offsets between a sector's two headers, where its entries are stored.
-    pub(super) fn entries(&self) -> Range<u32> {
+    pub(super) fn entry_area(&self) -> Range<u32> {
         let len = self.align_up(HEADER_LEN);
         len..self.sector_len - len
     }
@@ -158,7 +158,7 @@ mod tests {
 
     const GEOMETRY: Geometry = Geometry::new(Medium::Flash, 8, 1024, 4);
     const HEADER: SectorHeader = SectorHeader {
-        serial: 9,
+        open_serial: 9,
         generation: 7,
         first_record: 300,
         salt: u64::MAX,

@@ -12,17 +12,17 @@ use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum RepairPieceKind {
     /// The piece comes from the stored checkpoint, and may be a probe for the rest of its lane.
-    Recovered,
+    FromCheckpoint,
     /// A probe for the original batch, whose records end before this number.
     ProbeFor(u64),
     /// The original batch, which is sent again because its probe was refused as out of order.
-    Restored,
+    RestoredBatch,
     Ordinary,
 }
 
 impl RepairPieceKind {
     /// What limits the size of the piece's batch, if the piece is in doubt.
-    pub fn batch_limit(self) -> BatchSizing {
+    pub fn batch_sizing(self) -> BatchSizing {
         if matches!(self, RepairPieceKind::ProbeFor(_)) { BatchSizing::Probe } else { BatchSizing::Rebuilt }
     }
 
@@ -33,10 +33,10 @@ impl RepairPieceKind {
         let end = match self {
             // A checkpoint of release `c303e06` may hold an attempt whose first records were dropped.
             // The restored batch would have other records than the batch that the broker has.
-            RepairPieceKind::Recovered if checkpoint.dropped > 0 => return None,
-            RepairPieceKind::Recovered => round.end,
+            RepairPieceKind::FromCheckpoint if checkpoint.dropped > 0 => return None,
+            RepairPieceKind::FromCheckpoint => round.end,
             RepairPieceKind::ProbeFor(end) => end,
-            RepairPieceKind::Restored | RepairPieceKind::Ordinary => return None,
+            RepairPieceKind::RestoredBatch | RepairPieceKind::Ordinary => return None,
         };
         (end > round.attempt_end() && round.refused_probes < MAX_REFUSED_PROBES).then_some(end)
     }

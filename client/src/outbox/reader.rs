@@ -30,21 +30,21 @@ pub(super) async fn read_header(
     index: u32,
 ) -> Result<Option<SectorHeader>, LogError> {
     let mut latest: Option<SectorHeader> = None;
-    for offset in [0, buffer.geometry().entries().end] {
+    for offset in [0, buffer.geometry().entry_area().end] {
         // A header that is neither valid nor blank is read a second time.
         for _ in 0..2 {
             buffer.load(index, offset, HEADER_LEN, offset + HEADER_LEN).await?;
-            let bytes = buffer.loaded(index, offset);
+            let bytes = buffer.loaded_bytes(index, offset);
             let Some((header, geometry)) = SectorHeader::decode(bytes)? else {
                 if is_blank(bytes) {
                     break;
                 }
                 continue;
             };
-            if header.index != index || !buffer.accept_geometry(geometry) {
+            if header.index != index || !buffer.accept_stored_geometry(geometry) {
                 return Err(LogError::OtherGeometry);
             }
-            if latest.is_none_or(|other| other.serial < header.serial) {
+            if latest.is_none_or(|other| other.open_serial < header.open_serial) {
                 latest = Some(header);
             }
             break;
@@ -71,7 +71,7 @@ pub(super) async fn next_entry(
     loop {
         *scanner = EntryScanner::at(start);
         let found = loop {
-            match scanner.find_next(sector, last_start, limit, buffer.loaded(sector.index, scanner.offset)) {
+            match scanner.find_next(sector, last_start, limit, buffer.loaded_bytes(sector.index, scanner.offset)) {
                 ScanOutcome::Valid(entry) => break Some(entry),
                 ScanOutcome::End => break None,
                 ScanOutcome::NeedsFrame => buffer.load(sector.index, scanner.offset, FRAME_LEN, limit).await?,
@@ -81,9 +81,9 @@ pub(super) async fn next_entry(
                 ScanOutcome::NeedsBody(mut candidate) => {
                     while let Some(offset) = candidate.next_chunk_offset() {
                         buffer.load(sector.index, offset, 1, limit).await?;
-                        candidate.add_chunk(buffer.loaded(sector.index, offset));
+                        candidate.add_chunk(buffer.loaded_bytes(sector.index, offset));
                     }
-                    let is_valid = scanner.skip_verified(&candidate);
+                    let is_valid = scanner.accept_or_skip_candidate(&candidate);
                     if is_valid {
                         break Some(candidate.entry);
                     }
@@ -106,16 +106,19 @@ pub(super) async fn next_entry(
             _ => limit,
         };
         previous_offset = offset;
-        buffer.unload();
+        buffer.discard_loaded_bytes();
     }
 }
 
 /// Fails if the entry that was found last is too long for the buffer.
-pub(super) fn require_body(buffer: &mut LogBuffer<'_, impl Storage>, entry: &LogEntry) -> Result<(), LogError> {
+pub(super) fn check_entry_fits_buffer(
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    entry: &LogEntry,
+) -> Result<(), LogError> {
     if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.fail_too_small(entry.len)) }
 }
 
-/// The body of the entry that was found last. [`require_body`] must have succeeded for the entry.
+/// The body of the entry that was found last. [`check_entry_fits_buffer`] must have succeeded for the entry.
 pub(super) fn loaded_body<'b>(buffer: &'b LogBuffer<'_, impl Storage>, sector: u32, entry: &LogEntry) -> &'b [u8] {
-    buffer.loaded(sector, entry.offset).get(entry.body()).unwrap_or_default()
+    buffer.loaded_bytes(sector, entry.offset).get(entry.body_range()).unwrap_or_default()
 }

@@ -45,7 +45,7 @@ pub(super) struct RecordBody<'a> {
     /// The encoded key, value and headers.
     pub content: &'a [u8],
     /// The whole record in Kafka's encoding: its prefix and its content.
-    record: &'a [u8],
+    kafka_record: &'a [u8],
 }
 
 impl<'a> RecordBody<'a> {
@@ -60,7 +60,7 @@ impl<'a> RecordBody<'a> {
             timestamp: accepted_at.wrapping_add(prefix.timestamp_delta),
             accepted_at,
             content: record.get(len..)?.get(..prefix.content_len)?,
-            record,
+            kafka_record: record,
         })
     }
 
@@ -72,7 +72,8 @@ impl<'a> RecordBody<'a> {
 
     /// Decodes the key, value and headers. Returns `None` if they are malformed.
     pub fn to_stored_record(&self, number: u64) -> Option<StoredRecord<'a>> {
-        let (records::Record { key, value, headers, .. }, _) = records::Record::decode_prefix(self.record).ok()?;
+        let (records::Record { key, value, headers, .. }, _) =
+            records::Record::decode_prefix(self.kafka_record).ok()?;
         let RecordBody { topic, partition, timestamp, accepted_at, .. } = *self;
         let accepted_at = Some(accepted_at).filter(|time| *time >= 0);
         Some(StoredRecord { number, topic, partition, timestamp, accepted_at, key, value, headers })
@@ -80,16 +81,16 @@ impl<'a> RecordBody<'a> {
 }
 
 /// Writes the body of a record's entry. The record's partition, or -1, is stored in the offset delta field of Kafka's encoding.
-pub(super) fn encode(record: &Record<'_>, accepted_at: i64, out: &mut SliceWriter<'_>) {
-    out.varint(record.topic.len() as i64);
-    out.bytes(record.topic.as_bytes());
-    out.varint(accepted_at);
+pub(super) fn encode_record_body(record: &Record<'_>, accepted_at: i64, out: &mut SliceWriter<'_>) {
+    out.write_varint(record.topic.len() as i64);
+    out.write_bytes(record.topic.as_bytes());
+    out.write_varint(accepted_at);
     let content_len = record.content_len();
     let timestamp_delta = record.timestamp.map_or(0, |timestamp| timestamp.wrapping_sub(accepted_at));
     let prefix = RecordPrefix { timestamp_delta, offset_delta: record.partition.unwrap_or(-1), content_len };
     let mut bytes = [0; MAX_PREFIX_LEN];
     let len = prefix.write(&mut bytes);
-    out.bytes(len.and_then(|len| bytes.get(..len)).unwrap_or_default());
+    out.write_bytes(len.and_then(|len| bytes.get(..len)).unwrap_or_default());
     record.write_content(out);
 }
 
@@ -105,7 +106,7 @@ mod tests {
         for (record, accepted_at, timestamp) in [(full, -1, i64::MAX), (Record::tombstone("t", b""), 5, 5)] {
             let mut bytes = [0; 100];
             let mut out = SliceWriter::new(&mut bytes);
-            encode(&record, accepted_at, &mut out);
+            encode_record_body(&record, accepted_at, &mut out);
             let len = out.len();
             let body = RecordBody::decode(&bytes[..len]).unwrap();
             let stored = body.to_stored_record(7).unwrap();

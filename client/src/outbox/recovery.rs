@@ -14,8 +14,8 @@ use super::entry::{EntryKind, EntryScanner, LogEntry, SectorTotals};
 use super::error::LogError;
 use super::handler::{Handler, Logged};
 use super::header::SectorHeader;
-use super::log::{HeadSector, SectorLog, WriteProgress};
-use super::reader::{is_blank, loaded_body, next_entry, read_header, require_body};
+use super::log::{HeadSector, LogWriteProgress, SectorLog};
+use super::reader::{check_entry_fits_buffer, is_blank, loaded_body, next_entry, read_header};
 use super::storage::{Medium, Storage};
 
 /// The sector that a new outbox opens first. If a storage has no header, only this sector may hold the remains of a torn write.
@@ -24,11 +24,11 @@ const FIRST_SECTOR: u32 = 1;
 
 /// How many bytes at the start of each sector are checked to decide that a disk is blank. A disk is too large to read whole, so
 /// only sector 0 is checked in full.
-const SAMPLE_LEN: u32 = 4096;
+const BLANK_CHECK_LEN: u32 = 4096;
 
 /// How many times recovery reads a sector's headers while it waits for flash that may be busy. That takes about 2 seconds on an
 /// SPI bus of 80 MHz.
-const BUSY_POLLS: u32 = 1 << 17;
+const MAX_BUSY_FLASH_POLLS: u32 = 1 << 17;
 
 /// What recovery has learned from a sector's entries, from the sector's start up to some entry.
 #[derive(Clone, Copy, Default)]
@@ -43,13 +43,13 @@ struct ScannedSector {
     /// checkpoint.
     records_before_lost_checkpoint: Option<u16>,
     /// The number of records that are discarded because they follow a gap.
-    discarded: u16,
+    discarded_records: u16,
     /// Whether new entries can follow the last one.
     can_append: bool,
 }
 
 impl ScannedSector {
-    fn add(&mut self, entry: &LogEntry) {
+    fn add_entry(&mut self, entry: &LogEntry) {
         if entry.kind == EntryKind::Checkpoint {
             self.checkpoint_offset = Some(entry.offset);
             self.records_before_lost_checkpoint = None;
@@ -57,9 +57,9 @@ impl ScannedSector {
             self.records_before_lost_checkpoint = Some(entry.records_before);
         }
         // A record number is never used twice, whatever the entries say.
-        let records = entry.totals().records.max(self.totals.records);
-        self.totals = SectorTotals { records, ..entry.totals() };
-        self.ends_with_mark = entry.kind == EntryKind::Mark;
+        let records = entry.sector_totals().records.max(self.totals.records);
+        self.totals = SectorTotals { records, ..entry.sector_totals() };
+        self.ends_with_mark = entry.kind == EntryKind::SyncMark;
         self.is_used |= entry.kind != EntryKind::Summary;
     }
 }
@@ -88,8 +88,8 @@ pub(super) async fn recover(
     let mut discarded = 0;
     checkpoint.clear();
     while let Some(header) = newest_header_before(buffer, previous_serial).await? {
-        last_serial = last_serial.max(header.serial);
-        previous_serial = header.serial;
+        last_serial = last_serial.max(header.open_serial);
+        previous_serial = header.open_serial;
         let sector = scan_sector(buffer, &header).await?;
         if head.is_none() {
             if !sector.is_used {
@@ -97,11 +97,11 @@ pub(super) async fn recover(
             }
             // Append only to the newest sector. A torn entry in a newer sector could become readable later, which would make that
             // sector the head and hide the appended entries.
-            let is_newest = header.serial == last_serial;
+            let is_newest = header.open_serial == last_serial;
             let has_torn_unit = is_flash && buffer.is_torn();
             let is_open = sector.can_append && is_newest && !has_torn_unit;
-            head = Some(HeadSector { header, totals: sector.totals, is_open, last_serial });
-            discarded = sector.discarded;
+            head = Some(HeadSector { header, totals: sector.totals, is_appendable: is_open, last_serial });
+            discarded = sector.discarded_records;
             lacks_mark = is_open && !is_flash && !sector.ends_with_mark;
             maybe_sent_end =
                 sector.records_before_lost_checkpoint.map_or(0, |records| header.first_record + u64::from(records));
@@ -109,12 +109,12 @@ pub(super) async fn recover(
         if let Some(offset) = sector.checkpoint_offset {
             let entry = next_entry(buffer, &header, sector.totals.end, &mut EntryScanner::at(offset)).await?;
             if let Some(entry) = entry.filter(|entry| entry.offset == offset) {
-                require_body(buffer, &entry)?;
+                check_entry_fits_buffer(buffer, &entry)?;
                 let is_valid = checkpoint.decode(loaded_body(buffer, header.index, &entry));
                 if is_valid {
                     // A checkpoint can only refer to records that precede it, and not to those that are appended after this
                     // recovery.
-                    checkpoint.reconcile(header.first_record + u64::from(entry.records_before), 0);
+                    checkpoint.clamp_to_log_end(header.first_record + u64::from(entry.records_before), 0);
                     break;
                 }
             }
@@ -132,8 +132,8 @@ pub(super) async fn recover(
     if head.write_progress() < durable {
         return Err(LogError::RolledBack);
     }
-    log.resume(head, lacks_mark);
-    checkpoint.reconcile(log.end(), maybe_sent_end);
+    log.resume_at_head(head, lacks_mark);
+    checkpoint.clamp_to_log_end(log.next_record_number(), maybe_sent_end);
     if discarded > 0 {
         warn!("the outbox discards its last {} records: their sync did not end, or the disk is damaged", discarded);
     }
@@ -144,19 +144,23 @@ pub(super) async fn recover(
 /// to it earlier.
 async fn check_is_outbox_or_blank(
     buffer: &mut LogBuffer<'_, impl Storage>,
-    durable: WriteProgress,
+    durable: LogWriteProgress,
 ) -> Result<(), LogError> {
     // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
-    let expects_header = durable != WriteProgress::EMPTY;
-    let polls = if expects_header && buffer.geometry().medium == Medium::Flash { BUSY_POLLS } else { 0 };
-    if has_header(buffer, polls).await? {
+    let expects_header = durable != LogWriteProgress::EMPTY;
+    let polls = if expects_header && buffer.geometry().medium == Medium::Flash { MAX_BUSY_FLASH_POLLS } else { 0 };
+    if any_sector_has_header(buffer, polls).await? {
         return Ok(());
     }
     if expects_header {
         return Err(LogError::RolledBack);
     }
     // The flash may become idle in the middle of the check, so look for a header once more.
-    if is_storage_blank(buffer).await? || has_header(buffer, 0).await? { Ok(()) } else { Err(LogError::Foreign) }
+    if is_storage_blank(buffer).await? || any_sector_has_header(buffer, 0).await? {
+        Ok(())
+    } else {
+        Err(LogError::Foreign)
+    }
 }
 
 /// Replays the head sector's summary, notes and records to a handler, so that the handler can restore its state.
@@ -166,16 +170,16 @@ pub(super) async fn replay_head_sector(
 ) -> Result<(), LogError> {
     handler.apply(Logged::Start);
     let HeadSector { header, totals, .. } = *log.head();
-    let mut scanner = EntryScanner::at(log.geometry().entries().start);
+    let mut scanner = EntryScanner::at(log.geometry().entry_area().start);
     let mut records = 0;
     while let Some(entry) = next_entry(&mut log.buffer, &header, totals.end, &mut scanner).await? {
         // The count includes the records that are damaged.
-        while records < entry.totals().records {
+        while records < entry.sector_totals().records {
             handler.apply(Logged::Record);
             records += 1;
         }
         if matches!(entry.kind, EntryKind::Note | EntryKind::Summary) {
-            require_body(&mut log.buffer, &entry)?;
+            check_entry_fits_buffer(&mut log.buffer, &entry)?;
             handler.apply(Logged::Note(loaded_body(&log.buffer, header.index, &entry)));
         }
     }
@@ -184,12 +188,12 @@ pub(super) async fn replay_head_sector(
 
 /// Whether any sector has a header. It reads every sector's headers once, and then keeps going around the ring until it has made
 /// `polls` tries in total.
-async fn has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
+async fn any_sector_has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
     let sectors = buffer.geometry().sectors;
     for poll in 0..polls.max(sectors) {
         let index = poll.checked_rem(sectors).unwrap_or(0);
-        if read_header(buffer, index).await?.is_some_and(|header| header.serial > 0) {
-            buffer.set_idle();
+        if read_header(buffer, index).await?.is_some_and(|header| header.open_serial > 0) {
+            buffer.mark_flash_idle();
             return Ok(true);
         }
     }
@@ -204,7 +208,7 @@ async fn newest_header_before(
     let mut newest: Option<SectorHeader> = None;
     for index in 0..buffer.geometry().sectors {
         if let Some(header) = read_header(buffer, index).await? {
-            if header.serial < serial && newest.is_none_or(|other| other.serial < header.serial) {
+            if header.open_serial < serial && newest.is_none_or(|other| other.open_serial < header.open_serial) {
                 newest = Some(header);
             }
         }
@@ -220,7 +224,7 @@ async fn scan_sector(
 ) -> Result<ScannedSector, LogError> {
     let geometry = buffer.geometry();
     let is_flash = geometry.medium == Medium::Flash;
-    let entries = geometry.entries();
+    let entries = geometry.entry_area();
     let mut all = ScannedSector {
         totals: SectorTotals { end: entries.start, ..SectorTotals::default() },
         ..ScannedSector::default()
@@ -230,7 +234,7 @@ async fn scan_sector(
     loop {
         let mut scanner = EntryScanner::at(all.totals.end);
         let Some(entry) = next_entry(buffer, header, entries.end, &mut scanner).await? else {
-            counted.discarded = all.totals.records - counted.totals.records;
+            counted.discarded_records = all.totals.records - counted.totals.records;
             counted.can_append =
                 if is_flash { scanner.is_blank_from(geometry.align_up(all.totals.end)) } else { !has_gap };
             return Ok(counted);
@@ -239,7 +243,7 @@ async fn scan_sector(
         // failed after its last entry.
         let follows_gap =
             entry.offset > geometry.align_up(all.totals.end) || entry.records_before != all.totals.records;
-        all.add(&entry);
+        all.add_entry(&entry);
         has_gap = (has_gap || follows_gap) && !is_flash && !entry.follows_sync;
         if !has_gap {
             counted = all;
@@ -253,12 +257,12 @@ async fn is_storage_blank(buffer: &mut LogBuffer<'_, impl Storage>) -> Result<bo
     let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
         let is_sampled = geometry.medium == Medium::Disk && sector > 0;
-        let end = if is_sampled { geometry.sector_len.min(SAMPLE_LEN) } else { geometry.sector_len };
+        let end = if is_sampled { geometry.sector_len.min(BLANK_CHECK_LEN) } else { geometry.sector_len };
         let mut offset = 0;
         let mut is_second_read = false;
         while offset < end {
             buffer.load(sector, offset, 1, end).await?;
-            let bytes = buffer.loaded(sector, offset);
+            let bytes = buffer.loaded_bytes(sector, offset);
             if is_blank(bytes) {
                 offset += u32::try_from(bytes.len()).unwrap_or(end);
                 is_second_read = false;

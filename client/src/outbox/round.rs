@@ -42,17 +42,17 @@ impl RoundLimits {
 
 /// A range of records whose batches share a checkpoint. It starts at the checkpoint's cursor.
 #[derive(Debug, PartialEq)]
-pub(super) struct Round {
+pub(super) struct ForwardingRound {
     pub stage: RoundStage,
     /// The number of the first record after the round.
     pub end: u64,
     /// How many of the round's records could not be read.
-    pub missing: u64,
+    pub unreadable_records: u64,
     /// How many records before the cursor are still in the batches, because a full outbox dropped them while they were in flight.
     /// The count is not stored in the checkpoint.
     pub dropped_in_flight: u64,
     /// Whether the round's records have been counted as possible duplicates.
-    pub is_counted: bool,
+    pub is_counted_as_duplicates: bool,
     /// The attempt that may have been sent, and has no outcome yet.
     pub attempt: Option<RoundAttempt>,
     /// The attempt at the whole round, if a lane that waits for its repair may have been stored by that attempt.
@@ -61,7 +61,7 @@ pub(super) struct Round {
     pub refused_probes: u8,
     pub topics: Vec<RoundTopicLayout, { RoundLimits::LARGE.topics }>,
     /// The lanes to repair. The last one is repaired first.
-    pub lanes: Vec<Lane, { RoundLimits::LARGE.lanes }>,
+    pub lanes_to_repair: Vec<PartitionLane, { RoundLimits::LARGE.lanes }>,
 }
 
 /// Which of a round's records are being sent.
@@ -100,35 +100,35 @@ pub(super) struct RoundTopicLayout {
     pub slot: Option<TopicSlot>,
     /// The highest partition that the outbox, rather than the application, has chosen for a record of the attempt, or -1. It is
     /// not stored.
-    pub highest_chosen: i32,
+    pub highest_chosen_partition: i32,
 }
 
 impl RoundTopicLayout {
     pub const fn new(name_hash: u32, partition_count: i32, keyless_partition: i32) -> Self {
-        RoundTopicLayout { name_hash, partition_count, keyless_partition, slot: None, highest_chosen: -1 }
+        RoundTopicLayout { name_hash, partition_count, keyless_partition, slot: None, highest_chosen_partition: -1 }
     }
 }
 
 /// One partition of one of the round's topics.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Lane {
+pub(super) struct PartitionLane {
     /// The topic's index in [`Round::topics`].
     pub topic: u8,
     pub partition: i32,
 }
 
-impl Round {
-    pub const CLOSED: Self = Round {
+impl ForwardingRound {
+    pub const CLOSED: Self = ForwardingRound {
         stage: RoundStage::Closed,
         end: 0,
-        missing: 0,
+        unreadable_records: 0,
         dropped_in_flight: 0,
-        is_counted: false,
+        is_counted_as_duplicates: false,
         attempt: None,
         whole_attempt_in_doubt: None,
         refused_probes: 0,
         topics: Vec::new(),
-        lanes: Vec::new(),
+        lanes_to_repair: Vec::new(),
     };
 
     pub fn is_open(&self) -> bool {
@@ -139,14 +139,14 @@ impl Round {
     pub fn close(&mut self) {
         self.stage = RoundStage::Closed;
         self.end = 0;
-        self.missing = 0;
+        self.unreadable_records = 0;
         self.dropped_in_flight = 0;
-        self.is_counted = false;
+        self.is_counted_as_duplicates = false;
         self.attempt = None;
         self.whole_attempt_in_doubt = None;
         self.refused_probes = 0;
         self.topics.clear();
-        self.lanes.clear();
+        self.lanes_to_repair.clear();
     }
 
     /// The number of the first record after the current attempt. If there is no attempt, the next one must end at or before this
@@ -159,10 +159,10 @@ impl Round {
     }
 
     /// Whether a record in a lane belongs to the current attempt, or may belong to the next one.
-    pub fn is_in_attempt(&self, number: u64, lane: Lane) -> bool {
+    pub fn is_in_attempt(&self, number: u64, lane: PartitionLane) -> bool {
         match &self.stage {
             RoundStage::Closed | RoundStage::Whole => true,
-            RoundStage::Repair(piece) => piece.contains(&number) && self.lanes.last() == Some(&lane),
+            RoundStage::Repair(piece) => piece.contains(&number) && self.lanes_to_repair.last() == Some(&lane),
         }
     }
 
@@ -170,7 +170,7 @@ impl Round {
     pub fn add_lane_to_repair(&mut self, slot: TopicSlot, partition: i32) {
         let index = self.topics.iter().position(|topic| topic.slot == Some(slot));
         let is_added = match index.map(u8::try_from) {
-            Some(Ok(topic)) => self.lanes.push(Lane { topic, partition }).is_ok(),
+            Some(Ok(topic)) => self.lanes_to_repair.push(PartitionLane { topic, partition }).is_ok(),
             _ => false,
         };
         debug_assert!(is_added, "a round has room for all of its lanes");

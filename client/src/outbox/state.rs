@@ -9,7 +9,7 @@ use super::checkpoint::Checkpoint;
 use super::config::{OutboxConfig, WhenFull};
 use super::entry::EntryKind;
 use super::error::{LogError, OutboxError};
-use super::forwarder::Forwarder;
+use super::forwarder::OutboxForwarder;
 use super::handler::{Handler, Logged};
 use super::log::{LogPosition, SectorLog};
 use super::obstacle::Obstacle;
@@ -42,7 +42,7 @@ pub struct Outbox<'m, S: Storage, H = ()> {
     /// The number of records that were refused since the last report, and the latest reason.
     unreported_refusals: Option<(u64, Error)>,
     writer: LogWriter<'m, S>,
-    forwarder: Forwarder<'m>,
+    forwarder: OutboxForwarder<'m>,
     handler: H,
 }
 
@@ -69,7 +69,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, K, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        config.check()?;
+        config.check_producer_settings()?;
         if !storage.geometry().is_valid() {
             return Err(Invalid::Geometry.into());
         }
@@ -80,7 +80,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
             read_position: LogPosition::default(),
             unreported_refusals: None,
             writer,
-            forwarder: Forwarder::new(producer, limits),
+            forwarder: OutboxForwarder::new(producer, limits),
             handler: (),
         })
     }
@@ -106,13 +106,13 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     pub async fn send(&mut self, record: &Record<'_>, now: Time) -> Result<(), OutboxError<S::Error>> {
         let accepted_at = now.unix_ms.unwrap_or(-1).max(-1);
         let len = self.writer.check_record(record, accepted_at)?;
-        self.forwarder.producer.check_record(record.topic, record.content_len())?;
-        if !self.has_room(len) {
-            self.run(StorageTask::MakeRoom(len)).await?;
+        self.forwarder.producer.check_record_is_sendable(record.topic, record.content_len())?;
+        if !self.can_append_without_io(len) {
+            self.run_storage_task(StorageTask::MakeRoom(len)).await?;
         }
         self.writer.push_record(record, accepted_at, len, &self.forwarder.checkpoint);
         self.handler.apply(Logged::Record);
-        self.forwarder.schedule_work(now.uptime() + u64::from(self.forwarder.producer.config().linger_ms));
+        self.forwarder.schedule_storage_work(now.uptime() + u64::from(self.forwarder.producer.config().linger_ms));
         Ok(())
     }
 
@@ -124,10 +124,10 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// The same as for [`send`](Self::send).
     pub async fn note(&mut self, note: &[u8]) -> Result<(), OutboxError<S::Error>> {
         let len = self.writer.check_body_len(note.len())?;
-        if !self.has_room(len) {
-            self.run(StorageTask::MakeRoom(len)).await?;
+        if !self.can_append_without_io(len) {
+            self.run_storage_task(StorageTask::MakeRoom(len)).await?;
         }
-        self.writer.log.push(EntryKind::Note, len, &mut |body| copy(body, note));
+        self.writer.log.append_entry(EntryKind::Note, len, &mut |body| copy(body, note));
         self.handler.apply(Logged::Note(note));
         Ok(())
     }
@@ -139,7 +139,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// The storage has failed or is no outbox. After a failure with records that were not synced, one call also fails with
     /// [`OutboxError::Unconfirmed`].
     pub async fn sync(&mut self) -> Result<(), OutboxError<S::Error>> {
-        self.run(StorageTask::Sync).await?;
+        self.run_storage_task(StorageTask::Sync).await?;
         self.writer.report_unconfirmed()
     }
 
@@ -155,7 +155,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// The storage has failed or is no outbox, or a topic has contradicted `log_append_time`.
     pub async fn work(&mut self, now: Time) -> Result<(), OutboxError<S::Error>> {
-        self.run(StorageTask::Forward(now)).await?;
+        self.run_storage_task(StorageTask::Forward(now)).await?;
         match self.forwarder.producer.cluster.take_error() {
             Some(error @ Error::Invalid(Invalid::LogAppendTime)) => Err(error.into()),
             _ => Ok(()),
@@ -164,13 +164,13 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
 
     /// Makes the accepted records due at once, instead of after `linger_ms`.
     pub fn flush(&mut self) {
-        self.forwarder.schedule_work(0);
+        self.forwarder.schedule_storage_work(0);
     }
 
     /// Whether no record is waiting, and the stored checkpoint confirms that.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.is_settled() && self.forwarder.checkpoint.cursor == self.writer.log.end()
+        self.is_settled() && self.forwarder.checkpoint.cursor == self.writer.log.next_record_number()
     }
 
     /// Stops forwarding, or resumes it. A paused outbox sends no records, not even those of an open round, and its status shows
@@ -217,9 +217,9 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// The storage has failed or is no outbox.
     pub async fn bind(&mut self, cluster_id: Option<&str>) -> Result<(), OutboxError<S::Error>> {
-        self.run(StorageTask::Sync).await?;
-        self.forwarder.bind(cluster_id.map(|id| hash_cluster_id(id.into())));
-        self.run(StorageTask::Sync).await
+        self.run_storage_task(StorageTask::Sync).await?;
+        self.forwarder.bind_to_cluster(cluster_id.map(|id| hash_cluster_id(id.into())));
+        self.run_storage_task(StorageTask::Sync).await
     }
 
     /// Whether the outbox would forward to the cluster with this ID.
@@ -233,7 +233,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// Returns whether there is such a record. A fault that concerns all records, such as a wrong password, has none.
     pub fn refuse_next(&mut self) -> bool {
-        self.is_usable() && self.forwarder.refuse_next()
+        self.is_usable() && self.forwarder.refuse_blocked_record()
     }
 
     /// Unblocks a backlog that waits for a missing partition. If a waiting record names a partition that its topic lacks, the
@@ -243,7 +243,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// The call applies to the records that [`status`](Self::status) counts at that moment, and its effect is not stored. If the
     /// open round waits for a missing partition, that round is sent again, and counts as possible duplicates.
     pub fn repartition(&mut self) {
-        self.forwarder.repartition_before(self.writer.log.end());
+        self.forwarder.repartition_before(self.writer.log.next_record_number());
     }
 
     /// Erases the storage, whatever it holds, and starts an empty outbox.
@@ -252,10 +252,10 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// The storage has failed. The next call then erases it again, as it does after a cancellation.
     pub async fn format(&mut self) -> Result<(), OutboxError<S::Error>> {
-        self.forwarder.restart();
+        self.forwarder.restart_from_checkpoint();
         self.forwarder.repartition_before(0);
         self.writer.schedule_format();
-        self.run(StorageTask::Sync).await
+        self.run_storage_task(StorageTask::Sync).await
     }
 
     /// Copies the outbox to a blank storage with another number of sectors, through `buffer`. Use only one of the two afterwards.
@@ -270,14 +270,14 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         target: impl Storage<Error = S::Error>,
         buffer: &mut [u8],
     ) -> Result<(), OutboxError<S::Error>> {
-        self.run(StorageTask::Sync).await?;
+        self.run_storage_task(StorageTask::Sync).await?;
         let geometry = target.geometry();
         let own_geometry = self.writer.log.geometry();
         let has_same_sectors = own_geometry == Geometry { sectors: own_geometry.sectors, ..geometry };
         if !geometry.is_valid() || !has_same_sectors {
             return Err(OutboxError::OtherGeometry);
         }
-        if !self.writer.log.fits_into(geometry.sectors) {
+        if !self.writer.log.fits_into_sectors(geometry.sectors) {
             return Err(OutboxError::Full);
         }
         // The target may be on the same chip, which a canceled or failed write leaves busy. The outbox then has to read its own
@@ -296,7 +296,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         }
         let source = &mut self.writer.log.buffer;
         result.map_err(|error| {
-            let has_source_failed = source.has_error();
+            let has_source_failed = source.has_storage_error();
             if has_source_failed { source.take_error(error) } else { target.buffer.take_error(error) }
         })
     }
@@ -329,7 +329,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     }
 
     /// Whether the outbox [was due](Self::is_due) in the latest step.
-    pub(crate) fn was_due(&self) -> bool {
+    pub(crate) fn was_work_due(&self) -> bool {
         self.is_due(Time::new(self.forwarder.producer.cluster.brokers.context.now(), None))
     }
 
@@ -349,8 +349,8 @@ impl<S: Storage, H> Outbox<'_, S, H> {
     }
 
     /// Whether an entry of `len` bytes can be appended without running a storage task.
-    fn has_room(&self, len: u32) -> bool {
-        self.is_usable() && self.writer.has_room(len)
+    fn can_append_without_io(&self, len: u32) -> bool {
+        self.is_usable() && self.writer.can_append_without_io(len)
     }
 }
 
@@ -367,6 +367,10 @@ impl<'m, S: Storage, H> Machine<'m> for Outbox<'m, S, H> {
 
 impl<S: Storage, H> fmt::Debug for Outbox<'_, S, H> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Outbox({} records)", self.writer.log.end().saturating_sub(self.forwarder.checkpoint.cursor))
+        write!(
+            f,
+            "Outbox({} records)",
+            self.writer.log.next_record_number().saturating_sub(self.forwarder.checkpoint.cursor)
+        )
     }
 }

@@ -51,18 +51,18 @@ impl Status {
         position: LogPosition,
         discarded: u16,
     ) -> Self {
-        let records = log.end().saturating_sub(checkpoint.cursor);
+        let records = log.next_record_number().saturating_sub(checkpoint.cursor);
         Status {
             records,
-            bytes: if records > 0 { log.len_from(position) } else { 0 },
+            bytes: if records > 0 { log.byte_len_from(position) } else { 0 },
             free_bytes: log.free_len(),
             age_ms: None,
             obstacle: None,
-            accepted: log.end(),
+            accepted: log.next_record_number(),
             possible_duplicates: checkpoint.possible_duplicates,
             refused: checkpoint.refused,
             dropped: checkpoint.dropped,
-            damaged: checkpoint.damaged.wrapping_add(checkpoint.round.missing),
+            damaged: checkpoint.damaged.wrapping_add(checkpoint.round.unreadable_records),
             discarded: discarded.into(),
         }
     }

@@ -26,7 +26,7 @@ impl TestStorage {
 
     /// Every entry with its sector's header and its body. The random salts are left out.
     pub fn entries(&mut self) -> Vec<(SectorHeader, LogEntry, Vec<u8>)> {
-        let range = self.geometry().entries();
+        let range = self.geometry().entry_area();
         let mut bytes = [0; SECTOR_LEN as usize];
         let mut buffer = LogBuffer::new(self, &mut bytes);
         let mut entries = Vec::new();

@@ -29,9 +29,9 @@ pub(super) struct LogWriter<'m, S: Storage> {
     /// When the oldest waiting record was accepted, or -1.
     pub oldest_accepted_at: i64,
     /// The number of records that were not synced at a failure, and that no `sync` has reported yet.
-    unconfirmed: u64,
+    unconfirmed_records: u64,
     /// The number of records that the latest recovery discarded because they followed a gap.
-    discarded: u16,
+    discarded_records: u16,
     pub log: SectorLog<'m, S>,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct LogWriter<'m, S: Storage> {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum StorageState {
     /// The storage has to be read first.
-    Unread,
+    NeedsRecovery,
     /// The storage has to be erased first, because a `format` has not finished.
     Formatting,
     Consistent,
@@ -52,7 +52,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     /// enough for the buffer and the sectors.
     pub fn new(storage: S, buffer: &'m mut [u8]) -> Result<(Self, RoundLimits), Error> {
         let log = SectorLog::new(LogBuffer::new(storage, buffer));
-        let entries = log.geometry().entries();
+        let entries = log.geometry().entry_area();
         let capacity = log.buffer.max_entry_len();
         let fits_large_rounds = Checkpoint::max_len(RoundLimits::LARGE) <= capacity.min(entries.end / 8);
         let limits = if fits_large_rounds { RoundLimits::LARGE } else { RoundLimits::SMALL };
@@ -63,12 +63,12 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         // A new sector needs room for its checkpoint, and for the mark after the entry.
         let overhead = log.space_needed(checkpoint_len) + log.space_needed(0);
         let writer = LogWriter {
-            state: StorageState::Unread,
+            state: StorageState::NeedsRecovery,
             max_entry_len: (entries.end - entries.start).saturating_sub(overhead),
             oldest_position: LogPosition::default(),
             oldest_accepted_at: -1,
-            unconfirmed: 0,
-            discarded: 0,
+            unconfirmed_records: 0,
+            discarded_records: 0,
             log,
         };
         Ok((writer, limits))
@@ -92,11 +92,11 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     /// Makes the next [`open`](Self::open) erase the storage.
     pub fn schedule_format(&mut self) {
         self.state = StorageState::Formatting;
-        self.unconfirmed = 0;
+        self.unconfirmed_records = 0;
     }
 
     pub fn status(&self, checkpoint: &Checkpoint) -> Status {
-        Status::of(&self.log, checkpoint, self.oldest_position, self.discarded)
+        Status::of(&self.log, checkpoint, self.oldest_position, self.discarded_records)
     }
 
     /// Ends an operation on the storage, and converts its error to the public one. After any failure other than a full log, the
@@ -110,7 +110,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
 
     /// Returns `OutboxError::Unconfirmed` if an earlier failure has left records unsynced. Those records are reported only once.
     pub fn report_unconfirmed(&mut self) -> Result<(), OutboxError<S::Error>> {
-        match core::mem::take(&mut self.unconfirmed) {
+        match core::mem::take(&mut self.unconfirmed_records) {
             0 => Ok(()),
             records => Err(OutboxError::Unconfirmed { records }),
         }
@@ -127,7 +127,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
             return Err(Invalid::Partition.into());
         }
         let mut counter = SliceWriter::new(&mut []);
-        record::encode(record, accepted_at, &mut counter);
+        record::encode_record_body(record, accepted_at, &mut counter);
         self.check_body_len(counter.len())
     }
 
@@ -136,7 +136,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         let len = entry_len(body_len);
         if len > self.max_entry_len {
             let needed_sector_len = (len - self.max_entry_len).saturating_add(self.log.geometry().sector_len);
-            return Err(Resource::Sector.needs(needed_sector_len as usize));
+            return Err(Resource::Sector.too_small_error(needed_sector_len as usize));
         }
         if len > self.log.buffer.max_entry_len() {
             return Err(self.log.buffer.too_small_error(len));
@@ -145,7 +145,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     }
 
     /// Whether an entry of `len` bytes can be appended without any I/O.
-    pub fn has_room(&self, len: u32) -> bool {
+    pub fn can_append_without_io(&self, len: u32) -> bool {
         self.is_consistent()
             && self.log.append_target(len) == AppendTarget::HeadSector
             && !self.log.buffer.needs_flush_for(len)
@@ -153,9 +153,9 @@ impl<'m, S: Storage> LogWriter<'m, S> {
 
     /// Appends a record whose entry has `len` bytes. There must be [room](Self::has_room) for the entry.
     pub fn push_record(&mut self, record: &Record<'_>, accepted_at: i64, len: u32, checkpoint: &Checkpoint) {
-        let is_oldest = checkpoint.cursor == self.log.end();
-        let mut encode = |body: &mut [u8]| record::encode(record, accepted_at, &mut SliceWriter::new(body));
-        let position = self.log.push(EntryKind::Record, len, &mut encode);
+        let is_oldest = checkpoint.cursor == self.log.next_record_number();
+        let mut encode = |body: &mut [u8]| record::encode_record_body(record, accepted_at, &mut SliceWriter::new(body));
+        let position = self.log.append_entry(EntryKind::Record, len, &mut encode);
         if is_oldest {
             self.oldest_position = position;
             self.oldest_accepted_at = accepted_at;
@@ -179,13 +179,13 @@ impl<'m, S: Storage> LogWriter<'m, S> {
             self.log.open_sector(salt).await?;
             if H::KEEPS_NOTES {
                 let summary_len = self.check_internal_body_len(handler.summary().len(), self.max_summary_len())?;
-                self.log.push(EntryKind::Summary, summary_len, &mut |body| copy(body, handler.summary()));
+                self.log.append_entry(EntryKind::Summary, summary_len, &mut |body| copy(body, handler.summary()));
             }
         }
         if self.log.buffer.needs_flush_for(len) {
             self.log.buffer.flush().await?;
         }
-        self.log.push(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut SliceWriter::new(body)));
+        self.log.append_entry(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut SliceWriter::new(body)));
         self.log.sync().await?;
         self.release_sectors(checkpoint);
         Ok(())
@@ -202,36 +202,41 @@ impl<'m, S: Storage> LogWriter<'m, S> {
 
     /// Frees the sectors before the oldest waiting record. The checkpoint must be durable.
     fn release_sectors(&mut self, checkpoint: &Checkpoint) {
-        let has_backlog = checkpoint.cursor < self.log.end();
-        self.log.release(has_backlog.then_some(self.oldest_position));
+        let has_backlog = checkpoint.cursor < self.log.next_record_number();
+        self.log.release_sectors_before(has_backlog.then_some(self.oldest_position));
     }
 
     // Reading
 
     /// Restores the end of the log, the checkpoint and the handler's notes from the storage. If a format is pending, it erases
     /// the storage first.
-    pub async fn open<H: Handler>(&mut self, checkpoint: &mut Checkpoint, handler: &mut H) -> Result<(), LogError> {
+    pub async fn recover_from_storage<H: Handler>(
+        &mut self,
+        checkpoint: &mut Checkpoint,
+        handler: &mut H,
+    ) -> Result<(), LogError> {
         match self.state {
             StorageState::Formatting => self.log.wipe().await?,
-            StorageState::Busy => self.unconfirmed += self.log.unsynced(),
-            StorageState::Unread | StorageState::Consistent => {}
+            StorageState::Busy => self.unconfirmed_records += self.log.unsynced_record_count(),
+            StorageState::NeedsRecovery | StorageState::Consistent => {}
         }
-        self.state = StorageState::Unread;
-        self.discarded = recover(&mut self.log, checkpoint).await?;
+        self.state = StorageState::NeedsRecovery;
+        self.discarded_records = recover(&mut self.log, checkpoint).await?;
         if H::KEEPS_NOTES {
             replay_head_sector(&mut self.log, handler).await?;
         }
         self.oldest_position = LogPosition::default();
-        self.find_oldest(checkpoint).await?;
+        self.locate_oldest_record(checkpoint).await?;
         self.release_sectors(checkpoint);
         Ok(())
     }
 
     /// Updates `oldest_position` and `oldest_accepted_at` after the checkpoint's cursor has moved.
-    pub async fn find_oldest(&mut self, checkpoint: &Checkpoint) -> Result<(), LogError> {
-        if let Some(found) = self.log.find(self.oldest_position, checkpoint.cursor).await? {
+    pub async fn locate_oldest_record(&mut self, checkpoint: &Checkpoint) -> Result<(), LogError> {
+        if let Some(found) = self.log.load_next_record(self.oldest_position, checkpoint.cursor).await? {
             self.oldest_position = found.position();
-            self.oldest_accepted_at = RecordBody::decode(self.log.body(&found)).map_or(-1, |body| body.accepted_at);
+            self.oldest_accepted_at =
+                RecordBody::decode(self.log.loaded_record_body(&found)).map_or(-1, |body| body.accepted_at);
         }
         Ok(())
     }

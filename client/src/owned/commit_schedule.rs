@@ -46,21 +46,21 @@ impl From<ProduceError> for PipelineError {
 pub(super) struct CommitSchedule {
     interval_ms: u64,
     /// The consumer's uptime at which the next commit is due.
-    due_at: u64,
+    next_commit_at: u64,
     /// The error for outputs that were not delivered. Once it is set, nothing more is committed.
-    undelivered: Option<ProduceError>,
+    undelivered_error: Option<ProduceError>,
 }
 
 impl CommitSchedule {
     pub fn new(interval_ms: u32) -> Self {
-        CommitSchedule { interval_ms: interval_ms.into(), due_at: 0, undelivered: None }
+        CommitSchedule { interval_ms: interval_ms.into(), next_commit_at: 0, undelivered_error: None }
     }
 
     /// Whether the consumer has an input or an error that can be returned at once. This is not the case if a commit or a step
     /// of the consumer is due, or if a partition event has to be handled first.
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         // A partition event is left to `wait_for_input`: polling would give up a revoked partition before it is committed.
-        !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_partition_event()
+        !self.is_commit_due(consumer) && consumer.has_event_without_step() && !consumer.machine.has_partition_event()
     }
 
     /// Waits until an input or an error is ready, and commits whenever a commit is due. Returns `false` if the wait or a commit
@@ -73,7 +73,7 @@ impl CommitSchedule {
     ) -> Result<bool, PipelineError> {
         let mut deadline = None;
         loop {
-            if self.is_due(consumer) {
+            if self.is_commit_due(consumer) {
                 match self.commit(consumer, producer).await {
                     Err(PipelineError::Consume(ConsumeError::Client(error)))
                         if error.is_retriable() && consumer.machine.is_committing() =>
@@ -87,8 +87,8 @@ impl CommitSchedule {
                 let now = consumer.machine.context().now();
                 let deadline = *deadline.get_or_insert(now.saturating_add(timeout_ms));
                 // The producer does no I/O while the consumer waits, so it is flushed first. The next Fetch is already in flight.
-                self.flush(producer).await?;
-                let wait_ms = deadline.min(self.due_at).saturating_sub(now);
+                self.flush_outputs(producer).await?;
+                let wait_ms = deadline.min(self.next_commit_at).saturating_sub(now);
                 if consumer.wait_for_event(wait_ms).await.is_none() {
                     if consumer.machine.context().now() >= deadline {
                         return Ok(false);
@@ -101,7 +101,7 @@ impl CommitSchedule {
             }
             // Make a commit due now, because the next poll gives up the revoked partition.
             if let Ok(Event::Revoked { .. }) = consumer.machine.take_event() {
-                self.due_at = 0;
+                self.next_commit_at = 0;
             }
         }
     }
@@ -112,9 +112,9 @@ impl CommitSchedule {
         consumer: &mut GroupConsumer<'_, N>,
         producer: &mut Producer<'_, N>,
     ) -> Result<(), PipelineError> {
-        self.due_at = 0;
+        self.next_commit_at = 0;
         consumer.machine.finish_record();
-        self.commit_finished(consumer, producer).await
+        self.flush_and_commit_finished(consumer, producer).await
     }
 
     /// Flushes, commits the finished inputs, and leaves the group. It leaves even if the flush or the commit fails.
@@ -124,10 +124,10 @@ impl CommitSchedule {
         producer: &mut Producer<'_, N>,
     ) -> Result<(), PipelineError> {
         let result = if consumer.machine.is_closing() {
-            self.flush(producer).await
+            self.flush_outputs(producer).await
         } else {
             consumer.machine.include_unchanged_positions_in_next_commit();
-            self.commit_finished(consumer, producer).await
+            self.flush_and_commit_finished(consumer, producer).await
         };
         let closed = consumer.close().await;
         result?;
@@ -135,17 +135,17 @@ impl CommitSchedule {
     }
 
     /// Flushes the outputs, commits the finished inputs, and schedules the next commit.
-    async fn commit_finished<N: Network>(
+    async fn flush_and_commit_finished<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
         producer: &mut Producer<'_, N>,
     ) -> Result<(), PipelineError> {
-        self.flush(producer).await?;
+        self.flush_outputs(producer).await?;
         let result = consumer.commit_finished().await;
         // The next commit is scheduled even if this one was refused, for example for a deleted topic. Retrying at once would hold
         // up the other inputs.
         if !consumer.machine.is_committing() {
-            self.due_at = consumer.machine.context().now().saturating_add(self.interval_ms);
+            self.next_commit_at = consumer.machine.context().now().saturating_add(self.interval_ms);
         }
         match result {
             // Losing the partitions is not an error, because their next owner processes the inputs again.
@@ -154,16 +154,16 @@ impl CommitSchedule {
         }
     }
 
-    fn is_due(&self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
-        self.undelivered.is_some() || consumer.machine.context().now() >= self.due_at
+    fn is_commit_due(&self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
+        self.undelivered_error.is_some() || consumer.machine.context().now() >= self.next_commit_at
     }
 
-    async fn flush(&mut self, producer: &mut Producer<'_, impl Network>) -> Result<(), PipelineError> {
-        let result = match self.undelivered {
+    async fn flush_outputs(&mut self, producer: &mut Producer<'_, impl Network>) -> Result<(), PipelineError> {
+        let result = match self.undelivered_error {
             Some(error) => Err(error),
             None => producer.flush().await,
         };
-        self.undelivered = result.err().filter(|error| matches!(error, ProduceError::Undelivered { .. }));
+        self.undelivered_error = result.err().filter(|error| matches!(error, ProduceError::Undelivered { .. }));
         result.map_err(PipelineError::Produce)
     }
 }

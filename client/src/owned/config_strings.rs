@@ -11,7 +11,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 /// The strings and credentials of any client's configuration. Fields that a client does not have stay empty.
-pub(super) struct ConfigStrings {
+pub(super) struct OwnedConfigStrings {
     bootstrap: String,
     client_id: String,
     sasl: Option<OwnedSasl>,
@@ -20,9 +20,9 @@ pub(super) struct ConfigStrings {
     pub assignor: Option<String>,
 }
 
-impl ConfigStrings {
+impl OwnedConfigStrings {
     pub fn new(config: &Config<'_>, group: Option<&str>, topics: &[&str]) -> Result<Self, Error> {
-        Ok(ConfigStrings {
+        Ok(OwnedConfigStrings {
             bootstrap: config.bootstrap.into(),
             client_id: config.client_id.into(),
             sasl: config.sasl.map(|sasl| OwnedSasl::new(&sasl).ok_or(Invalid::TokenSource)).transpose()?,
@@ -33,8 +33,8 @@ impl ConfigStrings {
     }
 
     /// Returns a copy of `config` whose strings and credentials borrow from `self`.
-    pub fn client(&self, config: &Config<'_>) -> Config<'_> {
-        let sasl = self.sasl.as_ref().map(OwnedSasl::borrow);
+    pub fn client_config(&self, config: &Config<'_>) -> Config<'_> {
+        let sasl = self.sasl.as_ref().map(OwnedSasl::as_sasl);
         Config { bootstrap: &self.bootstrap, client_id: &self.client_id, sasl, ..*config }
     }
 
@@ -42,11 +42,11 @@ impl ConfigStrings {
         self.topics.iter().map(String::as_str).collect()
     }
 
-    pub fn producer(&self, config: &ProducerConfig<'_>) -> ProducerConfig<'_> {
-        ProducerConfig { client: self.client(&config.client), ..*config }
+    pub fn producer_config(&self, config: &ProducerConfig<'_>) -> ProducerConfig<'_> {
+        ProducerConfig { client: self.client_config(&config.client), ..*config }
     }
 
-    pub fn consumer(&self, config: &ConsumerConfig<'_>) -> ConsumerConfig<'_> {
-        ConsumerConfig { client: self.client(&config.client), group: self.group.as_deref(), ..*config }
+    pub fn consumer_config(&self, config: &ConsumerConfig<'_>) -> ConsumerConfig<'_> {
+        ConsumerConfig { client: self.client_config(&config.client), group: self.group.as_deref(), ..*config }
     }
 }

@@ -1,6 +1,6 @@
 //! The owned partition consumer.
 
-use super::config_strings::ConfigStrings;
+use super::config_strings::OwnedConfigStrings;
 use crate::adapters::{self, Network};
 use crate::consumer::{ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::Error;
@@ -17,7 +17,7 @@ pub struct Consumer<N: 'static> {
 /// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
 struct ConsumerCell<N: 'static> {
-    strings: ConfigStrings,
+    strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ConsumerConfig<'this>,
@@ -33,8 +33,8 @@ impl<N: Network> Consumer<N> {
     /// Creates a consumer with `memory_len` bytes, and without partitions. See [`adapters::Consumer::new`].
     pub fn new(network: N, config: &ConsumerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
         let cell = ConsumerCell::try_new(
-            ConfigStrings::new(&config.client, config.group, &[])?,
-            |strings| Ok(strings.consumer(config)),
+            OwnedConfigStrings::new(&config.client, config.group, &[])?,
+            |strings| Ok(strings.consumer_config(config)),
             Memory::on_heap(memory_len),
             |config, memory| adapters::Consumer::new(network, config, memory),
         )?;

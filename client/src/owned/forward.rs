@@ -20,7 +20,7 @@ pub(super) fn box_future<'a, T>(
 /// network. Each listed `async fn` is generated twice: as a blocking method, and as an async method for tokio.
 ///
 /// `=> FUNCTION` after a signature converts a result whose type would contain the lifetime of the client's memory. For a member
-/// of a group, `member.FIELD` names the field that holds its `LeaveOnDrop`.
+/// of a group, `member.FIELD` names the field that holds its `LeaveGroupOnDrop`.
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {

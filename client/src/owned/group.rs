@@ -1,7 +1,7 @@
 //! The owned group consumer.
 
-use super::config_strings::ConfigStrings;
-use super::leave_on_drop::{self, DropMode, LeaveOnDrop};
+use super::config_strings::OwnedConfigStrings;
+use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::group::{ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
@@ -18,13 +18,13 @@ use kafka_view::Str;
 /// second. Otherwise it only writes the request to the open connection, without waiting.
 pub struct GroupConsumer<N: 'static> {
     cell: GroupConsumerCell<N>,
-    leave_on_drop: LeaveOnDrop<GroupConsumerCell<N>>,
+    leave_on_drop: LeaveGroupOnDrop<GroupConsumerCell<N>>,
 }
 
 /// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
 struct GroupConsumerCell<N: 'static> {
-    strings: ConfigStrings,
+    strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     topics: Vec<&'this str>,
@@ -43,20 +43,20 @@ impl<N: Network> GroupConsumer<N> {
     /// Creates a member with `memory_len` bytes of memory. The member joins its group during the first call. See
     /// [`adapters::GroupConsumer::new`].
     pub fn new(network: N, config: &GroupConfig<'_>, memory_len: usize) -> Result<Self, Error> {
-        let mut strings = ConfigStrings::new(&config.consumer.client, config.consumer.group, config.topics)?;
+        let mut strings = OwnedConfigStrings::new(&config.consumer.client, config.consumer.group, config.topics)?;
         strings.assignor = config.assignor.map(Into::into);
         let cell = GroupConsumerCell::try_new(
             strings,
             |strings| Ok(strings.topics()),
             |strings, topics| {
-                let consumer = strings.consumer(&config.consumer);
+                let consumer = strings.consumer_config(&config.consumer);
                 let assignor = strings.assignor.as_deref();
                 Ok(GroupConfig { consumer, topics, assignor, ..*config })
             },
             Memory::on_heap(memory_len),
             |config, memory| adapters::GroupConsumer::new(network, config, memory),
         )?;
-        Ok(GroupConsumer { cell, leave_on_drop: LeaveOnDrop::new(leave_group) })
+        Ok(GroupConsumer { cell, leave_on_drop: LeaveGroupOnDrop::new(leave_group) })
     }
 
     /// See [`group::GroupConsumer::error_message`](crate::group::GroupConsumer::error_message).
@@ -68,11 +68,11 @@ impl<N: Network> GroupConsumer<N> {
 
 impl<N> Drop for GroupConsumer<N> {
     fn drop(&mut self) {
-        self.leave_on_drop.run(&mut self.cell);
+        self.leave_on_drop.leave_group(&mut self.cell);
     }
 }
 
-fn leave_group<N: Network>(cell: &mut GroupConsumerCell<N>, mode: DropMode) {
+fn leave_group<N: Network>(cell: &mut GroupConsumerCell<N>, mode: LeaveWaitMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
         leave_on_drop::finish_leaving(&mut client.network, &mut client.machine, mode, |member| member.is_closed());

@@ -19,29 +19,29 @@ const MAX_STEPS_WITHOUT_BLOCKING: usize = 4;
 /// A `Drop` impl cannot have stricter bounds than its type, so it can neither use the `Network` trait nor tell whether the
 /// network is `Blocking`. The consumer's constructor therefore supplies the function that leaves, and each blocking method
 /// records here that the drop may block too.
-pub(super) struct LeaveOnDrop<C> {
-    leave: fn(&mut C, DropMode),
-    mode: DropMode,
+pub(super) struct LeaveGroupOnDrop<C> {
+    leave: fn(&mut C, LeaveWaitMode),
+    mode: LeaveWaitMode,
 }
 
 /// Whether a drop may wait for the coordinator.
 #[derive(Clone, Copy)]
-pub(super) enum DropMode {
+pub(super) enum LeaveWaitMode {
     Block,
     /// The drop only writes the request. A spawned task could not finish the job, because it would not run once `main` has ended.
     NoWait,
 }
 
-impl<C> LeaveOnDrop<C> {
-    pub fn new(leave: fn(&mut C, DropMode)) -> Self {
-        LeaveOnDrop { leave, mode: DropMode::NoWait }
+impl<C> LeaveGroupOnDrop<C> {
+    pub fn new(leave: fn(&mut C, LeaveWaitMode)) -> Self {
+        LeaveGroupOnDrop { leave, mode: LeaveWaitMode::NoWait }
     }
 
     pub fn allow_blocking(&mut self) {
-        self.mode = DropMode::Block;
+        self.mode = LeaveWaitMode::Block;
     }
 
-    pub fn run(&self, cell: &mut C) {
+    pub fn leave_group(&self, cell: &mut C) {
         (self.leave)(cell, self.mode);
     }
 }
@@ -51,20 +51,20 @@ impl<C> LeaveOnDrop<C> {
 pub(super) fn finish_leaving<'m, M: Machine<'m>>(
     network: &mut impl Network,
     member: &mut M,
-    mode: DropMode,
+    mode: LeaveWaitMode,
     mut is_closed: impl FnMut(&mut M) -> bool,
 ) {
     if is_closed(member) {
         return;
     }
     match mode {
-        DropMode::Block => {
+        LeaveWaitMode::Block => {
             let deadline_ms = network.now().uptime_ms.saturating_add(BLOCKING_DROP_TIMEOUT_MS);
             block_on(drive(network, member, deadline_ms, |member| is_closed(member).then_some(())));
         }
-        DropMode::NoWait => {
+        LeaveWaitMode::NoWait => {
             for _ in 0..MAX_STEPS_WITHOUT_BLOCKING {
-                poll_briefly(step_without_connecting(network, member));
+                poll_without_waiting(step_without_connecting(network, member));
                 if is_closed(member) {
                     break;
                 }
@@ -102,7 +102,7 @@ async fn step_without_connecting<'m>(network: &mut impl Network, member: &mut im
 }
 
 /// Polls a future often enough to get past a network's voluntary yields, and drops it if it is still pending.
-fn poll_briefly(future: impl Future<Output = ()>) {
+fn poll_without_waiting(future: impl Future<Output = ()>) {
     const POLLS: usize = 16;
     // The current task may have used up tokio's cooperative scheduling budget, which would make all I/O return `Pending`.
     #[cfg(feature = "tokio")]

@@ -19,7 +19,7 @@ impl<'a, N> NonWaitingNetwork<'a, N> {
     }
 
     /// Whether the I/O loop has run out of work and called `wait`. If not, the loop has yielded with work left to do.
-    pub fn has_waited(&self) -> bool {
+    pub fn has_reached_wait(&self) -> bool {
         self.wake_at > 0
     }
 }

@@ -17,7 +17,7 @@ const PAGE_LEN: usize = 64;
 
 /// The future of a record's outcome. The record is sent whether or not you await it.
 pub struct Queued {
-    page: Arc<OutcomePage>,
+    page: Arc<SharedOutcomeCells>,
     index: usize,
 }
 
@@ -47,7 +47,7 @@ impl Future for Queued {
         if let Some(outcome) = self.page.outcome(self.index) {
             return Poll::Ready(outcome);
         }
-        let mut waiting = lock(&self.page.waiting);
+        let mut waiting = lock(&self.page.wakers);
         let is_registered =
             waiting.iter().any(|(index, waker)| *index == self.index && waker.will_wake(context.waker()));
         if !is_registered {
@@ -76,15 +76,15 @@ impl fmt::Display for DeliveryError {
 impl core::error::Error for DeliveryError {}
 
 /// One page of cells for the outcomes of consecutive records. The table and the records' futures share the page.
-struct OutcomePage {
+struct SharedOutcomeCells {
     outcomes: [OnceLock<Result<Stored, DeliveryError>>; PAGE_LEN],
     /// The wakers of pending futures, each with the index of its record.
-    waiting: Mutex<Vec<(usize, Waker)>>,
+    wakers: Mutex<Vec<(usize, Waker)>>,
 }
 
-impl OutcomePage {
+impl SharedOutcomeCells {
     fn new() -> Self {
-        OutcomePage { outcomes: [const { OnceLock::new() }; PAGE_LEN], waiting: Mutex::default() }
+        SharedOutcomeCells { outcomes: [const { OnceLock::new() }; PAGE_LEN], wakers: Mutex::default() }
     }
 
     fn outcome(&self, index: usize) -> Option<Result<Stored, DeliveryError>> {
@@ -98,8 +98,8 @@ impl OutcomePage {
     }
 
     /// Wakes the futures whose records have an outcome, and removes their wakers.
-    fn wake_finished(&self) {
-        lock(&self.waiting).retain(|(index, waker)| {
+    fn wake_futures_with_outcome(&self) {
+        lock(&self.wakers).retain(|(index, waker)| {
             let is_finished = self.outcome(*index).is_some();
             if is_finished {
                 waker.wake_by_ref();
@@ -119,7 +119,7 @@ pub(super) struct DeliveryFailureCounts {
 
 impl DeliveryFailureCounts {
     /// Fails if records have failed since the `earlier` counts were read.
-    pub fn check_since(self, earlier: DeliveryFailureCounts) -> Result<(), ProduceError> {
+    pub fn ensure_no_failures_since(self, earlier: DeliveryFailureCounts) -> Result<(), ProduceError> {
         let refused = self.refused.wrapping_sub(earlier.refused);
         let unknown = self.unknown.wrapping_sub(earlier.unknown);
         match self.latest_cause {
@@ -128,7 +128,7 @@ impl DeliveryFailureCounts {
         }
     }
 
-    fn add(&mut self, error: DeliveryError) {
+    fn count_failure(&mut self, error: DeliveryError) {
         let (count, cause) = match error {
             DeliveryError::Refused(cause) => (&mut self.refused, cause),
             DeliveryError::Unknown(cause) => (&mut self.unknown, cause),
@@ -141,7 +141,7 @@ impl DeliveryFailureCounts {
 /// The pages that still lack outcomes. A record's ID is `key * PAGE_LEN + index`, where `key` is its page's key in the slab.
 #[derive(Default)]
 pub(super) struct OutcomeTable {
-    pages: Slab<OutcomePageEntry>,
+    pages: Slab<TrackedOutcomePage>,
     /// The key of the page that gets the next record.
     open_page: Option<usize>,
     /// The keys of the pages that have received outcomes since their waiting tasks were last woken.
@@ -150,41 +150,41 @@ pub(super) struct OutcomeTable {
 }
 
 /// A page, with the counters that only the table needs.
-struct OutcomePageEntry {
-    page: Arc<OutcomePage>,
+struct TrackedOutcomePage {
+    page: Arc<SharedOutcomeCells>,
     /// The number of cells that belong to a record.
-    queued: usize,
+    queued_count: usize,
     /// The number of cells that have an outcome.
-    finished: usize,
+    outcome_count: usize,
     /// Whether the page is in `changed_pages`.
-    is_changed: bool,
+    has_new_outcomes: bool,
 }
 
 impl OutcomeTable {
     /// Calls `send` with the next record ID. If `send` succeeds, returns the future of that record's outcome.
-    pub fn queue(&mut self, send: impl FnOnce(u32) -> Result<(), Error>) -> Result<Queued, Error> {
+    pub fn send_with_next_id(&mut self, send: impl FnOnce(u32) -> Result<(), Error>) -> Result<Queued, Error> {
         let key = match self.open_page {
             Some(key) => key,
-            None => self.pages.insert(OutcomePageEntry {
-                page: OutcomePage::new().into(),
-                queued: 0,
-                finished: 0,
-                is_changed: false,
+            None => self.pages.insert(TrackedOutcomePage {
+                page: SharedOutcomeCells::new().into(),
+                queued_count: 0,
+                outcome_count: 0,
+                has_new_outcomes: false,
             }),
         };
         self.open_page = Some(key);
         let entry = self.pages.get_mut(key).ok_or(Error::Full)?;
-        let index = entry.queued;
+        let index = entry.queued_count;
         let id = u32::try_from(key * PAGE_LEN + index).map_err(|_| Error::Full)?;
         send(id)?;
-        entry.queued += 1;
-        if entry.queued == PAGE_LEN {
+        entry.queued_count += 1;
+        if entry.queued_count == PAGE_LEN {
             self.open_page = None;
         }
         Ok(Queued { page: Arc::clone(&entry.page), index })
     }
 
-    /// Stores the outcome of each record of a batch. [`wake_finished`](Self::wake_finished) then wakes their tasks.
+    /// Stores the outcome of each record of a batch. [`wake_futures_with_outcome`](Self::wake_futures_with_outcome) then wakes their tasks.
     pub fn on_delivery(&mut self, delivery: &Delivery<'_, '_>) {
         let batch_outcome = delivery.outcome();
         let partition = delivery.partition().unwrap_or(-1);
@@ -201,28 +201,28 @@ impl OutcomeTable {
     }
 
     /// Gives all pending records an unknown outcome, because the producer no longer runs.
-    pub fn fail_pending(&mut self, cause: Error) {
+    pub fn fail_pending_records(&mut self, cause: Error) {
         let ids = Vec::from_iter(self.pending_cells().map(|(key, _, index)| key * PAGE_LEN + index));
         for id in ids {
             self.set_outcome(id, Err(DeliveryError::Unknown(cause)));
         }
-        self.wake_finished();
+        self.wake_futures_with_outcome();
     }
 
     /// Wakes the tasks whose outcomes have arrived, and removes the pages that are complete.
-    pub fn wake_finished(&mut self) {
+    pub fn wake_futures_with_outcome(&mut self) {
         for key in self.changed_pages.drain(..) {
             let Some(entry) = self.pages.get_mut(key) else { continue };
-            entry.is_changed = false;
-            entry.page.wake_finished();
-            if entry.finished == PAGE_LEN {
+            entry.has_new_outcomes = false;
+            entry.page.wake_futures_with_outcome();
+            if entry.outcome_count == PAGE_LEN {
                 self.pages.remove(key);
             }
         }
     }
 
     /// A future for each record that has no outcome yet.
-    pub fn pending(&self) -> Vec<Queued> {
+    pub fn pending_outcome_futures(&self) -> Vec<Queued> {
         self.pending_cells().map(|(_, page, index)| Queued { page: Arc::clone(page), index }).collect()
     }
 
@@ -231,10 +231,10 @@ impl OutcomeTable {
     }
 
     /// Iterates over the records that have no outcome yet. Each item is the page's key, the page, and the record's index in it.
-    fn pending_cells(&self) -> impl Iterator<Item = (usize, &Arc<OutcomePage>, usize)> {
+    fn pending_cells(&self) -> impl Iterator<Item = (usize, &Arc<SharedOutcomeCells>, usize)> {
         self.pages
             .iter()
-            .flat_map(|(key, entry)| (0..entry.queued).map(move |index| (key, &entry.page, index)))
+            .flat_map(|(key, entry)| (0..entry.queued_count).map(move |index| (key, &entry.page, index)))
             .filter(|(_, page, index)| page.outcome(*index).is_none())
     }
 
@@ -248,13 +248,13 @@ impl OutcomeTable {
         if !is_first_outcome {
             return;
         }
-        entry.finished += 1;
-        if !entry.is_changed {
-            entry.is_changed = true;
+        entry.outcome_count += 1;
+        if !entry.has_new_outcomes {
+            entry.has_new_outcomes = true;
             self.changed_pages.push(key);
         }
         if let Err(error) = outcome {
-            self.failures.add(error);
+            self.failures.count_failure(error);
         }
     }
 }

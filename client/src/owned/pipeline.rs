@@ -54,7 +54,7 @@ pub struct Pipeline<N: 'static> {
 pub struct Output<N: 'static> {
     producer: Producer<N>,
     /// Whether a send has started and not returned. If this is set between calls, the last send was canceled.
-    is_interrupted: bool,
+    has_unfinished_send: bool,
 }
 
 /// An input record, and where to send its outputs.
@@ -71,7 +71,7 @@ macro_rules! run_schedule {
         run_schedule!(@run $pipeline, box_future, $($call)+)
     };
     (@run $pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
-        $pipeline.repeat_interrupted();
+        $pipeline.rewind_if_send_was_canceled();
         let Pipeline { consumer, output: Output { producer, .. }, schedule } = &mut *$pipeline;
         consumer.with(|consumer| producer.with(|producer| $run(schedule.$method(consumer, producer $(, $argument)?))))
     }};
@@ -101,7 +101,7 @@ impl<N: Network> Pipeline<N> {
             consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, memory_len)?,
             output: Output {
                 producer: Producer::with_handler(output_network, output, memory_len, ignore)?,
-                is_interrupted: false,
+                has_unfinished_send: false,
             },
             schedule: CommitSchedule::new(interval_ms),
         })
@@ -126,15 +126,15 @@ impl<N: Network> Pipeline<N> {
 
     /// If the last send was canceled, rewinds the consumer, so that the current input is delivered again and not marked as
     /// finished.
-    fn repeat_interrupted(&mut self) {
-        if self.output.is_interrupted {
-            self.output.is_interrupted = false;
+    fn rewind_if_send_was_canceled(&mut self) {
+        if self.output.has_unfinished_send {
+            self.output.has_unfinished_send = false;
             self.consumer.with(|consumer| consumer.machine.rewind_to_unfinished_record());
         }
     }
 
     fn has_input(&mut self) -> bool {
-        self.repeat_interrupted();
+        self.rewind_if_send_was_canceled();
         self.consumer.with(|consumer| self.schedule.has_input(consumer))
     }
 
@@ -186,9 +186,9 @@ macro_rules! waiting_methods {
             /// Queues a record. After an error, repeat the call or `close` the pipeline. If you ask for the next input instead,
             /// the current input counts as finished without this output.
             pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-                self.is_interrupted = true;
+                self.has_unfinished_send = true;
                 let result = self.producer.send_record(record)$(.$await)?;
-                self.is_interrupted = false;
+                self.has_unfinished_send = false;
                 result
             }
         }

@@ -1,6 +1,6 @@
 //! The owned producer.
 
-use super::config_strings::ConfigStrings;
+use super::config_strings::OwnedConfigStrings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::producer::{Delivery, Memory, ProduceError, ProducerConfig, Record};
@@ -19,7 +19,7 @@ pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
 /// The producer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
 struct ProducerCell<N: 'static, H: 'static> {
-    strings: ConfigStrings,
+    strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ProducerConfig<'this>,
@@ -51,8 +51,8 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
         add_handler: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
     ) -> Result<Self, Error> {
         let cell = ProducerCell::try_new(
-            ConfigStrings::new(&config.client, None, &[])?,
-            |strings| Ok(strings.producer(config)),
+            OwnedConfigStrings::new(&config.client, None, &[])?,
+            |strings| Ok(strings.producer_config(config)),
             Memory::on_heap(memory_len),
             |config, memory| adapters::Producer::new(network, config, memory).map(add_handler),
         )?;

@@ -1,7 +1,7 @@
 //! The owned share consumer.
 
-use super::config_strings::ConfigStrings;
-use super::leave_on_drop::{self, DropMode, LeaveOnDrop};
+use super::config_strings::OwnedConfigStrings;
+use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
@@ -18,13 +18,13 @@ use kafka_view::Str;
 /// used its blocking methods, the drop blocks for up to a second. Otherwise it only writes to the open connections.
 pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)> {
     cell: ShareConsumerCell<N, H>,
-    leave_on_drop: LeaveOnDrop<ShareConsumerCell<N, H>>,
+    leave_on_drop: LeaveGroupOnDrop<ShareConsumerCell<N, H>>,
 }
 
 /// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
 struct ShareConsumerCell<N: 'static, H: 'static> {
-    strings: ConfigStrings,
+    strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     topics: Vec<&'this str>,
@@ -50,17 +50,17 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
     /// Like [`new`](ShareConsumer::new), and passes the result of every acknowledgement to `handler`.
     pub fn with_handler(network: N, config: &ShareConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
         let cell = ShareConsumerCell::try_new(
-            ConfigStrings::new(&config.client, Some(config.group), config.topics)?,
+            OwnedConfigStrings::new(&config.client, Some(config.group), config.topics)?,
             |strings| Ok::<_, Error>(strings.topics()),
             |strings, topics| {
-                let client = strings.client(&config.client);
+                let client = strings.client_config(&config.client);
                 let group = strings.group.as_deref().unwrap_or_default();
                 Ok(ShareConfig { client, group, topics, ..*config })
             },
             Memory::on_heap(memory_len),
             |config, memory| Ok(adapters::ShareConsumer::new(network, config, memory)?.on_acknowledged(handler)),
         )?;
-        Ok(ShareConsumer { cell, leave_on_drop: LeaveOnDrop::new(leave_group) })
+        Ok(ShareConsumer { cell, leave_on_drop: LeaveGroupOnDrop::new(leave_group) })
     }
 
     /// See [`share::ShareConsumer::error_message`](crate::share::ShareConsumer::error_message).
@@ -72,11 +72,11 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
 
 impl<N, H> Drop for ShareConsumer<N, H> {
     fn drop(&mut self) {
-        self.leave_on_drop.run(&mut self.cell);
+        self.leave_on_drop.leave_group(&mut self.cell);
     }
 }
 
-fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: DropMode) {
+fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: LeaveWaitMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
         leave_on_drop::finish_leaving(&mut client.network, &mut client.machine, mode, |member| {

@@ -5,7 +5,7 @@
 use super::connect_error::ConnectError;
 use super::forward::box_future;
 use super::outcome_table::{DeliveryFailureCounts, Queued, lock};
-use super::shared_state::{SendCall, SendPoll, SharedProducerState};
+use super::shared_state::{SendCall, SendCallProgress, SharedProducerState};
 use super::shared_task::producer_task;
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
@@ -31,13 +31,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// When the last handle is dropped, the producer closes in the background, as with [`close`](Self::close). If the runtime shuts
 /// down before that has finished, the records that are still pending fail with an unknown outcome.
 pub struct SharedProducer {
-    state_owner: Arc<CloseOnDrop>,
+    state_owner: Arc<CloseProducerOnDrop>,
     /// The producer's failure counts when this handle was cloned or last flushed. The next flush reports only newer failures.
-    reported: Mutex<DeliveryFailureCounts>,
+    failures_at_last_flush: Mutex<DeliveryFailureCounts>,
 }
 
 /// Closes the producer when the last handle is gone.
-struct CloseOnDrop(Arc<Mutex<SharedProducerState>>);
+struct CloseProducerOnDrop(Arc<Mutex<SharedProducerState>>);
 
 impl SharedProducer {
     /// Starts a producer with `memory_len` bytes of memory, and waits until a broker has answered its Metadata request.
@@ -81,7 +81,7 @@ impl SharedProducer {
     ) -> Self {
         let state = Arc::new(Mutex::new(state));
         tokio::spawn(producer_task(Arc::clone(&state), network));
-        SharedProducer { state_owner: Arc::new(CloseOnDrop(state)), reported: Mutex::default() }
+        SharedProducer { state_owner: Arc::new(CloseProducerOnDrop(state)), failures_at_last_flush: Mutex::default() }
     }
 
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
@@ -112,8 +112,8 @@ impl SharedProducer {
         let mut call = SendCall::new(&self.state_owner.0);
         loop {
             match poll_fn(|context| call.poll_send(record, context)).await {
-                SendPoll::Done(result) => return result,
-                SendPoll::YieldFirst => tokio::task::yield_now().await,
+                SendCallProgress::Done(result) => return result,
+                SendCallProgress::YieldFirst => tokio::task::yield_now().await,
             }
         }
     }
@@ -129,18 +129,18 @@ impl SharedProducer {
     /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
     /// await their outcomes.
     pub async fn flush(&self) -> Result<(), ProduceError> {
-        let earlier_failures = *lock(&self.reported);
+        let earlier_failures = *lock(&self.failures_at_last_flush);
         let pending = {
             let mut state = lock(&self.state_owner.0);
             state.flush();
-            state.outcomes.pending()
+            state.outcomes.pending_outcome_futures()
         };
         for queued in pending {
             let _ = queued.await;
         }
         let failures = lock(&self.state_owner.0).outcomes.failures();
-        *lock(&self.reported) = failures;
-        failures.check_since(earlier_failures)
+        *lock(&self.failures_at_last_flush) = failures;
+        failures.ensure_no_failures_since(earlier_failures)
     }
 
     /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
@@ -166,11 +166,11 @@ impl SharedProducer {
 impl Clone for SharedProducer {
     fn clone(&self) -> Self {
         let failures = lock(&self.state_owner.0).outcomes.failures();
-        SharedProducer { state_owner: Arc::clone(&self.state_owner), reported: Mutex::new(failures) }
+        SharedProducer { state_owner: Arc::clone(&self.state_owner), failures_at_last_flush: Mutex::new(failures) }
     }
 }
 
-impl Drop for CloseOnDrop {
+impl Drop for CloseProducerOnDrop {
     fn drop(&mut self) {
         lock(&self.0).close();
     }

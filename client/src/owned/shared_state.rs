@@ -3,7 +3,7 @@
 //! A sender is one call of `send`. It writes its record straight into the sans-IO producer, or joins the [`WaitQueue`] if the
 //! memory is full. The background task holds the lock during non-blocking I/O, and releases the lock before it waits.
 
-use super::config_strings::ConfigStrings;
+use super::config_strings::OwnedConfigStrings;
 use super::connect_error::ConnectError;
 use super::non_waiting::NonWaitingNetwork;
 use super::outcome_table::{OutcomeTable, Queued, lock};
@@ -27,11 +27,11 @@ use tokio::io::{AsyncRead, AsyncWrite};
 const LARGE_RECORD_DIVISOR: usize = 64;
 
 /// How long a large record loses its priority when no request is in flight. Holding back other senders cannot free memory then.
-const IDLE_SUSPENSION_MS: u64 = 100;
+const IDLE_PRIORITY_SUSPENSION_MS: u64 = 100;
 
 /// How long a large record loses its priority once the requests in flight have freed nothing for `SEND_RETRY_MS`. A silent
 /// broker would otherwise stop all partitions until its requests time out.
-const STALLED_SUSPENSION_MS: u64 = 4 * SEND_RETRY_MS;
+const STALLED_PRIORITY_SUSPENSION_MS: u64 = 4 * SEND_RETRY_MS;
 
 /// The sans-IO producer, the outcomes of its records, and the senders that wait for its memory.
 pub(super) struct SharedProducerState {
@@ -42,13 +42,13 @@ pub(super) struct SharedProducerState {
     is_closed: bool,
     /// Whether records were queued since the background task last ran.
     has_new_records: bool,
-    task: BackgroundTaskStatus,
+    task_status: BackgroundTaskStatus,
     /// Whether the latest call of `send` yielded to the runtime before it tried to queue its record.
-    has_yielded: bool,
+    has_last_send_yielded: bool,
     memory_len: usize,
     wait_queue: WaitQueue,
     /// The uptime at which the waiting senders are woken to try again, even if no memory has been freed.
-    retry_at: u64,
+    retry_senders_at: u64,
 }
 
 /// Whether the background task has to be woken, or is already waiting for a thread.
@@ -62,7 +62,7 @@ enum BackgroundTaskStatus {
 /// The sans-IO producer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
 pub(super) struct SharedProducerCell {
-    strings: ConfigStrings,
+    strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ProducerConfig<'this>,
@@ -79,7 +79,7 @@ struct BackgroundIoReport {
     /// Whether a batch has left its queue, which may have made room for a record.
     has_freed_memory: bool,
     /// Whether every record has its outcome.
-    is_empty: bool,
+    has_all_outcomes: bool,
     /// The latest error that retrying is unlikely to fix.
     lasting_error: Option<Error>,
 }
@@ -93,8 +93,8 @@ impl SharedProducerState {
         clock: HostClock,
     ) -> Result<Self, Error> {
         let producer = SharedProducerCell::try_new(
-            ConfigStrings::new(&config.client, None, &[])?,
-            |strings| Ok(strings.producer(config)),
+            OwnedConfigStrings::new(&config.client, None, &[])?,
+            |strings| Ok(strings.producer_config(config)),
             Memory::on_heap(memory_len),
             |config, memory| {
                 memory.offer_sockets(<TokioNetwork>::SOCKETS)?;
@@ -108,11 +108,11 @@ impl SharedProducerState {
             last_error: None,
             is_closed: false,
             has_new_records: false,
-            task: BackgroundTaskStatus::Woken { since: 0 },
-            has_yielded: false,
+            task_status: BackgroundTaskStatus::Woken { since: 0 },
+            has_last_send_yielded: false,
             memory_len,
             wait_queue: WaitQueue::default(),
-            retry_at: NEVER,
+            retry_senders_at: NEVER,
         })
     }
 
@@ -122,9 +122,9 @@ impl SharedProducerState {
     /// Two calls in a row never yield. A `select!` drops a call that yields if another branch is ready, so a `send` that always
     /// yielded might never complete.
     fn decide_to_yield(&mut self, now: Time) -> bool {
-        let is_overdue = matches!(self.task, BackgroundTaskStatus::Woken { since } if since < now.uptime());
-        self.has_yielded = is_overdue && !self.has_yielded;
-        self.has_yielded
+        let is_overdue = matches!(self.task_status, BackgroundTaskStatus::Woken { since } if since < now.uptime());
+        self.has_last_send_yielded = is_overdue && !self.has_last_send_yielded;
+        self.has_last_send_yielded
     }
 
     /// Queues a record if it is the sender's turn and there is room. Otherwise keeps the sender in the wait queue, and stores the
@@ -140,9 +140,9 @@ impl SharedProducerState {
             return Poll::Ready(Err(Invalid::Closed.into()));
         }
         if let Some(id) = *waiter {
-            self.wait_queue.register(id, context.waker());
+            self.wait_queue.register_waker(id, context.waker());
         }
-        let can_try = self.can_try(record, *waiter);
+        let can_try = self.is_turn_to_send(record, *waiter);
         if can_try {
             match self.try_send(record, now) {
                 Err(Error::Full) => {}
@@ -153,7 +153,7 @@ impl SharedProducerState {
             Some(id) => id,
             None => {
                 let partition = self.partition_hash(record);
-                self.wait_queue.push(partition, context.waker())
+                self.wait_queue.push_sender(partition, context.waker())
             }
         };
         *waiter = Some(id);
@@ -161,15 +161,15 @@ impl SharedProducerState {
             let is_large = record.content_len() > self.memory_len / LARGE_RECORD_DIVISOR;
             let size = if is_large { RecordSizeClass::Large } else { RecordSizeClass::Small };
             self.wait_queue.on_memory_full(id, size, now.uptime());
-            self.retry_at = self.retry_at.min(now.uptime() + SEND_RETRY_MS);
+            self.retry_senders_at = self.retry_senders_at.min(now.uptime() + SEND_RETRY_MS);
         }
         Poll::Pending
     }
 
     /// Whether it is this sender's turn to offer its record to the producer.
-    fn can_try(&mut self, record: &Record<'_>, waiter: Option<WaiterId>) -> bool {
+    fn is_turn_to_send(&mut self, record: &Record<'_>, waiter: Option<WaiterId>) -> bool {
         match waiter {
-            Some(id) => self.wait_queue.can_try(id),
+            Some(id) => self.wait_queue.can_try_to_send(id),
             None if self.wait_queue.is_empty() => true,
             // A record that can never fit gets its error without waiting.
             None if record.content_len() >= self.memory_len => true,
@@ -193,15 +193,15 @@ impl SharedProducerState {
     /// Offers a record to the producer. Wakes the background task if there is work to do before the task's timer expires.
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_step_due) = self.producer.with_client_mut(|machine| {
-            let result = self.outcomes.queue(|id| machine.send(&record.id(id), now));
+            let result = self.outcomes.send_with_next_id(|id| machine.send(&record.id(id), now));
             (result, machine.is_step_due(now))
         });
         let is_full = matches!(result, Err(Error::Full));
         // A record may have opened a batch, whose timer the task does not know yet.
         let is_sleeping_long =
-            matches!(self.task, BackgroundTaskStatus::Sleeping { until, .. } if until > now.uptime() + 1);
+            matches!(self.task_status, BackgroundTaskStatus::Sleeping { until, .. } if until > now.uptime() + 1);
         if is_step_due || is_full || is_sleeping_long {
-            self.wake_task();
+            self.wake_background_task();
         }
         self.has_new_records |= !is_full;
         result
@@ -210,7 +210,7 @@ impl SharedProducerState {
     /// Tells the producer to send its queued batches without lingering, and wakes the background task.
     pub fn flush(&mut self) {
         self.producer.with_client_mut(|machine| machine.flush());
-        self.wake_task();
+        self.wake_background_task();
     }
 
     /// Refuses further records, wakes the waiting senders so that they fail, and flushes. The background task ends once the
@@ -225,10 +225,10 @@ impl SharedProducerState {
         self.last_error.clone()
     }
 
-    fn wake_task(&mut self) {
-        if let BackgroundTaskStatus::Sleeping { waker, .. } = &self.task {
+    fn wake_background_task(&mut self) {
+        if let BackgroundTaskStatus::Sleeping { waker, .. } = &self.task_status {
             waker.wake_by_ref();
-            self.task = BackgroundTaskStatus::Woken { since: self.clock.now().uptime() };
+            self.task_status = BackgroundTaskStatus::Woken { since: self.clock.now().uptime() };
         }
     }
 }
@@ -251,35 +251,38 @@ impl SharedProducerState {
             // The producer retries until the delivery timeout. Without such a timeout, a closed producer's task would never end.
             let retries_forever = self.producer.with_config(|config| config.delivery_timeout_ms.is_none());
             if cause == Error::Internal || (self.is_closed && retries_forever) {
-                self.outcomes.fail_pending(cause);
+                self.outcomes.fail_pending_records(cause);
                 return None;
             }
         }
-        self.outcomes.wake_finished();
+        self.outcomes.wake_futures_with_outcome();
 
         let now = network.now().uptime();
-        let is_retry_due = now >= self.retry_at;
+        let is_retry_due = now >= self.retry_senders_at;
         let is_large_record_waiting = self.wait_queue.is_large_record_waiting();
         if is_large_record_waiting && is_retry_due && !report.has_freed_memory {
-            self.wait_queue.suspend_priority(now + STALLED_SUSPENSION_MS);
-            self.retry_at = NEVER;
+            self.wait_queue.suspend_large_record_priority(now + STALLED_PRIORITY_SUSPENSION_MS);
+            self.retry_senders_at = NEVER;
         } else if report.has_freed_memory || is_retry_due {
             self.wait_queue.wake_first_senders();
-            self.retry_at = NEVER;
-        } else if is_large_record_waiting && network.has_waited() && !self.producer.with_client_mut(is_draining) {
-            self.wait_queue.suspend_priority(now + IDLE_SUSPENSION_MS);
+            self.retry_senders_at = NEVER;
+        } else if is_large_record_waiting
+            && network.has_reached_wait()
+            && !self.producer.with_client_mut(can_waiting_free_memory)
+        {
+            self.wait_queue.suspend_large_record_priority(now + IDLE_PRIORITY_SUSPENSION_MS);
         }
 
-        let next_liveness_check_at = self.wait_queue.remove_unresponsive(now);
-        let mut wake_at = network.wake_at.min(self.retry_at).min(next_liveness_check_at);
+        let next_liveness_check_at = self.wait_queue.remove_unresponsive_senders(now);
+        let mut wake_at = network.wake_at.min(self.retry_senders_at).min(next_liveness_check_at);
         // While records keep coming, the task runs every millisecond, so that senders need not wake it for each record.
         if self.has_new_records {
             self.has_new_records = false;
             wake_at = wake_at.min(now + 1);
         }
-        self.task = BackgroundTaskStatus::Sleeping { waker: context.waker().clone(), until: wake_at };
+        self.task_status = BackgroundTaskStatus::Sleeping { waker: context.waker().clone(), until: wake_at };
 
-        let is_finished = self.is_closed && report.is_empty;
+        let is_finished = self.is_closed && report.has_all_outcomes;
         if is_finished { None } else { Some(wake_at) }
     }
 
@@ -309,7 +312,7 @@ impl SharedProducerState {
             }
             BackgroundIoReport {
                 has_freed_memory: machine.dequeued_batch_count() != dequeued,
-                is_empty: machine.is_empty(),
+                has_all_outcomes: machine.is_empty(),
                 lasting_error,
             }
         })
@@ -318,7 +321,7 @@ impl SharedProducerState {
 
 /// Whether any connection has requests in flight or is throttled, so that waiting may free memory. Otherwise the remaining
 /// batches are stuck.
-fn is_draining(machine: &mut Producer<'_>) -> bool {
+fn can_waiting_free_memory(machine: &mut Producer<'_>) -> bool {
     machine.brokers().sockets.iter().any(|pooled| {
         let connection = &pooled.connection;
         connection.phase() == ConnectionPhase::Ready && !(connection.is_idle() && connection.is_ready())
@@ -333,7 +336,7 @@ pub(super) struct SendCall<'a> {
 }
 
 /// What the caller of [`SendCall::poll_send`] does next.
-pub(super) enum SendPoll {
+pub(super) enum SendCallProgress {
     /// The caller returns this result.
     Done(Result<Queued, Error>),
     /// The caller yields to the background task, and polls again. Only the first poll returns this.
@@ -346,16 +349,16 @@ impl<'a> SendCall<'a> {
     }
 
     /// Queues a record. Returns `Pending` while the memory is full, or while it is another sender's turn.
-    pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<SendPoll> {
+    pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<SendCallProgress> {
         let mut state = lock(self.state);
         let now = state.clock.now();
         if self.is_first_poll {
             self.is_first_poll = false;
             if state.decide_to_yield(now) {
-                return Poll::Ready(SendPoll::YieldFirst);
+                return Poll::Ready(SendCallProgress::YieldFirst);
             }
         }
-        state.poll_send(record, &mut self.waiter, now, context).map(SendPoll::Done)
+        state.poll_send(record, &mut self.waiter, now, context).map(SendCallProgress::Done)
     }
 }
 

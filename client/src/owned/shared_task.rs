@@ -17,7 +17,7 @@ pub(super) fn producer_task<S: AsyncRead + AsyncWrite + Unpin>(
     mut network: TokioNetwork<S>,
 ) -> impl Future<Output = ()> {
     // The guard is created outside the future, so that its `Drop` runs even if the task is dropped before its first poll.
-    let guard = FailPendingOnDrop(state);
+    let guard = FailPendingRecordsOnDrop(state);
     async move {
         loop {
             let wake_at =
@@ -30,12 +30,12 @@ pub(super) fn producer_task<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Closes the producer and fails its pending records when the task ends. So no caller keeps waiting if the runtime shuts down.
-struct FailPendingOnDrop(Arc<Mutex<SharedProducerState>>);
+struct FailPendingRecordsOnDrop(Arc<Mutex<SharedProducerState>>);
 
-impl Drop for FailPendingOnDrop {
+impl Drop for FailPendingRecordsOnDrop {
     fn drop(&mut self) {
         let mut state = lock(&self.0);
         state.close();
-        state.outcomes.fail_pending(Invalid::Closed.into());
+        state.outcomes.fail_pending_records(Invalid::Closed.into());
     }
 }

@@ -13,16 +13,16 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::vec::Vec;
 
 /// The interval between liveness checks. A sender that one check wakes is unresponsive if it is not polled before the next check.
-const LIVENESS_CHECK_MS: u64 = 250;
+const LIVENESS_CHECK_INTERVAL_MS: u64 = 250;
 
 /// Decides which waiting senders may try to send, and wakes them.
 #[derive(Default)]
 pub(super) struct WaitQueue {
     partitions: HashMap<PartitionHash, PartitionWaiters>,
     /// The arrival number for the next sender. Senders are numbered in the order of their arrival, across all partitions.
-    next_arrival: u64,
+    next_arrival_number: u64,
     /// The arrival numbers of the large records that are first in their partition, and have found the memory full.
-    large_records: BTreeSet<u64>,
+    large_record_arrivals: BTreeSet<u64>,
     priority: LargeRecordPriority,
     next_liveness_check_at: u64,
 }
@@ -79,27 +79,27 @@ impl WaitQueue {
 
     /// Whether a sender that is not in the queue may try to send.
     pub fn can_skip_queue(&self, partition: PartitionHash) -> bool {
-        self.prioritized_record().is_none()
+        self.prioritized_arrival_number().is_none()
             && self.partitions.get(&partition).is_none_or(PartitionWaiters::can_be_overtaken)
     }
 
     /// Whether a waiting sender may try to send. It must be first in its partition. If an earlier record has priority, the
     /// sender's own record must also be large.
-    pub fn can_try(&self, id: WaiterId) -> bool {
-        let is_held_back = self.prioritized_record().is_some_and(|arrival| id.arrival > arrival);
-        self.is_first(id) && (!is_held_back || self.large_records.contains(&id.arrival))
+    pub fn can_try_to_send(&self, id: WaiterId) -> bool {
+        let is_held_back = self.prioritized_arrival_number().is_some_and(|arrival| id.arrival > arrival);
+        self.is_first_in_partition(id) && (!is_held_back || self.large_record_arrivals.contains(&id.arrival))
     }
 
     /// Adds a sender after the others of its partition.
-    pub fn push(&mut self, partition: PartitionHash, waker: &Waker) -> WaiterId {
-        let id = WaiterId { partition, arrival: self.next_arrival };
-        self.next_arrival += 1;
-        self.register(id, waker);
+    pub fn push_sender(&mut self, partition: PartitionHash, waker: &Waker) -> WaiterId {
+        let id = WaiterId { partition, arrival: self.next_arrival_number };
+        self.next_arrival_number += 1;
+        self.register_waker(id, waker);
         id
     }
 
     /// Stores the waker of a sender that is being polled. A sender that was removed as unresponsive gets its position back.
-    pub fn register(&mut self, id: WaiterId, waker: &Waker) {
+    pub fn register_waker(&mut self, id: WaiterId, waker: &Waker) {
         let sender = WaitingSender { waker: waker.clone(), has_unanswered_wake: false };
         self.partitions.entry(id.partition).or_default().by_arrival.insert(id.arrival, sender);
     }
@@ -108,14 +108,14 @@ impl WaitQueue {
     ///
     /// A task may stop polling one `send` while it awaits a second one, which would then wait in the queue forever. To detect
     /// this, one check wakes a sender, and the next check removes the sender unless it has been polled in between.
-    pub fn remove_unresponsive(&mut self, now: u64) -> u64 {
+    pub fn remove_unresponsive_senders(&mut self, now: u64) -> u64 {
         if self.is_empty() {
             return NEVER;
         }
         if now < self.next_liveness_check_at {
             return self.next_liveness_check_at;
         }
-        self.next_liveness_check_at = now + LIVENESS_CHECK_MS;
+        self.next_liveness_check_at = now + LIVENESS_CHECK_INTERVAL_MS;
         let mut unresponsive = Vec::new();
         for (partition, waiters) in &mut self.partitions {
             // Only the first sender can block the queue, so the others are checked only if the first is unresponsive.
@@ -142,20 +142,20 @@ impl WaitQueue {
         if let Some(waiters) = self.partitions.get_mut(&id.partition) {
             waiters.no_overtaking_below = u64::MAX;
         }
-        if size == RecordSizeClass::Large && self.is_first(id) {
-            self.large_records.insert(id.arrival);
+        if size == RecordSizeClass::Large && self.is_first_in_partition(id) {
+            self.large_record_arrivals.insert(id.arrival);
         }
         let is_suspended = matches!(self.priority, LargeRecordPriority::Off { until } if now < until);
-        if self.large_records.first() == Some(&id.arrival) && !is_suspended {
+        if self.large_record_arrivals.first() == Some(&id.arrival) && !is_suspended {
             self.priority = LargeRecordPriority::AwaitingMemory;
         }
     }
 
     /// Removes a sender, and wakes the senders that it has held back.
     pub fn remove(&mut self, id: WaiterId) {
-        let was_first = self.is_first(id);
-        let had_priority = self.prioritized_record() == Some(id.arrival);
-        self.large_records.remove(&id.arrival);
+        let was_first = self.is_first_in_partition(id);
+        let had_priority = self.prioritized_arrival_number() == Some(id.arrival);
+        self.large_record_arrivals.remove(&id.arrival);
         let Some(waiters) = self.partitions.get_mut(&id.partition) else { return };
         waiters.by_arrival.remove(&id.arrival);
         match waiters.by_arrival.first_key_value() {
@@ -166,7 +166,7 @@ impl WaitQueue {
             }
         }
         if had_priority {
-            if self.large_records.is_empty() {
+            if self.large_record_arrivals.is_empty() {
                 self.priority = LargeRecordPriority::default();
             }
             self.wake_first_senders();
@@ -179,7 +179,7 @@ impl WaitQueue {
             self.priority = LargeRecordPriority::Retrying;
         }
         for waiters in self.partitions.values_mut() {
-            waiters.no_overtaking_below = self.next_arrival;
+            waiters.no_overtaking_below = self.next_arrival_number;
         }
         let mut first_senders =
             Vec::from_iter(self.partitions.values().filter_map(|waiters| waiters.by_arrival.first_key_value()));
@@ -195,7 +195,7 @@ impl WaitQueue {
     }
 
     /// Lets the senders of other partitions overtake the large records until the uptime `until`, and wakes those senders.
-    pub fn suspend_priority(&mut self, until: u64) {
+    pub fn suspend_large_record_priority(&mut self, until: u64) {
         self.priority = LargeRecordPriority::Off { until };
         self.wake_first_senders();
     }
@@ -207,25 +207,27 @@ impl WaitQueue {
     }
 
     /// The arrival number of the large record that holds back all later senders, if there is one.
-    fn prioritized_record(&self) -> Option<u64> {
+    fn prioritized_arrival_number(&self) -> Option<u64> {
         match self.priority {
             LargeRecordPriority::Off { .. } => None,
-            LargeRecordPriority::AwaitingMemory | LargeRecordPriority::Retrying => self.large_records.first().copied(),
+            LargeRecordPriority::AwaitingMemory | LargeRecordPriority::Retrying => {
+                self.large_record_arrivals.first().copied()
+            }
         }
     }
 
-    fn is_first(&self, id: WaiterId) -> bool {
-        self.partitions.get(&id.partition).and_then(PartitionWaiters::first_arrival) == Some(id.arrival)
+    fn is_first_in_partition(&self, id: WaiterId) -> bool {
+        self.partitions.get(&id.partition).and_then(PartitionWaiters::first_arrival_number) == Some(id.arrival)
     }
 }
 
 impl PartitionWaiters {
-    fn first_arrival(&self) -> Option<u64> {
+    fn first_arrival_number(&self) -> Option<u64> {
         self.by_arrival.keys().next().copied()
     }
 
     fn can_be_overtaken(&self) -> bool {
-        self.first_arrival().is_none_or(|first| first >= self.no_overtaking_below)
+        self.first_arrival_number().is_none_or(|first| first >= self.no_overtaking_below)
     }
 }
 
@@ -243,17 +245,17 @@ mod tests {
     #[test]
     fn a_new_sender_overtakes_only_those_that_have_not_waited_for_memory() {
         let mut queue = WaitQueue::default();
-        let first = queue.push(0, Waker::noop());
-        let second = queue.push(0, Waker::noop());
+        let first = queue.push_sender(0, Waker::noop());
+        let second = queue.push_sender(0, Waker::noop());
         queue.on_memory_full(first, RecordSizeClass::Small, 0);
         assert!(!queue.can_skip_queue(0) && queue.can_skip_queue(1));
         queue.wake_first_senders();
-        let third = queue.push(0, Waker::noop());
+        let third = queue.push_sender(0, Waker::noop());
         for id in [first, second] {
-            assert!(queue.can_try(id) && !queue.can_try(third) && !queue.can_skip_queue(0));
+            assert!(queue.can_try_to_send(id) && !queue.can_try_to_send(third) && !queue.can_skip_queue(0));
             queue.remove(id);
         }
-        assert!(queue.can_try(third) && queue.can_skip_queue(0));
+        assert!(queue.can_try_to_send(third) && queue.can_skip_queue(0));
         queue.remove(third);
         assert!(queue.is_empty());
     }
@@ -261,17 +263,17 @@ mod tests {
     #[test]
     fn a_large_record_holds_back_later_senders_again_after_a_suspension() {
         let mut queue = WaitQueue::default();
-        let earlier = queue.push(0, Waker::noop());
-        let large = queue.push(1, Waker::noop());
-        let later = queue.push(2, Waker::noop());
+        let earlier = queue.push_sender(0, Waker::noop());
+        let large = queue.push_sender(1, Waker::noop());
+        let later = queue.push_sender(2, Waker::noop());
         queue.on_memory_full(large, RecordSizeClass::Large, 0);
-        assert!(queue.can_try(earlier) && !queue.can_try(later) && !queue.can_skip_queue(3));
-        queue.suspend_priority(100);
+        assert!(queue.can_try_to_send(earlier) && !queue.can_try_to_send(later) && !queue.can_skip_queue(3));
+        queue.suspend_large_record_priority(100);
         for (now, can_try) in [(99, true), (100, false)] {
             queue.on_memory_full(large, RecordSizeClass::Large, now);
-            assert_eq!(queue.can_try(later), can_try);
+            assert_eq!(queue.can_try_to_send(later), can_try);
         }
         queue.remove(large);
-        assert!(queue.can_try(later) && queue.can_skip_queue(3));
+        assert!(queue.can_try_to_send(later) && queue.can_skip_queue(3));
     }
 }

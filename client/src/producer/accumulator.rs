@@ -8,7 +8,7 @@ mod allocation;
 pub(super) use allocation::AppendContext;
 
 use super::config::ProducerConfig;
-use super::expiry_clock::ExpiryClock;
+use super::expiry_clock::ProducerExpiryClock;
 use super::pool::BatchPool;
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
@@ -107,7 +107,7 @@ impl<'m> RecordAccumulator<'m> {
     }
 
     /// Appends a batch to a partition's queue.
-    pub fn enqueue(&mut self, slot: PartitionSlot, batch: BatchSlot) {
+    pub fn enqueue_batch(&mut self, slot: PartitionSlot, batch: BatchSlot) {
         let queue = &mut self.sequencers[slot].queue;
         // If the previous batch is still unsent, it stops lingering now, because new records join the new batch.
         let follows_unsent = queue.last().is_some_and(|last| self.pool[last].is_queued());
@@ -119,13 +119,13 @@ impl<'m> RecordAccumulator<'m> {
 
     /// Ends the lingering of all batches.
     pub fn flush(&mut self) {
-        self.pool.flush();
+        self.pool.end_lingering();
         self.ready.end_lingering();
     }
 
     /// A partition whose oldest batch has its outcome. The caller is expected to take the outcome.
     pub fn next_deliverable(&mut self, brokers: &Brokers<'_>) -> Option<PartitionSlot> {
-        self.ready.next_deliverable(brokers, |slot| self.sequencers[slot].has_outcome(&self.pool))
+        self.ready.next_deliverable(brokers, |slot| self.sequencers[slot].has_deliverable_outcome(&self.pool))
     }
 
     /// Drops all producer IDs and sequence numbers, because another cluster may have given the same ID to another
@@ -143,18 +143,22 @@ impl RecordAccumulator<'_> {
         &mut self,
         brokers: &mut Brokers<'_>,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
-        if self.ready.take_full_scan(brokers) {
+        if self.ready.begin_full_scan_if_due(brokers) {
             self.check_all_partitions(brokers, producer_ids, clock);
         }
         while let Some(slot) = self.ready.pop_changed() {
-            self.check_partition(brokers, slot, producer_ids, clock);
-            self.schedule(brokers, slot, clock);
+            self.expire_or_prepare_head(brokers, slot, producer_ids, clock);
+            self.schedule_partition(brokers, slot, clock);
         }
         brokers.context.wake_at(self.ready.next_full_scan_at());
         debug_assert!(
-            brokers.topics.partition_slots().take(CHEAP_SCAN_LEN).all(|slot| self.is_scheduled(brokers, slot, clock))
+            brokers
+                .topics
+                .partition_slots()
+                .take(CHEAP_SCAN_LEN)
+                .all(|slot| self.is_partition_scheduled(brokers, slot, clock))
         );
     }
 
@@ -164,60 +168,60 @@ impl RecordAccumulator<'_> {
         &mut self,
         brokers: &mut Brokers<'_>,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
         for slot in brokers.topics.partition_slots() {
-            self.check_partition(brokers, slot, producer_ids, clock);
+            self.expire_or_prepare_head(brokers, slot, producer_ids, clock);
             if !self.sequencers[slot].queue.is_empty() {
                 self.ready.mark_changed(slot);
             }
         }
-        self.ready.retain_for_leaders(|slot, leader| {
+        self.ready.prune_leader_queues(|slot, leader| {
             let next = self.sequencers[slot].next_sendable(&self.pool, self.config.max_in_flight, clock);
             next.is_some() && brokers.topics[slot].leader == leader
         });
     }
 
     /// Records what a partition waits for: the application, a timeout, the end of a backoff, or its leader.
-    fn schedule(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) {
+    fn schedule_partition(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ProducerExpiryClock) {
         let sequencer = &self.sequencers[slot];
-        if sequencer.has_outcome(&self.pool) {
+        if sequencer.has_deliverable_outcome(&self.pool) {
             self.ready.mark_deliverable(slot);
         }
         if let Some(head) = sequencer.pending_head(&self.pool) {
             self.ready.request_full_scan_by(self.delivery_deadline(head));
         }
-        let Some(due_at) = self.due_at(slot, clock) else { return };
-        if sequencer.backoff.until() > brokers.context.now() {
-            self.ready.request_full_scan_by(sequencer.backoff.until());
+        let Some(due_at) = self.next_batch_due_at(slot, clock) else { return };
+        if sequencer.backoff.ends_at() > brokers.context.now() {
+            self.ready.request_full_scan_by(sequencer.backoff.ends_at());
         } else {
             self.ready.enqueue_for_leader(slot, brokers.topics[slot].leader, due_at);
         }
     }
 
     /// For debug assertions: whether `ready` already tracks everything that a full scan would find for a partition.
-    fn is_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) -> bool {
+    fn is_partition_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ProducerExpiryClock) -> bool {
         let sequencer = &self.sequencers[slot];
         let is_lost = |request: SentRequest| {
-            request.has_ended(&brokers.sockets) && brokers.sockets[request.socket()].connection.is_open()
+            request.is_finished_or_lost(&brokers.sockets) && brokers.sockets[request.socket()].connection.is_open()
         };
-        let mut sent = self.pool.iter(sequencer.head(&self.pool)).take(MAX_IN_FLIGHT);
+        let mut sent = self.pool.iter_queue_from(sequencer.head(&self.pool)).take(MAX_IN_FLIGHT);
         let has_lost_request = sent.any(|(_, batch)| batch.sent_request().is_some_and(is_lost));
         let deadline = sequencer.pending_head(&self.pool).map_or(NEVER, |head| self.delivery_deadline(head));
-        let waits_to_send = sequencer.idle_head(&self.pool).is_some() && self.due_at(slot, clock).is_some();
+        let waits_to_send = sequencer.idle_head(&self.pool).is_some() && self.next_batch_due_at(slot, clock).is_some();
         !has_lost_request
             && self.ready.will_scan_by(deadline)
-            && (!waits_to_send || self.ready.will_visit(slot, sequencer.backoff.until()))
+            && (!waits_to_send || self.ready.will_visit_partition_by(slot, sequencer.backoff.ends_at()))
     }
 
     /// The uptime at which a partition's next batch has finished lingering and its backoff has ended. It is `None` if the
     /// partition has no batch that may be sent.
-    pub fn due_at(&self, slot: PartitionSlot, clock: &ExpiryClock) -> Option<u64> {
+    pub fn next_batch_due_at(&self, slot: PartitionSlot, clock: &ProducerExpiryClock) -> Option<u64> {
         let sequencer = &self.sequencers[slot];
         let next = sequencer.next_sendable(&self.pool, self.config.max_in_flight, clock)?;
-        let lingers = self.pool[next].is_lingering() && self.pool.next(next).is_none();
+        let lingers = self.pool[next].is_lingering() && self.pool.next_in_queue(next).is_none();
         let due_at = if lingers { self.pool[next].queued_at() + u64::from(self.config.linger_ms) } else { 0 };
-        Some(due_at.max(sequencer.backoff.until()))
+        Some(due_at.max(sequencer.backoff.ends_at()))
     }
 
     /// The next leader after `previous` for which a request is due.
@@ -225,15 +229,15 @@ impl RecordAccumulator<'_> {
         &self,
         brokers: &mut Brokers<'_>,
         previous: Option<DueLeader>,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) -> Option<DueLeader> {
-        self.ready.next_due_leader(brokers, previous, |slot| self.due_at(slot, clock))
+        self.ready.next_due_leader(brokers, previous, |slot| self.next_batch_due_at(slot, clock))
     }
 
     /// Whether the next batch for a leader is known to be open and shorter than `len` bytes.
-    pub fn is_next_batch_open_below(&self, leader: DueLeader, len: usize) -> bool {
-        let Some(slot) = self.ready.longest_waiting(leader) else { return false };
-        let mut batches = self.pool.iter(self.sequencers[slot].queue.first());
+    pub fn is_next_batch_open_and_small(&self, leader: DueLeader, len: usize) -> bool {
+        let Some(slot) = self.ready.longest_waiting_partition(leader) else { return false };
+        let mut batches = self.pool.iter_queue_from(self.sequencers[slot].queue.first());
         let next = batches.find(|(_, batch)| batch.is_queued());
         next.is_some_and(|(_, batch)| batch.is_open() && batch.encoded.front.len < len)
     }
@@ -250,7 +254,8 @@ impl RecordAccumulator<'_> {
     ) {
         let Some(slot) = result.slot else { return };
         let sequencer = &mut self.sequencers[slot];
-        let sent = self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(request));
+        let sent =
+            self.pool.iter_queue_from(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(request));
         let Some((sent, batch)) = sent else { return };
         if self.pool.has_overflow(&sequencer.queue) {
             // Taking the outcome frees a slot for an overflow batch, which then has to be sent.
@@ -283,12 +288,12 @@ impl RecordAccumulator<'_> {
     /// Requeues the batches of a partition's lost requests, and then looks at its head, the oldest unconfirmed batch. The head is
     /// given up if it has timed out or cannot be resent safely. Otherwise, if nothing is in flight, the head is prepared for
     /// sending: it gets a backoff, a probe or a new epoch as needed.
-    pub fn check_partition(
+    pub fn expire_or_prepare_head(
         &mut self,
         brokers: &mut Brokers<'_>,
         slot: PartitionSlot,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
         self.requeue_lost_batches(brokers, slot);
         let sequencer = &mut self.sequencers[slot];
@@ -313,7 +318,7 @@ impl RecordAccumulator<'_> {
             brokers.context.wake_now();
             return;
         }
-        sequencer.probe_if_above(&mut self.pool, head, limit, clock);
+        sequencer.probe_if_oversized(&mut self.pool, head, limit, clock);
         sequencer.reset_sequence_if_needed(&mut self.pool, head, producer_ids, clock);
     }
 
@@ -324,7 +329,7 @@ impl RecordAccumulator<'_> {
         let mut next = sequencer.head(pool);
         for _ in 0..MAX_IN_FLIGHT {
             let Some(batch) = next else { break };
-            if pool[batch].sent_request().is_some_and(|request| request.has_ended(&brokers.sockets)) {
+            if pool[batch].sent_request().is_some_and(|request| request.is_finished_or_lost(&brokers.sockets)) {
                 let cause = brokers.context.last_error_or_timeout();
                 debug!("a batch for {} has no answer: {}", brokers.topics.partition_name(slot), cause);
                 if let Some(snapshot) = pool[batch].send_snapshot() {
@@ -332,7 +337,7 @@ impl RecordAccumulator<'_> {
                 }
                 sequencer.on_failure(pool, batch, AttemptFailure::Lost(cause), self.config.acks);
             }
-            next = pool.next(batch);
+            next = pool.next_in_queue(batch);
         }
     }
 
@@ -357,24 +362,24 @@ impl RecordAccumulator<'_> {
             brokers.topics.partition_name(slot),
             cause
         );
-        sequencer.give_up(&mut self.pool, head, cause);
+        sequencer.give_up_head(&mut self.pool, head, cause);
         brokers.context.wake_now();
     }
 
     /// The uptime at which a batch reaches its delivery timeout.
     fn delivery_deadline(&self, batch: BatchSlot) -> u64 {
-        self.deadline_after(self.pool[batch].queued_at(), u32::MAX)
+        self.capped_delivery_deadline(self.pool[batch].queued_at(), u32::MAX)
     }
 
     /// An uptime by which all batches reach their delivery timeout. With few batches, it is the earliest such uptime.
     pub fn last_delivery_deadline(&self, now: u64) -> u64 {
         let latest = if self.pool.len() > 2 * CHEAP_SCAN_LEN { Some(now) } else { self.pool.latest_queued_at() };
-        latest.map_or(NEVER, |queued_at| self.deadline_after(queued_at, u32::MAX))
+        latest.map_or(NEVER, |queued_at| self.capped_delivery_deadline(queued_at, u32::MAX))
     }
 
     /// The end of a delivery timeout that starts at `queued_at` and lasts at most `limit_ms`. Returns `NEVER` if no delivery
     /// timeout is configured, whatever the limit.
-    pub fn deadline_after(&self, queued_at: u64, limit_ms: u32) -> u64 {
+    pub fn capped_delivery_deadline(&self, queued_at: u64, limit_ms: u32) -> u64 {
         self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| queued_at + u64::from(timeout_ms.min(limit_ms)))
     }
 }

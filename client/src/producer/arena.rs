@@ -14,13 +14,13 @@ use core::ops::{Index, IndexMut, Range};
 ///
 /// A host's arena can hold many megabytes, so compacting it is expensive. A microcontroller's arena is always cheap to compact,
 /// and leaving this code out saves flash.
-pub(super) const AVOIDS_MOVES: bool = crate::platform::IS_HOST;
+pub(super) const AVOIDS_MOVING_BATCHES: bool = crate::platform::IS_HOST;
 
 /// Up to this many bytes in use, compaction costs too little to avoid it.
 const CHEAP_COMPACTION_LEN: usize = 64 << 10;
 
 /// With more bytes in use, the arena is compacted only if it has at least one free byte for this many used bytes.
-const MOVES_PER_BYTE: usize = 16;
+const MAX_MOVED_PER_FREE_BYTE: usize = 16;
 
 /// An allocator whose regions each have a slot and a value of type `T`.
 pub(super) struct Arena<'m, T> {
@@ -31,8 +31,8 @@ pub(super) struct Arena<'m, T> {
     /// Where the next search starts.
     search_start: ArenaGap,
     /// The head of the list of freed rows, which are linked by their `after` fields.
-    vacant: Option<BatchSlot>,
-    count: usize,
+    first_vacant_row: Option<BatchSlot>,
+    region_count: usize,
     used_len: usize,
     has_moved: bool,
 }
@@ -75,16 +75,16 @@ impl<'m, T> Arena<'m, T> {
             bytes,
             first: None,
             search_start: ArenaGap(None),
-            vacant: None,
-            count: 0,
+            first_vacant_row: None,
+            region_count: 0,
             used_len: 0,
             has_moved: false,
         }
     }
 
     /// The number of regions.
-    pub fn count(&self) -> usize {
-        self.count
+    pub fn region_count(&self) -> usize {
+        self.region_count
     }
 
     /// The maximum number of regions.
@@ -106,7 +106,7 @@ impl<'m, T> Arena<'m, T> {
 
     /// Whether moving regions costs too little to avoid it.
     pub fn is_cheap_to_compact(&self) -> bool {
-        !AVOIDS_MOVES || self.used_len <= CHEAP_COMPACTION_LEN
+        !AVOIDS_MOVING_BATCHES || self.used_len <= CHEAP_COMPACTION_LEN
     }
 
     /// Where a region lies in the [bytes](Self::bytes), without its tail.
@@ -126,34 +126,34 @@ impl<'m, T> Arena<'m, T> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    pub fn with_bytes(&mut self, slot: BatchSlot) -> (&mut T, &mut [u8]) {
+    pub fn value_and_bytes_mut(&mut self, slot: BatchSlot) -> (&mut T, &mut [u8]) {
         let row = &mut self.rows[slot];
         debug_assert!(row.len > 0, "region {slot:?} is not in use");
         (&mut row.value, self.bytes.get_mut(row.start..row.start + row.len - row.tail_len).unwrap_or_default())
     }
 
     /// The region that follows `slot`, or the first region for `None`.
-    pub fn after(&self, slot: Option<BatchSlot>) -> Option<BatchSlot> {
+    pub fn next_region(&self, slot: Option<BatchSlot>) -> Option<BatchSlot> {
         slot.map_or(self.first, |slot| self.rows[slot].after)
     }
 
     /// Returns whether regions have moved since the last call. A region that `grow` relocates to a larger gap does not count.
-    pub fn take_has_moved(&mut self) -> bool {
+    pub fn take_moved_flag(&mut self) -> bool {
         core::mem::take(&mut self.has_moved)
     }
 
     /// Adds a region of `len` bytes. Returns `None` if no gap is large enough and compaction is too expensive. The caller has
     /// checked that a row and `len` bytes are free, and assigns the region's value.
     pub fn insert(&mut self, len: usize, compaction: Compaction) -> Option<BatchSlot> {
-        debug_assert!(self.count < self.capacity() && (1..=self.free_len()).contains(&len));
+        debug_assert!(self.region_count < self.capacity() && (1..=self.free_len()).contains(&len));
         let gap = match self.find_gap(len) {
             Some(gap) => gap,
             None => self.compact(self.search_start, compaction)?,
         };
-        let slot = self.vacant.unwrap_or(Slot::at(self.count));
-        self.vacant = self.rows[slot].after;
-        self.count += 1;
-        self.link(slot, gap);
+        let slot = self.first_vacant_row.unwrap_or(Slot::at(self.region_count));
+        self.first_vacant_row = self.rows[slot].after;
+        self.region_count += 1;
+        self.link_into_gap(slot, gap);
         self.set_len(slot, len);
         Some(slot)
     }
@@ -163,9 +163,9 @@ impl<'m, T> Arena<'m, T> {
         debug_assert!(self.tail(slot).is_empty(), "the tail would be lost");
         self.unlink(slot);
         self.set_len(slot, 0);
-        self.rows[slot].after = self.vacant;
-        self.vacant = Some(slot);
-        self.count -= 1;
+        self.rows[slot].after = self.first_vacant_row;
+        self.first_vacant_row = Some(slot);
+        self.region_count -= 1;
     }
 
     /// Extends a region to `len` bytes. If at least `min_len` bytes fit where the region is, it takes what fits instead of
@@ -174,16 +174,16 @@ impl<'m, T> Arena<'m, T> {
         let old = self.range_with_tail(slot);
         let own = ArenaGap(Some(slot));
         debug_assert!(old.len() < min_len && min_len <= len && len - old.len() <= self.free_len());
-        if self.gap(own).end - old.start < min_len {
+        if self.gap_range(own).end - old.start < min_len {
             if let Some(gap) = self.find_gap(len) {
                 self.unlink(slot);
-                self.link(slot, gap);
+                self.link_into_gap(slot, gap);
                 copy_within(self.bytes, old, self.rows[slot].start);
             } else if self.compact(own, compaction).is_none() {
                 return false;
             }
         }
-        self.set_len(slot, len.min(self.gap(own).end - self.rows[slot].start));
+        self.set_len(slot, len.min(self.gap_range(own).end - self.rows[slot].start));
         true
     }
 
@@ -200,13 +200,13 @@ impl<'m, T> Arena<'m, T> {
 
     /// Frees the bytes of `slot`, and gives `slot` the tail of `owner` instead. Both may be the same region. The first `len`
     /// bytes of that tail become the range of `slot`, and the rest becomes its tail.
-    pub fn take_tail(&mut self, slot: BatchSlot, owner: BatchSlot, len: usize) {
+    pub fn turn_tail_into_region(&mut self, slot: BatchSlot, owner: BatchSlot, len: usize) {
         let tail = self.tail(owner);
         self.rows[owner].tail_len = 0;
         if slot != owner {
             self.set_len(owner, self.rows[owner].len - tail.len());
             self.unlink(slot);
-            self.link(slot, ArenaGap(Some(owner)));
+            self.link_into_gap(slot, ArenaGap(Some(owner)));
         }
         self.set_len(slot, tail.len());
         let row = &mut self.rows[slot];
@@ -226,23 +226,24 @@ impl<'m, T> Arena<'m, T> {
         row.len = len;
     }
 
-    fn gap(&self, gap: ArenaGap) -> Range<usize> {
+    fn gap_range(&self, gap: ArenaGap) -> Range<usize> {
         let ArenaGap(before) = gap;
         let start = before.map_or(0, |slot| self.range_with_tail(slot).end);
-        start..self.after(before).map_or(self.bytes.len(), |slot| self.rows[slot].start)
+        start..self.next_region(before).map_or(self.bytes.len(), |slot| self.rows[slot].start)
     }
 
     /// The next gap of at least `len` bytes.
     fn find_gap(&self, len: usize) -> Option<ArenaGap> {
         // The search restarts at the lowest address once it is far ahead of the bytes in use. Cycling through the whole arena
         // would make all its pages resident, however few bytes are in use.
-        let is_far_ahead = AVOIDS_MOVES && self.gap(self.search_start).start / 4 > self.used_len + CHEAP_COMPACTION_LEN;
+        let is_far_ahead =
+            AVOIDS_MOVING_BATCHES && self.gap_range(self.search_start).start / 4 > self.used_len + CHEAP_COMPACTION_LEN;
         let mut gap = if is_far_ahead { ArenaGap(None) } else { self.search_start };
-        for _ in 0..=self.count {
-            if self.gap(gap).len() >= len {
+        for _ in 0..=self.region_count {
+            if self.gap_range(gap).len() >= len {
                 return Some(gap);
             }
-            gap = ArenaGap(self.after(gap.0));
+            gap = ArenaGap(self.next_region(gap.0));
         }
         None
     }
@@ -250,7 +251,7 @@ impl<'m, T> Arena<'m, T> {
     /// Moves the regions towards both ends, so that all free bytes are in `gap`. Returns `None` if that is too expensive.
     fn compact(&mut self, gap: ArenaGap, compaction: Compaction) -> Option<ArenaGap> {
         if !self.is_cheap_to_compact()
-            && (compaction == Compaction::Avoid || self.free_len() < self.used_len / MOVES_PER_BYTE)
+            && (compaction == Compaction::Avoid || self.free_len() < self.used_len / MAX_MOVED_PER_FREE_BYTE)
         {
             return None;
         }
@@ -259,7 +260,7 @@ impl<'m, T> Arena<'m, T> {
         let mut at = None;
         let mut edge = 0;
         let mut is_before = gap.0.is_some();
-        while let Some(slot) = self.after(at) {
+        while let Some(slot) = self.next_region(at) {
             if is_before {
                 edge = self.move_to(slot, edge).end;
             }
@@ -284,9 +285,9 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Puts a region at the start of a gap.
-    fn link(&mut self, slot: BatchSlot, gap: ArenaGap) {
-        let start = self.gap(gap).start;
-        let after = self.after(gap.0);
+    fn link_into_gap(&mut self, slot: BatchSlot, gap: ArenaGap) {
+        let start = self.gap_range(gap).start;
+        let after = self.next_region(gap.0);
         self.rows[slot].start = start;
         self.make_adjacent(gap.0, Some(slot));
         self.make_adjacent(Some(slot), after);
@@ -346,7 +347,7 @@ mod tests {
             let at = below(models.len());
             let extra = arena.free_len().min(1 + below(80));
             match (below(4), models.get_mut(at)) {
-                (0, _) if extra > 0 && arena.count() < 8 => {
+                (0, _) if extra > 0 && arena.region_count() < 8 => {
                     models.push((arena.insert(extra, Compaction::Allow).unwrap(), Vec::new()));
                 }
                 (1, Some((slot, model))) if extra > 0 => {
@@ -357,7 +358,7 @@ mod tests {
                 _ => {}
             }
             for (slot, model) in &mut models {
-                let bytes = arena.with_bytes(*slot).1;
+                let bytes = arena.value_and_bytes_mut(*slot).1;
                 for (byte, fill) in bytes.iter_mut().skip(model.len()).zip(step..) {
                     *byte = fill as u8;
                 }
@@ -382,8 +383,8 @@ mod tests {
         for at in [4, 6] {
             arena.remove(slots[at]);
         }
-        assert_eq!((arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Avoid), arena.take_has_moved()), (None, false));
-        assert!(arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Allow).is_some() && arena.take_has_moved());
+        assert_eq!((arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Avoid), arena.take_moved_flag()), (None, false));
+        assert!(arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Allow).is_some() && arena.take_moved_flag());
     }
 
     #[test]

@@ -103,11 +103,11 @@ impl<'a> ProducerConfig<'a> {
     }
 
     /// Checks a finished batch, or one with a single record, against `max_request_size`.
-    pub(super) fn check_size(&self, batch_len: usize) -> Result<(), Error> {
-        Resource::RequestSize.check(self.max_request_size.unwrap_or(usize::MAX), batch_len)
+    pub(super) fn check_max_request_size(&self, batch_len: usize) -> Result<(), Error> {
+        Resource::RequestSize.check_capacity(self.max_request_size.unwrap_or(usize::MAX), batch_len)
     }
 
-    pub(super) fn check(&self) -> Result<(), Error> {
+    pub(super) fn validate(&self) -> Result<(), Error> {
         match self {
             Self { idempotent: true, acks: Acks::Leader, .. } => Err(Invalid::Acks.into()),
             Self { delivery_timeout_ms: Some(0), .. } => Err(Invalid::Timeout.into()),

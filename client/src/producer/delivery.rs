@@ -30,7 +30,7 @@ impl<'a, 'm> Delivery<'a, 'm> {
         context: &Context<'_>,
     ) -> Option<Self> {
         let (batch, outcome) = Self::first_outcome(pool, queue)?;
-        let outcome = if context.is_corrupt() { Outcome::Unknown(Error::Internal) } else { outcome };
+        let outcome = if context.are_tables_corrupt() { Outcome::Unknown(Error::Internal) } else { outcome };
         Some(Delivery { pool, queue, batch, topic, outcome, now: context.now(), is_sent_again: false })
     }
 
@@ -93,11 +93,11 @@ impl<'a, 'm> Delivery<'a, 'm> {
 
 impl Drop for Delivery<'_, '_> {
     fn drop(&mut self) {
-        let (batch, memory) = self.pool.with_memory(self.batch);
+        let (batch, memory) = self.pool.batch_and_memory_mut(self.batch);
         if self.is_sent_again {
             batch.requeue_as_new();
-            batch.restart_after_backoff(self.now);
-        } else if batch.encoded.held_back > 0 {
+            batch.restart_timeout_with_backoff(self.now);
+        } else if batch.encoded.held_back_count > 0 {
             batch.queue_held_back(memory);
         } else {
             self.pool.release_first(self.queue);

@@ -7,12 +7,12 @@
 use super::accumulator::RecordAccumulator;
 use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, ProducerConfig, TOPIC_OVERHEAD};
 use super::encoded_batch::{BatchFront, EncodedBatch, ID_LEN, ProducerFields};
-use super::expiry_clock::ExpiryClock;
+use super::expiry_clock::ProducerExpiryClock;
 use super::pool::BatchPool;
 use super::producer_id::ProducerIdManager;
 use super::ready::DueLeader;
 use crate::cluster::{Brokers, Cluster, ConnectionKind, RequestSender, SentRequest};
-use crate::connection::{Splice, SplicedRecords};
+use crate::connection::{RecordsSplice, SplicedRecords};
 use crate::machine::{Machine, Socket};
 use crate::platform::SIZES;
 use crate::slot::{BatchSlot, PartitionSlot, SocketSlot, Table};
@@ -26,7 +26,7 @@ use kafka_view::records::HEADER_LEN;
 pub(super) const BATCHES_PER_REQUEST: usize = SIZES.partitions_per_request;
 
 /// While slow responses show that requests are queueing, this many requests in flight are enough to keep the broker or link busy.
-const BUSY_IN_FLIGHT: usize = 2;
+const SATURATING_REQUEST_COUNT: usize = 2;
 
 /// While the broker or link is kept busy, an open batch below this size waits for more records, because each batch costs a header
 /// and work in the broker.
@@ -37,7 +37,7 @@ pub(super) struct ProduceDispatcher<'m> {
     payloads: Table<'m, SocketSlot, ProducePayload>,
     /// Room for compressed copies. Each request that is being written has a region of the size of one batch. Splices address
     /// the scratch as if it followed the pool's bytes.
-    scratch: &'m mut [u8],
+    compression_scratch: &'m mut [u8],
     /// The version of Produce to use, unless a broker requires a newer one.
     preferred_version: i16,
 }
@@ -45,7 +45,7 @@ pub(super) struct ProduceDispatcher<'m> {
 /// The batches of the latest request on a socket. Unused entries are empty.
 #[derive(Clone, Copy)]
 pub(super) struct ProducePayload {
-    splices: [Splice; BATCHES_PER_REQUEST],
+    splices: [RecordsSplice; BATCHES_PER_REQUEST],
     batches: [Option<BatchSlot>; BATCHES_PER_REQUEST],
     /// The index of the request's region of the scratch. There can be fewer regions than sockets.
     scratch_region: usize,
@@ -53,7 +53,7 @@ pub(super) struct ProducePayload {
 
 impl ProducePayload {
     pub const EMPTY: Self = ProducePayload {
-        splices: [Splice::EMPTY; BATCHES_PER_REQUEST],
+        splices: [RecordsSplice::EMPTY; BATCHES_PER_REQUEST],
         batches: [None; BATCHES_PER_REQUEST],
         scratch_region: 0,
     };
@@ -82,26 +82,30 @@ struct ProduceRequestBuilder {
 struct SealedBatch {
     partition: PartitionSlot,
     batch: BatchSlot,
-    splice: Splice,
+    splice: RecordsSplice,
 }
 
 impl<'m> ProduceDispatcher<'m> {
     pub fn new(payloads: Table<'m, SocketSlot, ProducePayload>, scratch: &'m mut [u8], preferred_version: i16) -> Self {
-        ProduceDispatcher { payloads, scratch, preferred_version }
+        ProduceDispatcher { payloads, compression_scratch: scratch, preferred_version }
     }
 
     /// A socket, together with the batches that its latest request refers to.
-    pub fn socket<'a>(
+    pub fn socket_with_payload<'a>(
         &'a mut self,
         cluster: &'a mut Cluster<'m>,
         pool: &'a mut BatchPool<'_>,
         index: usize,
     ) -> Option<Socket<'a, 'm>> {
-        if pool.take_has_moved() {
+        if pool.take_moved_flag() {
             self.relocate_splices(&cluster.brokers, pool);
         }
         let splices = &self.payloads[cluster.brokers.sockets.slot(index)?].splices;
-        Some(cluster.socket(index)?.with_payload(SplicedRecords { bytes: [pool.bytes(), self.scratch], splices }))
+        Some(
+            cluster
+                .socket(index)?
+                .with_payload(SplicedRecords { bytes: [pool.bytes(), self.compression_scratch], splices }),
+        )
     }
 
     /// Updates the requests that are being written, after their batches have moved in the pool.
@@ -117,24 +121,24 @@ impl<'m> ProduceDispatcher<'m> {
                 // A shorter splice is a compressed copy, which follows the original.
                 let original_len = pool[batch].encoded.front.len;
                 let offset = if splice.len < original_len { original_len } else { 0 };
-                splice.start = pool.range(batch).start + offset;
+                splice.start = pool.byte_range(batch).start + offset;
             }
         }
     }
 
     /// Sends a request to each leader for which a batch is due. The request includes the leader's batches that still linger.
-    pub fn send(
+    pub fn send_due_batches(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
         let mut previous = None;
         while let Some(leader) = accumulator.next_due_leader(brokers, previous, clock) {
             previous = Some(leader);
             let Some(sender) = self.sender_to_leader(brokers, accumulator, leader) else { continue };
-            let Some(scratch) = self.claim_scratch(brokers, &accumulator.pool, sender.socket) else { continue };
+            let Some(scratch) = self.claim_scratch_region(brokers, &accumulator.pool, sender.socket) else { continue };
             let mut request = ProduceRequestBuilder::new(brokers, accumulator, sender.socket, leader, scratch);
             self.fill_request(brokers, accumulator, &mut request, producer_ids, clock);
             self.send_request(brokers, accumulator, sender, &request.batches);
@@ -153,8 +157,9 @@ impl<'m> ProduceDispatcher<'m> {
         if connection.in_flight_count() >= accumulator.config().max_in_flight {
             return None;
         }
-        let is_kept_busy = accumulator.window.is_queueing() && connection.in_flight_count() >= BUSY_IN_FLIGHT;
-        if is_kept_busy && accumulator.is_next_batch_open_below(leader, SMALL_BATCH_LEN) {
+        let is_kept_busy =
+            accumulator.window.are_requests_queueing() && connection.in_flight_count() >= SATURATING_REQUEST_COUNT;
+        if is_kept_busy && accumulator.is_next_batch_open_and_small(leader, SMALL_BATCH_LEN) {
             return None;
         }
         let oldest_supported = *connection.versions(ApiKey::PRODUCE).start();
@@ -164,17 +169,17 @@ impl<'m> ProduceDispatcher<'m> {
 
     /// Claims a region of the scratch for a socket's next request. Returns `None` if all regions are in use, which lasts until
     /// another request has been written. Without compression, the region is empty.
-    fn claim_scratch(
+    fn claim_scratch_region(
         &mut self,
         brokers: &Brokers<'_>,
         pool: &BatchPool<'_>,
         socket: SocketSlot,
     ) -> Option<Range<usize>> {
-        if self.scratch.is_empty() {
+        if self.compression_scratch.is_empty() {
             return Some(0..0);
         }
         let region_len = pool.max_batch_len();
-        let region_count = self.scratch.len().checked_div(region_len)?;
+        let region_count = self.compression_scratch.len().checked_div(region_len)?;
         let is_free = |region: &usize| {
             sockets_writing_records(brokers).all(|other| self.payloads[other].scratch_region != *region)
         };
@@ -190,18 +195,18 @@ impl<'m> ProduceDispatcher<'m> {
         accumulator: &mut RecordAccumulator<'_>,
         request: &mut ProduceRequestBuilder,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
-        let mut walk = accumulator.ready.partitions_for(brokers, request.leader);
-        while let Some(slot) = accumulator.ready.current(&walk) {
+        let mut walk = accumulator.ready.start_leader_walk(brokers, request.leader);
+        while let Some(slot) = accumulator.ready.current_in_walk(&walk) {
             // While the batch waited, it may have become too old to be repeated.
-            accumulator.check_partition(brokers, slot, producer_ids, clock);
-            if accumulator.due_at(slot, clock).is_none() {
+            accumulator.expire_or_prepare_head(brokers, slot, producer_ids, clock);
+            if accumulator.next_batch_due_at(slot, clock).is_none() {
                 accumulator.ready.on_nothing_to_send(slot, &mut brokers.context);
             } else if self.add_batch(brokers, accumulator, request, slot, producer_ids, clock).is_break() {
                 return;
             }
-            accumulator.ready.advance(&mut walk);
+            accumulator.ready.advance_walk(&mut walk);
         }
     }
 
@@ -214,7 +219,7 @@ impl<'m> ProduceDispatcher<'m> {
         request: &mut ProduceRequestBuilder,
         slot: PartitionSlot,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) -> ControlFlow<()> {
         let Some(next) = request.eligible_batch(brokers, accumulator, slot, clock) else {
             return ControlFlow::Continue(());
@@ -236,15 +241,15 @@ impl<'m> ProduceDispatcher<'m> {
         }
 
         pool.close(next);
-        let start = pool.range(next).start;
-        let (batch, memory) = pool.with_memory(next);
+        let start = pool.byte_range(next).start;
+        let (batch, memory) = pool.batch_and_memory_mut(next);
         let fields = sequencer.assign_sequence(batch, memory, split_limit, clock);
-        producer_ids.on_batch_sent(&fields, sequencer.has_repeated());
+        producer_ids.on_batch_sent(&fields, sequencer.has_resent_batch_in_doubt());
         batch.encoded.seal(memory, &fields);
         let mut sealed = SealedBatch {
             partition: slot,
             batch: next,
-            splice: Splice { after: 0, start, len: batch.encoded.front.len },
+            splice: RecordsSplice { encoded_len_before: 0, start, len: batch.encoded.front.len },
         };
         if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.encoded.finished_codec) {
             self.compress_batch(pool, request, &mut sealed, compression, &fields)?;
@@ -266,7 +271,7 @@ impl<'m> ProduceDispatcher<'m> {
         let scratch_start = pool.bytes().len() + request.free_scratch.start;
         let region_len = pool.max_batch_len();
         let splice = &mut sealed.splice;
-        let (batch, memory) = pool.with_memory(sealed.batch);
+        let (batch, memory) = pool.batch_and_memory_mut(sealed.batch);
         let (original, rest) = memory.split_at_mut_checked(splice.len).unwrap_or_default();
 
         // A large record has room for the copy in its own memory, before its ID.
@@ -279,7 +284,7 @@ impl<'m> ProduceDispatcher<'m> {
             return ControlFlow::Continue(());
         }
 
-        let room = self.scratch.get_mut(request.free_scratch.clone()).unwrap_or_default();
+        let room = self.compression_scratch.get_mut(request.free_scratch.clone()).unwrap_or_default();
         if let Some(len) = write_compressed_copy(compression, &batch.encoded, fields, original, room) {
             splice.start = scratch_start;
             splice.len = len;
@@ -327,7 +332,7 @@ impl<'m> ProduceDispatcher<'m> {
     ) -> Option<SentRequest> {
         let metadata = &brokers.topics;
         let config = accumulator.config();
-        let payload = SplicedRecords { bytes: [accumulator.pool.bytes(), self.scratch], splices: &[] };
+        let payload = SplicedRecords { bytes: [accumulator.pool.bytes(), self.compression_scratch], splices: &[] };
         let mut partitions = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
         for sealed in batches {
             let index = metadata[sealed.partition].index;
@@ -351,14 +356,14 @@ impl<'m> ProduceDispatcher<'m> {
         let ProducePayload { splices, batches: slots, .. } = &mut self.payloads[sender.socket];
         for (index, (splice, slot)) in splices.iter_mut().zip(slots).enumerate() {
             let sealed = batches.get(index);
-            *splice = sealed.map_or(Splice::EMPTY, |sealed| sealed.splice);
+            *splice = sealed.map_or(RecordsSplice::EMPTY, |sealed| sealed.splice);
             *slot = sealed.map(|sealed| sealed.batch);
         }
         // The broker should time out before the client, so that the other partitions of the request get their results.
         let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
         let len = batches.iter().map(|sealed| accumulator.pool[sealed.batch].encoded.front.len).sum();
-        let extra_time_ms = accumulator.window.extra_time_ms(len);
+        let extra_time_ms = accumulator.window.extra_timeout_ms(len);
         sender.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
@@ -392,12 +397,12 @@ impl ProduceRequestBuilder {
         brokers: &Brokers<'_>,
         accumulator: &RecordAccumulator<'_>,
         slot: PartitionSlot,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) -> Option<BatchSlot> {
         let pool = &accumulator.pool;
         let sequencer = &accumulator.sequencers[slot];
         let has_other_leader = brokers.topics.partition(slot)?.leader != self.leader.node;
-        let is_backing_off = sequencer.backoff.until() > brokers.context.now();
+        let is_backing_off = sequencer.backoff.ends_at() > brokers.context.now();
         if has_other_leader || is_backing_off || sequencer.socket_in_use(pool).is_some_and(|used| used != self.socket) {
             return None;
         }

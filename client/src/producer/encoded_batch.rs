@@ -32,7 +32,7 @@ pub(super) struct BatchFront {
 impl BatchFront {
     const EMPTY: Self = BatchFront { len: HEADER_LEN, count: 0, max_timestamp: -1 };
 
-    fn add(&mut self, end: usize, timestamp: i64) {
+    fn add_record(&mut self, end: usize, timestamp: i64) {
         *self = BatchFront { len: end, count: self.count + 1, max_timestamp: self.max_timestamp.max(timestamp) };
     }
 }
@@ -60,7 +60,7 @@ pub(super) struct EncodedBatch {
     /// The records that are sent and get an outcome together. That is all of them, unless the batch is too large.
     pub front: BatchFront,
     /// The number of records after the front.
-    pub held_back: usize,
+    pub held_back_count: usize,
     /// The codec of a *finished* batch, which is one that the application has encoded. Such a batch has one ID for all records,
     /// and its records are never read.
     pub finished_codec: Option<Codec>,
@@ -91,15 +91,15 @@ impl BatchedRecord {
 }
 
 /// Iterates over the records of a batch, and rebuilds the batch in the same memory from the records that the caller keeps.
-pub(super) struct RecordFilter {
+pub(super) struct InPlaceRecordFilter {
     kept: EncodedBatch,
     position: usize,
     indices: Range<usize>,
 }
 
-impl RecordFilter {
+impl InPlaceRecordFilter {
     pub fn new(batch: &EncodedBatch) -> Self {
-        RecordFilter {
+        InPlaceRecordFilter {
             kept: EncodedBatch::new(batch.base_timestamp),
             position: HEADER_LEN,
             indices: 0..batch.record_count(),
@@ -109,7 +109,7 @@ impl RecordFilter {
     #[inline(never)]
     pub fn next(&mut self, memory: &[u8]) -> Option<BatchedRecord> {
         let id = record_id(memory, self.indices.next()?);
-        let (timestamp, content) = self.kept.read(memory, self.position);
+        let (timestamp, content) = self.kept.read_record_at(memory, self.position);
         self.position = content.end;
         Some(BatchedRecord { info: RecordInfo { id, timestamp, content_len: content.len() }, content })
     }
@@ -122,26 +122,26 @@ impl RecordFilter {
     /// Keeps the record that `next` has just returned.
     pub fn keep(&mut self, memory: &mut [u8], entry: &BatchedRecord) {
         // The offset delta can only shrink, so the record's new start does not overwrite its content.
-        self.kept.push(memory, usize::MAX, &entry.info);
+        self.kept.push_record(memory, usize::MAX, &entry.info);
         copy_within(memory, entry.content.clone(), self.kept.front.len.wrapping_sub(entry.info.content_len));
     }
 
-    pub fn finish(self) -> EncodedBatch {
+    pub fn into_kept_batch(self) -> EncodedBatch {
         self.kept
     }
 }
 
 impl EncodedBatch {
     pub const fn new(base_timestamp: i64) -> Self {
-        EncodedBatch { front: BatchFront::EMPTY, held_back: 0, finished_codec: None, base_timestamp }
+        EncodedBatch { front: BatchFront::EMPTY, held_back_count: 0, finished_codec: None, base_timestamp }
     }
 
-    /// Describes a finished batch. [`copy_finished`] writes its memory.
+    /// Describes a finished batch. [`copy_finished_batch`] writes its memory.
     pub fn from_finished(batch: &RecordBatch<'_>, count: usize) -> Self {
         let front = BatchFront { len: batch.size(), count, max_timestamp: batch.max_timestamp() };
         EncodedBatch {
             front,
-            held_back: 0,
+            held_back_count: 0,
             finished_codec: Some(batch.codec()),
             base_timestamp: batch.base_timestamp(),
         }
@@ -149,36 +149,36 @@ impl EncodedBatch {
 
     /// The number of records, including those that are held back.
     pub fn record_count(&self) -> usize {
-        self.front.count + self.held_back
+        self.front.count + self.held_back_count
     }
 
     /// The bytes of the header, the records and their IDs. No record may be held back.
     pub fn memory_len(&self) -> usize {
-        debug_assert!(self.held_back == 0 && self.finished_codec.is_none());
+        debug_assert!(self.held_back_count == 0 && self.finished_codec.is_none());
         self.front.len + self.front.count * ID_LEN
     }
 
     /// Like `memory_len`, with one more record.
-    pub fn memory_len_with(&self, record: &RecordInfo) -> usize {
-        let prefix_len = self.prefix(record).and_then(|prefix| prefix.write(&mut [0; MAX_PREFIX_LEN]));
+    pub fn memory_len_with_record(&self, record: &RecordInfo) -> usize {
+        let prefix_len = self.next_record_prefix(record).and_then(|prefix| prefix.write(&mut [0; MAX_PREFIX_LEN]));
         (self.memory_len() + ID_LEN).saturating_add(prefix_len.unwrap_or(usize::MAX)).saturating_add(record.content_len)
     }
 
     /// The memory that the batch needs with one more record. Returns `None` if that exceeds `max_len`, or if the batch's size on
     /// the wire, which leaves out the IDs, would exceed `limit`.
-    pub fn memory_len_within(&self, record: &RecordInfo, max_len: usize, limit: usize) -> Option<usize> {
-        let len = self.memory_len_with(record);
+    pub fn memory_len_if_record_fits(&self, record: &RecordInfo, max_len: usize, limit: usize) -> Option<usize> {
+        let len = self.memory_len_with_record(record);
         let wire_len = len - (self.front.count + 1) * ID_LEN;
         (len <= max_len && wire_len <= limit).then_some(len)
     }
 
     /// Moves the IDs to the new end of the batch's memory, whose length changes from `from_len` to `to_len`.
-    pub fn move_ids(&self, memory: &mut [u8], from_len: usize, to_len: usize) {
+    pub fn move_record_ids(&self, memory: &mut [u8], from_len: usize, to_len: usize) {
         let len = self.front.count * ID_LEN;
         copy_within(memory, from_len.wrapping_sub(len)..from_len, to_len.wrapping_sub(len));
     }
 
-    fn prefix(&self, record: &RecordInfo) -> Option<RecordPrefix> {
+    fn next_record_prefix(&self, record: &RecordInfo) -> Option<RecordPrefix> {
         let timestamp_delta = record.timestamp.wrapping_sub(self.base_timestamp);
         let content_len = record.content_len;
         Some(RecordPrefix { timestamp_delta, offset_delta: self.front.count.try_into().ok()?, content_len })
@@ -191,41 +191,41 @@ impl EncodedBatch {
     /// Adds a record if it fits into `memory` and the batch stays within `limit` bytes. Returns the bytes into which the caller
     /// has to write the record's content.
     #[cfg_attr(target_os = "none", inline(never))]
-    pub fn push<'b>(&mut self, memory: &'b mut [u8], limit: usize, record: &RecordInfo) -> Option<&'b mut [u8]> {
+    pub fn push_record<'b>(&mut self, memory: &'b mut [u8], limit: usize, record: &RecordInfo) -> Option<&'b mut [u8]> {
         let BatchFront { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
-        let start = len + self.prefix(record)?.write(memory.get_mut(len..limit)?)?;
+        let start = len + self.next_record_prefix(record)?.write(memory.get_mut(len..limit)?)?;
         let end = start.checked_add(record.content_len).filter(|end| *end <= limit)?;
         set_record_id(memory, count, record.id);
-        self.front.add(end, record.timestamp);
+        self.front.add_record(end, record.timestamp);
         memory.get_mut(start..end)
     }
 
     /// Holds back the records beyond `limit`, but never the first.
-    pub fn shorten(&mut self, memory: &[u8], limit: usize) {
+    pub fn shorten_front(&mut self, memory: &[u8], limit: usize) {
         if self.front.len <= limit || !self.can_split() {
             return;
         }
-        self.held_back += self.front.count;
+        self.held_back_count += self.front.count;
         self.front = BatchFront::EMPTY;
         self.extend_front(memory, limit);
     }
 
     /// Moves held-back records to the front while it stays within `limit`. An empty front always gets one.
     pub fn extend_front(&mut self, memory: &[u8], limit: usize) {
-        while self.held_back > 0 {
-            let (timestamp, content) = self.read(memory, self.front.len);
+        while self.held_back_count > 0 {
+            let (timestamp, content) = self.read_record_at(memory, self.front.len);
             if self.front.count > 0 && content.end > limit {
                 break;
             }
-            self.front.add(content.end, timestamp);
-            self.held_back -= 1;
+            self.front.add_record(content.end, timestamp);
+            self.held_back_count -= 1;
         }
     }
 
     /// Drops the front, and moves the held-back records into its place.
     pub fn drop_front(&mut self, memory: &mut [u8]) {
-        let mut filter = RecordFilter::new(self);
+        let mut filter = InPlaceRecordFilter::new(self);
         let mut to_drop = self.front.count;
         while let Some(entry) = filter.next(memory) {
             if to_drop > 0 {
@@ -234,15 +234,15 @@ impl EncodedBatch {
                 filter.keep(memory, &entry);
             }
         }
-        *self = filter.finish();
+        *self = filter.into_kept_batch();
     }
 
     pub fn first_key<'b>(&self, memory: &'b [u8]) -> Option<&'b [u8]> {
-        RecordFilter::new(self).next(memory)?.key(memory)
+        InPlaceRecordFilter::new(self).next(memory)?.key(memory)
     }
 
     /// The timestamp of the record that starts at `position`, and where its content lies.
-    fn read(&self, memory: &[u8], position: usize) -> (i64, Range<usize>) {
+    fn read_record_at(&self, memory: &[u8], position: usize) -> (i64, Range<usize>) {
         let (prefix, len) = memory.get(position..).and_then(RecordPrefix::read).unwrap_or_default();
         (self.base_timestamp.wrapping_add(prefix.timestamp_delta), position + len..position + len + prefix.content_len)
     }
@@ -264,7 +264,7 @@ impl EncodedBatch {
 }
 
 /// Writes the memory of a finished batch.
-pub(super) fn copy_finished(batch: &RecordBatch<'_>, id: u32, memory: &mut [u8]) {
+pub(super) fn copy_finished_batch(batch: &RecordBatch<'_>, id: u32, memory: &mut [u8]) {
     crate::bytes::copy(memory, batch.as_bytes());
     set_record_id(memory, 0, id);
 }
@@ -315,8 +315,8 @@ mod tests {
         let mut memory = vec![0; 30_000];
         for (record, NewRecord { timestamp, .. }) in records {
             let info = RecordInfo { id: record.id, timestamp: *timestamp, content_len: record.content_len() };
-            let expected = batch.memory_len_with(&info);
-            record.write_content(&mut SliceWriter::new(batch.push(&mut memory, usize::MAX, &info).unwrap()));
+            let expected = batch.memory_len_with_record(&info);
+            record.write_content(&mut SliceWriter::new(batch.push_record(&mut memory, usize::MAX, &info).unwrap()));
             assert_eq!(batch.memory_len(), expected);
         }
         (batch, memory)
@@ -354,19 +354,19 @@ mod tests {
         for limit in (0..14_000).step_by(777) {
             let mut records = records(&[]);
             let (mut batch, mut memory) = build(&records);
-            batch.shorten(&memory, limit);
+            batch.shorten_front(&memory, limit);
             let BatchFront { len, count, .. } = batch.front;
             assert!(len <= limit || count == 1);
             assert_front(&batch, &mut memory, &records[..count]);
 
             batch.drop_front(&mut memory);
-            let mut filter = RecordFilter::new(&batch);
+            let mut filter = InPlaceRecordFilter::new(&batch);
             while let Some(entry) = filter.next(&memory) {
                 if entry.info.id % 4 != 0 {
                     filter.keep(&mut memory, &entry);
                 }
             }
-            batch = filter.finish();
+            batch = filter.into_kept_batch();
             records.retain(|(record, _)| record.id as usize >= count && record.id % 4 != 0);
             assert_front(&batch, &mut memory, &records);
         }
@@ -376,7 +376,7 @@ mod tests {
     fn the_overhead_covers_any_single_record() {
         for len in [0, 60, 61, 8188, 8189, 1 << 20, 1 << 27] {
             assert!(
-                EncodedBatch::new(5).memory_len_with(&RecordInfo { id: 0, timestamp: 5, content_len: len })
+                EncodedBatch::new(5).memory_len_with_record(&RecordInfo { id: 0, timestamp: 5, content_len: len })
                     <= len + SINGLE_RECORD_OVERHEAD
             );
         }

@@ -3,13 +3,13 @@
 use super::accumulator::RecordAccumulator;
 use super::config::ProducerConfig;
 use super::dispatch::{ProduceDispatcher, ProducePayload};
-use super::partitioner::{Partitioner, TopicPartitioning};
+use super::partitioner::{Partitioner, TopicPartitionerState};
 use super::pool::{BatchPool, BatchRow, VACANT_BATCH_ROW};
 use super::ready::ReadyPartitions;
 use super::ready_queues::{ReadyQueues, ReadyQueuesStorage};
 use super::response::{PartialProduceResponse, ProduceResponseReader};
 use super::sequencer::Sequencer;
-use crate::bytes::take;
+use crate::bytes::split_off_front;
 use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
 use crate::platform::HostOnly;
@@ -24,7 +24,7 @@ use crate::{
 const MIN_BLOCK_LEN: usize = 96;
 
 /// A batch takes at most this fraction of the memory, so that others can be filled while it is in flight.
-const BATCH_DIVISOR: usize = 4;
+const MAX_BATCH_LEN_DIVISOR: usize = 4;
 
 /// On the heap, the most bytes for the compressed batches of one request.
 #[cfg(feature = "alloc")]
@@ -73,7 +73,7 @@ pub struct Memory<
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     batches: TableStorage<BatchRow, BATCHES>,
     sequencers: TableStorage<Sequencer, PARTITIONS>,
-    topics: TableStorage<TopicPartitioning, TOPICS>,
+    topics: TableStorage<TopicPartitionerState, TOPICS>,
     payloads: TableStorage<ProducePayload, SOCKETS>,
     host: HostOnly<ProducerHostStorage<SOCKETS, PARTITIONS>>,
 }
@@ -97,7 +97,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cluster: cluster::Memory::new(bytes),
             batches: TableStorage::filled(VACANT_BATCH_ROW),
             sequencers: TableStorage::filled(Sequencer::NEW),
-            topics: TableStorage::filled(TopicPartitioning::NEW),
+            topics: TableStorage::filled(TopicPartitionerState::NEW),
             payloads: TableStorage::from_fn(|| ProducePayload::EMPTY),
             host: HostOnly::new(|| ProducerHostStorage {
                 ready_queues: ReadyQueuesStorage::new(),
@@ -127,7 +127,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
         // Every batch is longer than its header, so `len` bytes can never hold more batches than this.
         memory.batches.reserve(len / kafka_view::records::HEADER_LEN, || VACANT_BATCH_ROW);
         memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
-        memory.topics.reserve(limits::TOPICS, || TopicPartitioning::NEW);
+        memory.topics.reserve(limits::TOPICS, || TopicPartitionerState::NEW);
         memory.payloads.reserve(limits::SOCKETS, || ProducePayload::EMPTY);
         if let Some(host) = memory.host.get_mut() {
             host.ready_queues.reserve();
@@ -157,23 +157,24 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
 {
     /// Lets the client use the sockets of its network. The network must have at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.cluster.offer_sockets(sockets)
+        self.cluster.set_network_socket_count(sockets)
     }
 
     /// Divides the memory among the parts of a producer, and returns them with `spare_len` bytes for its owner.
-    pub(super) fn divide(
+    pub(super) fn divide_into_parts(
         &'m mut self,
         config: &'m ProducerConfig<'m>,
         spare_len: usize,
         entropy: [u8; 32],
     ) -> Result<(ProducerParts<'m>, &'m mut [u8]), Error> {
-        config.check()?;
+        config.validate()?;
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
         let mut bytes = core.bytes;
-        Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN).saturating_add(spare_len))?;
-        let spare = take(&mut bytes, spare_len);
-        core.bytes = take(&mut bytes, config.memory_len(S, Q, 0));
+        Resource::Memory
+            .check_capacity(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN).saturating_add(spare_len))?;
+        let spare = split_off_front(&mut bytes, spare_len);
+        core.bytes = split_off_front(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.block_count(S, Q)).unwrap_or(0);
 
         let mut ready_queues = None;
@@ -189,18 +190,19 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             }
         }
 
-        let mut max_batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
+        let mut max_batch_len = block_len.max(bytes.len() / MAX_BATCH_LEN_DIVISOR);
         let mut scratch: &mut [u8] = &mut [];
         #[cfg(feature = "alloc")]
         if let Some(heap_scratch) = heap_scratch.filter(|_| config.compression.is_some()) {
             max_batch_len = max_batch_len.min(MAX_SCRATCH_LEN);
             let len = max_batch_len * S;
-            *heap_scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
+            *heap_scratch =
+                zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.too_small_error(len))?;
             scratch = heap_scratch;
         }
         if config.compression.is_some() && scratch.is_empty() {
             max_batch_len = block_len;
-            scratch = take(&mut bytes, S * block_len);
+            scratch = split_off_front(&mut bytes, S * block_len);
         }
 
         let pool = BatchPool::new(self.batches.table(invalid_slot)?, bytes, max_batch_len);

@@ -12,7 +12,7 @@ use super::accumulator::{NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::ProduceDispatcher;
 use super::encoded_batch::ProducerFields;
-use super::expiry_clock::ExpiryClock;
+use super::expiry_clock::ProducerExpiryClock;
 use super::memory::{Memory, ProducerParts};
 use super::outcome::Outcome;
 use super::partitioner::{NO_SUCH_PARTITION, Partitioner};
@@ -37,11 +37,11 @@ pub(crate) struct OutboxProducer<'m> {
     /// The latest producer ID and epoch that a round has used, from which the next round's epoch follows.
     sequence_state: SequenceState,
     /// The producer ID and epoch of the sealed batches.
-    sealed_with: ProducerFields,
+    round_producer_fields: ProducerFields,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     has_unknown_leaders: bool,
     /// The bytes of the records that have been added since the producer was last empty.
-    added_len: usize,
+    round_content_len: usize,
 }
 
 /// Which limits apply when a record is added to a batch.
@@ -104,7 +104,7 @@ impl<'m> OutboxProducer<'m> {
         spare_len: usize,
         entropy: [u8; 32],
     ) -> Result<(Self, &'m mut [u8]), Error> {
-        let (parts, spare) = memory.divide(config, spare_len, entropy)?;
+        let (parts, spare) = memory.divide_into_parts(config, spare_len, entropy)?;
         let ProducerParts { mut cluster, partitioner, mut accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_partial_topics();
         accumulator.keep_batches_whole();
@@ -116,9 +116,9 @@ impl<'m> OutboxProducer<'m> {
             cluster,
             responses,
             sequence_state: SequenceState::NEW,
-            sealed_with: ProducerFields::NONE,
+            round_producer_fields: ProducerFields::NONE,
             has_unknown_leaders: false,
-            added_len: 0,
+            round_content_len: 0,
         };
         Ok((producer, spare))
     }
@@ -132,7 +132,7 @@ impl<'m> OutboxProducer<'m> {
     }
 
     pub fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.dispatcher.socket(&mut self.cluster, &mut self.accumulator.pool, index)
+        self.dispatcher.socket_with_payload(&mut self.cluster, &mut self.accumulator.pool, index)
     }
 
     pub fn error_message(&self) -> Option<kafka_view::Str<'_>> {
@@ -158,22 +158,22 @@ impl OutboxProducer<'_> {
             if let Some(request) = self.accumulator.pool[batch].sent_request() {
                 self.cluster.brokers.sockets[request.socket()].connection.close();
             }
-            let failure = self.fail(slot, batch, BatchFailureReason::Withdrawn);
+            let failure = self.free_failed_batch(slot, batch, BatchFailureReason::Withdrawn);
             failed(&failure);
         }
         self.accumulator.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
-    fn fail(&mut self, slot: PartitionSlot, batch: BatchSlot, reason: BatchFailureReason) -> BatchFailure {
+    fn free_failed_batch(&mut self, slot: PartitionSlot, batch: BatchSlot, reason: BatchFailureReason) -> BatchFailure {
         let partition = self.cluster.brokers.topics[slot];
         let record_count = self.accumulator.pool[batch].encoded.record_count();
         let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
-        self.free(slot, batch);
+        self.free_batch(slot, batch);
         BatchFailure { topic: partition.topic, partition: partition.index, record_count, is_in_doubt, reason }
     }
 
-    fn free(&mut self, slot: PartitionSlot, batch: BatchSlot) {
+    fn free_batch(&mut self, slot: PartitionSlot, batch: BatchSlot) {
         let pool = &mut self.accumulator.pool;
         if pool[batch].may_be_stored() {
             self.sequence_state.on_batch_repeated();
@@ -194,10 +194,10 @@ impl OutboxProducer<'_> {
         let brokers = &mut self.cluster.brokers;
         let accumulator = &mut self.accumulator;
         if brokers.has_cluster_changed() {
-            self.producer_ids.discard();
+            self.producer_ids.discard_id();
             self.sequence_state.on_cluster_replaced();
         }
-        let has_new_producer_id = self.producer_ids.receive(brokers);
+        let has_new_producer_id = self.producer_ids.receive_new_id(brokers);
         if has_new_producer_id || brokers.has_new_metadata() {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
@@ -218,11 +218,11 @@ impl OutboxProducer<'_> {
             let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
             let outcome = self.accumulator.pool[batch].outcome();
             // A corrupt table may show another batch's outcome. Freeing this batch would let the outbox drop its records.
-            if self.cluster.brokers.context.is_corrupt() {
+            if self.cluster.brokers.context.are_tables_corrupt() {
                 return Some(Error::Internal);
             }
             if let Some(Outcome::Stored { .. }) = outcome {
-                self.free(slot, batch);
+                self.free_batch(slot, batch);
                 self.cluster.brokers.context.clear_last_error();
                 continue;
             }
@@ -233,11 +233,11 @@ impl OutboxProducer<'_> {
                         self.sequence_state
                             .require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
                     }
-                    let failure = self.fail(slot, batch, reason);
+                    let failure = self.free_failed_batch(slot, batch, reason);
                     failed(&failure);
                     continue;
                 }
-                self.accumulator.sequencers[slot].use_fields(self.sealed_with);
+                self.accumulator.sequencers[slot].set_producer_fields(self.round_producer_fields);
                 self.accumulator.pool[batch].requeue_unchanged();
                 self.accumulator.ready.mark_changed(slot);
             }
@@ -249,9 +249,9 @@ impl OutboxProducer<'_> {
         self.accumulator.check_changed_partitions(
             &mut self.cluster.brokers,
             &mut self.producer_ids,
-            &ExpiryClock::NEVER_EXPIRES,
+            &ProducerExpiryClock::NEVER_EXPIRES,
         );
-        self.fail_oversized(failed);
+        self.fail_oversized_in_doubt(failed);
         cause
     }
 
@@ -261,19 +261,19 @@ impl OutboxProducer<'_> {
         let batch = &self.accumulator.pool[batch];
         match batch.outcome() {
             Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
-            None if batch.encoded.held_back > 0 || sequencer.needs_reset() => sequencer.last_error(),
+            None if batch.encoded.held_back_count > 0 || sequencer.needs_sequence_reset() => sequencer.last_error(),
             _ => None,
         }
     }
 
     /// Frees the batches in doubt that exceed the send window.
-    fn fail_oversized(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
+    fn fail_oversized_in_doubt(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let RecordAccumulator { sequencers, pool, window, ready, .. } = &mut self.accumulator;
             let Some(batch) = sequencers[slot].queue.first() else { continue };
             if pool[batch].is_queued() && pool[batch].needs_probe(window.len()) {
                 ready.request_full_scan();
-                let failure = self.fail(slot, batch, BatchFailureReason::ExceedsWindow);
+                let failure = self.free_failed_batch(slot, batch, BatchFailureReason::ExceedsWindow);
                 failed(&failure);
             }
         }
@@ -309,26 +309,26 @@ impl OutboxProducer<'_> {
 
     /// Whether resending could duplicate records, because a queued batch is in doubt and its broker may have forgotten the
     /// producer.
-    pub fn may_duplicate(&self, now: Time) -> bool {
-        let clock = ExpiryClock::new(self.config(), now);
+    pub fn could_resend_duplicate(&self, now: Time) -> bool {
+        let clock = ProducerExpiryClock::new(self.config(), now);
         self.accumulator
             .pool
             .batches()
-            .any(|batch| batch.is_queued() && batch.is_in_doubt() && clock.has_expired(batch))
+            .any(|batch| batch.is_queued() && batch.is_in_doubt() && clock.is_batch_expired(batch))
     }
 
-    pub fn send_batches(&mut self) {
-        self.dispatcher.send(
+    pub fn send_sealed_batches(&mut self) {
+        self.dispatcher.send_due_batches(
             &mut self.cluster.brokers,
             &mut self.accumulator,
             &mut self.producer_ids,
-            &ExpiryClock::NEVER_EXPIRES,
+            &ProducerExpiryClock::NEVER_EXPIRES,
         );
     }
 
     /// Asks for a producer ID, unless there is one.
     pub fn request_producer_id(&mut self) {
-        self.producer_ids.send(&mut self.cluster.brokers);
+        self.producer_ids.request_id_if_wanted(&mut self.cluster.brokers);
     }
 }
 
@@ -365,9 +365,9 @@ mod tests {
             let config = ProducerConfig::new("broker");
             let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 6, 500)]);
             let (mut producer, _) = OutboxProducer::new(&config, &mut memory, 0, [0; 32]).unwrap();
-            let topic = producer.topic_slot("t").unwrap();
+            let topic = producer.find_or_add_topic("t").unwrap();
             producer.add_record(topic, 0, 0, &[1, 1, 0], BatchSizing::Rebuilt).unwrap();
-            producer.close_batches(None);
+            producer.close_and_number_batches(None);
             let snapshot = producer.accumulator.window.snapshot(0);
             producer.accumulator.pool.for_each(&|batch| {
                 batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), snapshot);

@@ -27,7 +27,7 @@ pub(super) struct OverflowBatch {
 
 impl OverflowBatch {
     /// The batch whose memory starts at `start`, unless the overflow ends there.
-    pub fn read(overflow: &[u8], start: usize) -> Option<Self> {
+    pub fn read_description(overflow: &[u8], start: usize) -> Option<Self> {
         let header = overflow.get(start..)?.get(..HEADER_LEN)?;
         let mut words = [0; DESCRIPTION_WORDS];
         for (word, bytes) in words.iter_mut().zip(header.chunks_exact(size_of::<u64>())) {
@@ -43,8 +43,8 @@ impl OverflowBatch {
 
     /// The newest batch of an overflow.
     pub fn last(overflow: &[u8]) -> Option<Self> {
-        let mut last = Self::read(overflow, 0)?;
-        while let Some(next) = Self::read(overflow, last.range().end) {
+        let mut last = Self::read_description(overflow, 0)?;
+        while let Some(next) = Self::read_description(overflow, last.range().end) {
             last = next;
         }
         Some(last)
@@ -55,7 +55,7 @@ impl OverflowBatch {
     }
 
     /// Stores the description in the overflow, and returns the batch's memory.
-    pub fn write<'o>(&self, overflow: &'o mut [u8]) -> &'o mut [u8] {
+    pub fn write_description<'o>(&self, overflow: &'o mut [u8]) -> &'o mut [u8] {
         let EncodedBatch { front, base_timestamp, .. } = self.encoded;
         let words: [u64; DESCRIPTION_WORDS] = [
             self.len as u64,

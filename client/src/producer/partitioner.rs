@@ -22,7 +22,7 @@ pub(super) const NO_SUCH_PARTITION: Error = Error::Broker(ApiKey::METADATA, Erro
 
 /// Routes records to partitions, and holds the batches that have no partition yet.
 pub(super) struct Partitioner<'m> {
-    topics: Table<'m, TopicSlot, TopicPartitioning>,
+    topics: Table<'m, TopicSlot, TopicPartitionerState>,
     /// Whether any topic may have unassigned batches, or may be an unknown topic that has to be retired.
     may_have_unassigned: bool,
     /// Whether a partition has been evicted together with its sequence numbers, and the `ProducerIdManager` has yet to learn of
@@ -32,14 +32,14 @@ pub(super) struct Partitioner<'m> {
 
 /// The partitioner's state for one topic.
 #[derive(Clone, Copy)]
-pub(super) struct TopicPartitioning {
+pub(super) struct TopicPartitionerState {
     /// The batches that wait for the topic's metadata.
     unassigned: BatchQueue,
     sticky: StickyPartitioner,
 }
 
-impl TopicPartitioning {
-    pub const NEW: Self = TopicPartitioning { unassigned: BatchQueue::EMPTY, sticky: StickyPartitioner::NEW };
+impl TopicPartitionerState {
+    pub const NEW: Self = TopicPartitionerState { unassigned: BatchQueue::EMPTY, sticky: StickyPartitioner::NEW };
 }
 
 /// The topic and partition that a record goes to.
@@ -55,23 +55,23 @@ pub(super) struct RecordDestination {
 }
 
 impl<'m> Partitioner<'m> {
-    pub fn new(topics: Table<'m, TopicSlot, TopicPartitioning>) -> Self {
+    pub fn new(topics: Table<'m, TopicSlot, TopicPartitionerState>) -> Self {
         Partitioner { topics, may_have_unassigned: false, has_evicted_partition: false }
     }
 
     /// The batches that wait for a topic's metadata.
-    pub fn unassigned(&mut self, topic: TopicSlot) -> &mut BatchQueue {
+    pub fn unassigned_queue(&mut self, topic: TopicSlot) -> &mut BatchQueue {
         &mut self.topics[topic].unassigned
     }
 
     /// The topics that may have unassigned batches.
     pub fn topics_with_unassigned(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> + use<> {
-        slots(if self.may_have_unassigned { brokers.topics.len() } else { 0 })
+        slots(if self.may_have_unassigned { brokers.topics.topic_slot_count() } else { 0 })
     }
 
     /// Decides where a record goes. Its topic and partition get slots, if need be by evicting idle topics.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub fn destination(
+    pub fn route_record(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
@@ -82,16 +82,16 @@ impl<'m> Partitioner<'m> {
         if partition.is_some_and(i32::is_negative) {
             return Err(Invalid::Partition.into());
         }
-        let topic = match brokers.topics.add(topic_name, PartitionScope::All) {
+        let topic = match brokers.topics.find_or_add_topic(topic_name, PartitionScope::All) {
             Ok(topic) => topic,
-            Err(_) => brokers.topics.add_evicting(topic_name, &mut self.queues(accumulator))?,
+            Err(_) => brokers.topics.add_topic_evicting_idle(topic_name, &mut self.eviction_view(accumulator))?,
         };
         // The record must not overtake the records that waited for the metadata.
         if brokers.topics.partition_count(topic) > 0 && !self.topics[topic].unassigned.is_empty() {
             return Err(Error::Full);
         }
         let to = self.choose_partition(brokers, accumulator, topic, partition, key);
-        self.resolve_slot(brokers, accumulator, to)
+        self.resolve_partition_slot(brokers, accumulator, to)
     }
 
     /// Chooses the explicit partition, or else the one for the key's hash, or else the sticky one. The result has no slot yet.
@@ -117,7 +117,7 @@ impl<'m> Partitioner<'m> {
 
     /// Adds the slot of the chosen partition, if the metadata lists that partition.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    fn resolve_slot(
+    fn resolve_partition_slot(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
@@ -130,7 +130,7 @@ impl<'m> Partitioner<'m> {
         };
         let slot = match topics.find_partition(to.topic, index) {
             Some(slot) => slot,
-            None => topics.add_partition_evicting(to.topic, index, &mut self.queues(accumulator))?,
+            None => topics.add_partition_evicting_idle(to.topic, index, &mut self.eviction_view(accumulator))?,
         };
         Ok(RecordDestination { slot: Some(slot), ..to })
     }
@@ -147,7 +147,11 @@ impl<'m> Partitioner<'m> {
 
     /// The open batch that a record may join, and the limit for that batch's size.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub fn open_batch(&self, accumulator: &RecordAccumulator<'_>, to: RecordDestination) -> Option<(BatchSlot, usize)> {
+    pub fn find_open_batch(
+        &self,
+        accumulator: &RecordAccumulator<'_>,
+        to: RecordDestination,
+    ) -> Option<(BatchSlot, usize)> {
         let batch = match to.slot {
             Some(slot) => accumulator.sequencers[slot].queue.last()?,
             None => self.joinable_unassigned_batch(&accumulator.pool, to)?,
@@ -159,7 +163,7 @@ impl<'m> Partitioner<'m> {
     /// partitions.
     fn joinable_unassigned_batch(&self, pool: &BatchPool<'_>, to: RecordDestination) -> Option<BatchSlot> {
         let mut joinable = None;
-        for (slot, batch) in pool.iter(self.topics[to.topic].unassigned.first()) {
+        for (slot, batch) in pool.iter_queue_from(self.topics[to.topic].unassigned.first()) {
             if batch.partition() == to.partition {
                 joinable = Some(slot);
             } else if batch.partition().is_none() || to.partition.is_none() {
@@ -172,7 +176,7 @@ impl<'m> Partitioner<'m> {
     /// Returns a batch with room for a record: the open batch, which grows if need be, or else a new one. The room may be in
     /// the batch's overflow, unless the record comes from an unassigned batch.
     #[inline(never)]
-    pub fn make_room(
+    pub fn make_room_for_record(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
@@ -181,8 +185,8 @@ impl<'m> Partitioner<'m> {
         append: &AppendContext,
     ) -> Result<BatchSlot, Error> {
         loop {
-            if let Some((batch, limit)) = self.open_batch(accumulator, to) {
-                let has_room = accumulator.grow_or_close(brokers, to.slot, batch, limit, record, append)?;
+            if let Some((batch, limit)) = self.find_open_batch(accumulator, to) {
+                let has_room = accumulator.grow_or_close_batch(brokers, to.slot, batch, limit, record, append)?;
                 if has_room {
                     return Ok(batch);
                 }
@@ -219,17 +223,17 @@ impl<'m> Partitioner<'m> {
         brokers.topics.mark_used(to.topic, append.now);
         let mut batch = ProducerBatch::new(encoded, append.now);
         batch.set_partition(to.partition);
-        if let Some(source) = append.source {
-            batch.continue_from(&accumulator.pool[source]);
+        if let Some(source) = append.source_batch {
+            batch.inherit_timeout_and_flush(&accumulator.pool[source]);
         }
         let len = accumulator.size_new_batch(&mut batch, len);
-        let slot = accumulator.allocate(brokers, to.slot, &batch, len, append)?;
+        let slot = accumulator.allocate_batch(brokers, to.slot, &batch, len, append)?;
         match to.slot {
-            Some(partition) => accumulator.enqueue(partition, slot),
+            Some(partition) => accumulator.enqueue_batch(partition, slot),
             None => {
                 brokers.request_metadata_refresh();
                 self.may_have_unassigned = true;
-                accumulator.pool.push(self.unassigned(to.topic), slot);
+                accumulator.pool.push(self.unassigned_queue(to.topic), slot);
                 accumulator.request_step_by(batch.queued_at());
             }
         }
@@ -240,14 +244,17 @@ impl<'m> Partitioner<'m> {
 /// Evicting idle topics.
 impl<'m> Partitioner<'m> {
     /// The view of the producer's queues that the topic cache needs to find idle topics and to evict them.
-    pub fn queues<'a, 'p>(&'a mut self, accumulator: &'a mut RecordAccumulator<'p>) -> ProducerQueues<'a, 'm, 'p> {
-        ProducerQueues { partitioner: self, accumulator }
+    pub fn eviction_view<'a, 'p>(
+        &'a mut self,
+        accumulator: &'a mut RecordAccumulator<'p>,
+    ) -> ProducerEvictionView<'a, 'm, 'p> {
+        ProducerEvictionView { partitioner: self, accumulator }
     }
 
     /// Forgets the topics that have had no batch for a while. Call it before a step asks for metadata.
     pub fn forget_idle_topics(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, now: u64) {
         let max_idle_ms = brokers.context.config().topic_idle_ms();
-        brokers.topics.evict_idle_topics(now, max_idle_ms, &mut self.queues(accumulator));
+        brokers.topics.evict_idle_topics(now, max_idle_ms, &mut self.eviction_view(accumulator));
     }
 
     /// After an eviction, makes new partitions start in an unused epoch, so that an evicted partition that comes back does not
@@ -261,12 +268,12 @@ impl<'m> Partitioner<'m> {
 }
 
 /// The batch queues of all topics and partitions, which decide whether a topic is idle.
-pub(super) struct ProducerQueues<'a, 'm, 'p> {
+pub(super) struct ProducerEvictionView<'a, 'm, 'p> {
     partitioner: &'a mut Partitioner<'m>,
     accumulator: &'a mut RecordAccumulator<'p>,
 }
 
-impl ClientTopicState for ProducerQueues<'_, '_, '_> {
+impl ClientTopicState for ProducerEvictionView<'_, '_, '_> {
     fn is_idle(&self, topics: &TopicCache<'_>, topic: TopicSlot) -> bool {
         self.partitioner.topics[topic].unassigned.is_empty()
             && topics.partitions_of(topic).all(|(slot, _)| self.accumulator.sequencers[slot].queue.is_empty())

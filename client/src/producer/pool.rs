@@ -3,7 +3,7 @@
 //! An open batch grows with some *slack*, so that it seldom has to move. It gives the slack back when it closes, or when memory
 //! runs out.
 
-use super::arena::{AVOIDS_MOVES, Arena, Compaction, RegionRow};
+use super::arena::{AVOIDS_MOVING_BATCHES, Arena, Compaction, RegionRow};
 use super::encoded_batch::{EncodedBatch, RecordInfo};
 use super::overflow::OverflowBatch;
 use super::producer_batch::ProducerBatch;
@@ -84,7 +84,7 @@ impl<'m> BatchPool<'m> {
 
     /// The number of batches.
     pub fn len(&self) -> usize {
-        self.arena.count()
+        self.arena.region_count()
     }
 
     /// The maximum number of batches.
@@ -100,11 +100,11 @@ impl<'m> BatchPool<'m> {
     /// The most memory for any batch, even one with a single large record. One fair share always stays free, so that the limit is
     /// the same before and after the topic's metadata has arrived.
     pub fn max_allocation_len(&self) -> usize {
-        self.bytes().len() - self.fair_share()
+        self.bytes().len() - self.fair_share_len()
     }
 
     /// The bytes per batch when all slots are in use.
-    fn fair_share(&self) -> usize {
+    fn fair_share_len(&self) -> usize {
         self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
     }
 
@@ -115,14 +115,14 @@ impl<'m> BatchPool<'m> {
             return 0;
         }
         let len = self.bytes().len();
-        let share = self.fair_share();
+        let share = self.fair_share_len();
         reserved_batches.saturating_mul(share).min(len / 4).max(share).max(len / 8)
     }
 
     /// The size up to which a partition's only batch may grow into the reserved memory. It is half a fair share, so that the
     /// largest reserve holds such a batch for half of the pool's slots, but at least 1/64 of the pool.
     pub fn guaranteed_batch_len(&self) -> usize {
-        (self.fair_share() / 2).max(self.bytes().len() / 64)
+        (self.fair_share_len() / 2).max(self.bytes().len() / 64)
     }
 
     /// A number that changes whenever a batch leaves a queue.
@@ -141,21 +141,21 @@ impl<'m> BatchPool<'m> {
     }
 
     /// Where a batch lies in the pool's [bytes](Self::bytes). The range is valid until the next allocation.
-    pub fn range(&self, slot: BatchSlot) -> Range<usize> {
+    pub fn byte_range(&self, slot: BatchSlot) -> Range<usize> {
         self.arena.range(slot)
     }
 
     /// Returns whether closed batches have moved since the last call.
-    pub fn take_has_moved(&mut self) -> bool {
-        self.arena.take_has_moved()
+    pub fn take_moved_flag(&mut self) -> bool {
+        self.arena.take_moved_flag()
     }
 
     pub fn memory(&self, slot: BatchSlot) -> &[u8] {
-        self.bytes().get(self.range(slot)).unwrap_or_default()
+        self.bytes().get(self.byte_range(slot)).unwrap_or_default()
     }
 
-    pub fn with_memory(&mut self, slot: BatchSlot) -> (&mut ProducerBatch, &mut [u8]) {
-        self.arena.with_bytes(slot)
+    pub fn batch_and_memory_mut(&mut self, slot: BatchSlot) -> (&mut ProducerBatch, &mut [u8]) {
+        self.arena.value_and_bytes_mut(slot)
     }
 
     // Allocating and freeing
@@ -164,7 +164,7 @@ impl<'m> BatchPool<'m> {
     pub fn check_can_ever_fit(&self, len: usize) -> Result<(), Error> {
         if len > self.max_allocation_len() {
             let capacity = self.capacity();
-            return Err(Resource::Batches.needs(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
+            return Err(Resource::Batches.too_small_error(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
         }
         Ok(())
     }
@@ -180,7 +180,7 @@ impl<'m> BatchPool<'m> {
         if self.len() + policy.reserved_batches >= self.capacity() {
             return Err(Error::Full);
         }
-        self.check_available(len, policy)?;
+        self.check_free_bytes(len, policy)?;
         let slot = self.arena.insert(len, policy.compaction).ok_or(Error::Full)?;
         self[slot] = *batch;
         self.has_lingering = true;
@@ -188,7 +188,7 @@ impl<'m> BatchPool<'m> {
     }
 
     /// Grows an open batch to the `len` bytes that it needs with one more record, and adds slack up to `max_len`.
-    pub fn grow(
+    pub fn grow_batch(
         &mut self,
         slot: BatchSlot,
         record: &RecordInfo,
@@ -196,18 +196,18 @@ impl<'m> BatchPool<'m> {
         max_len: usize,
         policy: AllocationPolicy,
     ) -> Result<(), Error> {
-        if len <= self.range(slot).len() {
+        if len <= self.byte_range(slot).len() {
             return Ok(());
         }
-        if AVOIDS_MOVES {
-            // Otherwise `check_available` might shrink the batch after `old_len` is read.
-            self.shrink(slot, 0);
+        if AVOIDS_MOVING_BATCHES {
+            // Otherwise `check_free_bytes` might shrink the batch after `old_len` is read.
+            self.trim_slack(slot, 0);
         }
-        let old_len = self.range(slot).len();
-        let left = self.check_available(len - old_len, policy)?;
+        let old_len = self.byte_range(slot).len();
+        let left = self.check_free_bytes(len - old_len, policy)?;
         // On a host, a batch gets its share of the free bytes as slack, so that it seldom moves. Otherwise it gets only the
         // fraction that it may always keep.
-        let generous_slack = if AVOIDS_MOVES { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
+        let generous_slack = if AVOIDS_MOVING_BATCHES { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
         let wanted_slack = generous_slack.min(len).max(len / SLACK_DIVISOR);
         let possible_slack = wanted_slack.min(left).min(max_len.saturating_sub(len));
         // Slack is useless unless another record like this one fits into it.
@@ -215,17 +215,17 @@ impl<'m> BatchPool<'m> {
         if !self.arena.grow(slot, len, len + slack, policy.compaction) {
             return Err(Error::Full);
         }
-        self.has_slack |= AVOIDS_MOVES && slack > len / SLACK_DIVISOR;
-        let (batch, memory) = self.with_memory(slot);
-        batch.encoded.move_ids(memory, old_len, memory.len());
+        self.has_slack |= AVOIDS_MOVING_BATCHES && slack > len / SLACK_DIVISOR;
+        let (batch, memory) = self.batch_and_memory_mut(slot);
+        batch.encoded.move_record_ids(memory, old_len, memory.len());
         Ok(())
     }
 
     /// Checks that `len` bytes are free beyond the policy's reserve, and returns how many more are. If bytes are short, it may
     /// first reclaim the slack of open batches.
-    fn check_available(&mut self, len: usize, policy: AllocationPolicy) -> Result<usize, Error> {
+    fn check_free_bytes(&mut self, len: usize, policy: AllocationPolicy) -> Result<usize, Error> {
         let needed = len + self.reserved_len(policy.reserved_batches);
-        if AVOIDS_MOVES && self.arena.free_len() < needed && policy.compaction == Compaction::Allow {
+        if AVOIDS_MOVING_BATCHES && self.arena.free_len() < needed && policy.compaction == Compaction::Allow {
             self.reclaim_slack();
         }
         self.arena.free_len().checked_sub(needed).ok_or(Error::Full)
@@ -237,28 +237,28 @@ impl<'m> BatchPool<'m> {
             return;
         }
         self.has_slack = false;
-        let mut next = self.arena.after(None);
+        let mut next = self.arena.next_region(None);
         while let Some(slot) = next {
             if self[slot].is_open() {
                 let front = self[slot].encoded.front;
-                self.shrink(slot, if front.count < SLACK_DIVISOR { 0 } else { front.len / SLACK_DIVISOR });
+                self.trim_slack(slot, if front.count < SLACK_DIVISOR { 0 } else { front.len / SLACK_DIVISOR });
             }
-            next = self.arena.after(next);
+            next = self.arena.next_region(next);
         }
     }
 
     /// Shrinks an unsent batch's memory to what its records need, plus at most `slack` bytes.
-    pub fn shrink(&mut self, slot: BatchSlot, slack: usize) {
-        let (batch, memory) = self.with_memory(slot);
+    pub fn trim_slack(&mut self, slot: BatchSlot, slack: usize) {
+        let (batch, memory) = self.batch_and_memory_mut(slot);
         let len = memory.len().min(batch.encoded.memory_len() + slack);
-        batch.encoded.move_ids(memory, memory.len(), len);
+        batch.encoded.move_record_ids(memory, memory.len(), len);
         self.arena.shrink(slot, len);
     }
 
     /// Makes a queued batch accept no more records, and frees its slack.
     pub fn close(&mut self, slot: BatchSlot) {
         if self[slot].is_open() {
-            self.shrink(slot, 0);
+            self.trim_slack(slot, 0);
         }
         self[slot].close();
     }
@@ -269,7 +269,7 @@ impl<'m> BatchPool<'m> {
     }
 
     pub fn free(&mut self, slot: BatchSlot) {
-        debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
+        debug_assert!(self.next_in_queue(slot).is_none(), "the batch should be in no queue");
         self.arena.remove(slot);
         // An outbox relies on an empty pool accepting the same records as a new one.
         self.has_slack &= !self.is_empty();
@@ -278,7 +278,7 @@ impl<'m> BatchPool<'m> {
     // The batches of all queues
 
     fn slots(&self) -> impl Iterator<Item = BatchSlot> {
-        core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot)))
+        core::iter::successors(self.arena.next_region(None), |slot| self.arena.next_region(Some(*slot)))
     }
 
     pub fn batches(&self) -> impl Iterator<Item = &ProducerBatch> {
@@ -297,34 +297,34 @@ impl<'m> BatchPool<'m> {
 
     pub fn for_each(&mut self, change: &dyn Fn(&mut ProducerBatch)) {
         let mut at = None;
-        while let Some(slot) = self.arena.after(at) {
+        while let Some(slot) = self.arena.next_region(at) {
             change(&mut self[slot]);
             at = Some(slot);
         }
     }
 
     /// Ends all lingering.
-    pub fn flush(&mut self) {
+    pub fn end_lingering(&mut self) {
         if self.has_lingering {
             self.has_lingering = false;
-            self.for_each(&ProducerBatch::flush);
+            self.for_each(&ProducerBatch::end_lingering);
         }
     }
 
     pub fn give_up(&mut self, slot: BatchSlot, error: Error) {
-        let (batch, memory) = self.with_memory(slot);
+        let (batch, memory) = self.batch_and_memory_mut(slot);
         batch.give_up(memory, error);
     }
 
     // Queues
 
     /// The batch after this one in its queue.
-    pub fn next(&self, slot: BatchSlot) -> Option<BatchSlot> {
+    pub fn next_in_queue(&self, slot: BatchSlot) -> Option<BatchSlot> {
         self.arena[slot].next
     }
 
     /// A batch and those after it in its queue.
-    pub fn iter(&self, mut next: Option<BatchSlot>) -> impl Iterator<Item = (BatchSlot, &ProducerBatch)> {
+    pub fn iter_queue_from(&self, mut next: Option<BatchSlot>) -> impl Iterator<Item = (BatchSlot, &ProducerBatch)> {
         core::iter::from_fn(move || {
             let slot = next?;
             let batch = &self[slot];
@@ -358,19 +358,21 @@ impl<'m> BatchPool<'m> {
     pub fn release_first(&mut self, queue: &mut BatchQueue) {
         let BatchQueue { first: Some(first), last: Some(last) } = *queue else { return };
         self.pop(queue);
-        let Some(overflow_batch) = OverflowBatch::read(self.overflow(last), 0) else { return self.free(first) };
+        let Some(overflow_batch) = OverflowBatch::read_description(self.overflow(last), 0) else {
+            return self.free(first);
+        };
         let mut batch = ProducerBatch::new(overflow_batch.encoded, overflow_batch.queued_at);
         batch.set_partition(self[last].partition());
-        batch.flush();
+        batch.end_lingering();
         if self[last].queued_at() > overflow_batch.queued_at {
             // The delivery timeout has been restarted.
-            batch.continue_from(&self[last]);
+            batch.inherit_timeout_and_flush(&self[last]);
         }
         let has_successor = overflow_batch.len < self.overflow(last).len();
         if has_successor || overflow_batch.len > self.max_batch_len {
             batch.close();
         }
-        self.arena.take_tail(first, last, overflow_batch.len);
+        self.arena.turn_tail_into_region(first, last, overflow_batch.len);
         self[first] = batch;
         self.push(queue, first);
     }
@@ -414,7 +416,7 @@ impl BatchPool<'_> {
             return Ok(());
         }
         self.check_can_ever_fit(len)?;
-        let left = self.check_available(len - old_len, policy)?;
+        let left = self.check_free_bytes(len - old_len, policy)?;
         let slack = (len / SLACK_DIVISOR).min(left).min(self.max_batch_len.saturating_sub(len));
         let end = overflow_batch.start + len;
         if !self.arena.grow_tail(slot, end, end + slack, policy.compaction) {
@@ -422,20 +424,20 @@ impl BatchPool<'_> {
         }
         let overflow = self.overflow_mut(slot);
         overflow_batch.len = overflow.len() - overflow_batch.start;
-        overflow_batch.encoded.move_ids(overflow_batch.write(overflow), old_len, overflow_batch.len);
+        overflow_batch.encoded.move_record_ids(overflow_batch.write_description(overflow), old_len, overflow_batch.len);
         Ok(())
     }
 
     /// Adds a record to the last overflow batch of `slot`, or else to the batch itself. Returns the place for its content.
     pub fn push_record(&mut self, slot: BatchSlot, record: &RecordInfo) -> Option<&mut [u8]> {
         let Some(mut overflow_batch) = self.last_overflow_batch(slot) else {
-            let (batch, memory) = self.with_memory(slot);
-            return batch.encoded.push(memory, usize::MAX, record);
+            let (batch, memory) = self.batch_and_memory_mut(slot);
+            return batch.encoded.push_record(memory, usize::MAX, record);
         };
         let overflow = self.overflow_mut(slot);
-        overflow_batch.encoded.push(overflow.get_mut(overflow_batch.range())?, usize::MAX, record)?;
+        overflow_batch.encoded.push_record(overflow.get_mut(overflow_batch.range())?, usize::MAX, record)?;
         let end = overflow_batch.encoded.front.len;
-        overflow_batch.write(overflow).get_mut(end - record.content_len..end)
+        overflow_batch.write_description(overflow).get_mut(end - record.content_len..end)
     }
 }
 
@@ -469,15 +471,15 @@ mod tests {
     /// Adds a record of 100 bytes whose ID is its place in the batch.
     fn add(pool: &mut BatchPool<'_>, slot: BatchSlot) -> Result<(), Error> {
         let record = RecordInfo { id: pool[slot].encoded.front.count as u32, timestamp: 0, content_len: 100 };
-        pool.grow(
+        pool.grow_batch(
             slot,
             &record,
-            pool[slot].encoded.memory_len_with(&record),
+            pool[slot].encoded.memory_len_with_record(&record),
             usize::MAX,
             AllocationPolicy::UNRESTRICTED,
         )?;
-        let (batch, memory) = pool.with_memory(slot);
-        batch.encoded.push(memory, usize::MAX, &record).unwrap().fill(record.id as u8);
+        let (batch, memory) = pool.batch_and_memory_mut(slot);
+        batch.encoded.push_record(memory, usize::MAX, &record).unwrap().fill(record.id as u8);
         Ok(())
     }
 
@@ -485,7 +487,10 @@ mod tests {
     fn a_batch_never_gets_all_and_leaves_the_reserve() {
         with_pool(|pool| {
             let with_reserve = AllocationPolicy { reserved_batches: 1, ..AllocationPolicy::UNRESTRICTED };
-            assert_eq!(pool.allocate(&BATCH, 3001, AllocationPolicy::UNRESTRICTED), Err(Resource::Batches.needs(4004)));
+            assert_eq!(
+                pool.allocate(&BATCH, 3001, AllocationPolicy::UNRESTRICTED),
+                Err(Resource::Batches.too_small_error(4004))
+            );
             pool.allocate(&BATCH, 2900, with_reserve).unwrap();
             assert_eq!(pool.allocate(&BATCH, 101, with_reserve), Err(Error::Full));
             assert!(
@@ -504,7 +509,7 @@ mod tests {
             assert!(added >= 31, "{added}");
             for slot in slots {
                 pool.close(slot);
-                assert_eq!(pool.range(slot).len(), pool[slot].encoded.memory_len());
+                assert_eq!(pool.byte_range(slot).len(), pool[slot].encoded.memory_len());
                 assert!(
                     (0..pool[slot].encoded.front.count)
                         .all(|index| record_id(pool.memory(slot), index) == index as u32)
@@ -521,7 +526,7 @@ mod tests {
             for slot in slots.iter() {
                 pool.push(&mut queue, *slot);
             }
-            assert!(pool.iter(queue.first()).map(|(slot, _)| slot).eq(slots));
+            assert!(pool.iter_queue_from(queue.first()).map(|(slot, _)| slot).eq(slots));
             for _ in 0..3 {
                 pool.pop(&mut queue);
             }

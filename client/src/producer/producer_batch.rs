@@ -6,7 +6,7 @@
 
 use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
 use super::outcome::Outcome;
-use super::window::{MIN_LEN, SendSnapshot};
+use super::window::{MIN_WINDOW_LEN, SendWindowSnapshot};
 use crate::cluster::SentRequest;
 use crate::error::Error;
 use crate::slot::BatchSlot;
@@ -23,8 +23,8 @@ pub(super) struct ProducerBatch {
     /// The sequence number of the first record, in the partition's current epoch. The numbers of the held-back records follow
     /// those of the front.
     sequence: Option<NonNegativeI32>,
-    doubt: DoubtScope,
-    probe: ProbeState,
+    doubt_scope: DoubtScope,
+    probe_state: ProbeState,
     /// How often the broker has refused a probe.
     refused_probes: u8,
     /// Whether the batch has just been queued again, so that a backoff has to come first.
@@ -50,7 +50,7 @@ enum ProbeState {
     /// The front may be replaced by a probe.
     Allowed,
     /// The front is a probe. The value is the length of the original front, in bytes.
-    For(u32),
+    Active(u32),
     /// The next attempt sends the whole front, because the broker has answered the front or has refused its probe.
     RuledOut,
 }
@@ -90,7 +90,7 @@ enum ProducerBatchState {
     Flushed,
     /// The batch accepts no more records, and waits to be sent.
     Closed,
-    InFlight(SentRequest, SendSnapshot),
+    InFlight(SentRequest, SendWindowSnapshot),
     /// The broker no longer recognizes the batch, so only the acknowledgement of a later one can confirm it.
     AwaitingSuccessor,
     Done(Outcome),
@@ -104,8 +104,8 @@ impl ProducerBatch {
             next: None,
             partition: None,
             sequence: None,
-            doubt: DoubtScope::None,
-            probe: ProbeState::Allowed,
+            doubt_scope: DoubtScope::None,
+            probe_state: ProbeState::Allowed,
             refused_probes: 0,
             needs_backoff: false,
             has_restarted_timeout: false,
@@ -116,7 +116,7 @@ impl ProducerBatch {
 
     /// Adopts the delivery timeout of `other`, the batch that this batch's records come from. Also ends this batch's lingering,
     /// because the records that remain in `other` may be waiting for memory.
-    pub fn continue_from(&mut self, other: &ProducerBatch) {
+    pub fn inherit_timeout_and_flush(&mut self, other: &ProducerBatch) {
         self.state = ProducerBatchState::Flushed;
         self.queued_at = other.queued_at;
         self.has_restarted_timeout = other.has_restarted_timeout;
@@ -145,7 +145,7 @@ impl ProducerBatch {
         matches!(self.state, ProducerBatchState::Lingering | ProducerBatchState::Flushed | ProducerBatchState::Closed)
     }
 
-    pub fn flush(&mut self) {
+    pub fn end_lingering(&mut self) {
         if self.is_lingering() {
             self.state = ProducerBatchState::Flushed;
         }
@@ -166,7 +166,7 @@ impl ProducerBatch {
         if !self.has_restarted_timeout {
             self.has_restarted_timeout = true;
             self.queued_at = now;
-            self.flush();
+            self.end_lingering();
         }
     }
 
@@ -191,7 +191,7 @@ impl ProducerBatch {
     }
 
     /// The timestamp from which a broker that stores the front counts the producer's expiry. It is `None` until the batch has
-    /// a sequence number. See `ExpiryClock`.
+    /// a sequence number. See `ProducerExpiryClock`.
     pub fn broker_timestamp(&self) -> Option<i64> {
         let broker_timestamp =
             if self.append_time == CREATE_TIME { self.encoded.front.max_timestamp } else { self.append_time };
@@ -207,14 +207,14 @@ impl ProducerBatch {
 
     pub fn clear_sequence(&mut self) {
         self.sequence = None;
-        if self.doubt == DoubtScope::Impossible {
-            self.doubt = DoubtScope::None;
+        if self.doubt_scope == DoubtScope::Impossible {
+            self.doubt_scope = DoubtScope::None;
         }
     }
 
     /// Whether an attempt may have stored the batch.
     pub fn is_in_doubt(&self) -> bool {
-        matches!(self.doubt, DoubtScope::Front | DoubtScope::All)
+        matches!(self.doubt_scope, DoubtScope::Front | DoubtScope::All)
     }
 
     /// Whether the batch is in doubt or in flight.
@@ -225,7 +225,7 @@ impl ProducerBatch {
     /// Notes that the numbered batch may have been stored before a restart.
     pub fn mark_in_doubt(&mut self) {
         debug_assert!(self.sequence.is_some());
-        self.doubt = self.doubt.max(DoubtScope::Front);
+        self.doubt_scope = self.doubt_scope.max(DoubtScope::Front);
     }
 
     /// Whether an attempt with the batch's current sequence numbers is in doubt or in flight.
@@ -235,18 +235,18 @@ impl ProducerBatch {
 
     /// Notes that the batch's sequence numbers follow a gap, so that no attempt with these numbers can store it. A batch that is
     /// in doubt from an earlier epoch stays in doubt.
-    pub fn on_gap_before(&mut self) {
+    pub fn on_sequence_gap_before(&mut self) {
         if self.has_unresolved_attempt() {
-            self.doubt = DoubtScope::Impossible;
+            self.doubt_scope = DoubtScope::Impossible;
         }
     }
 
     /// Holds back the records beyond `limit`. Every record keeps its sequence number.
-    pub fn split(&mut self, memory: &[u8], limit: usize) {
+    pub fn hold_back_beyond(&mut self, memory: &[u8], limit: usize) {
         debug_assert!(matches!(self.state, ProducerBatchState::Closed));
-        self.encoded.shorten(memory, limit);
+        self.encoded.shorten_front(memory, limit);
         if self.is_in_doubt() {
-            self.doubt = DoubtScope::All;
+            self.doubt_scope = DoubtScope::All;
         }
     }
 
@@ -255,31 +255,31 @@ impl ProducerBatch {
         self.is_in_doubt()
             && self.encoded.front.len > limit
             && self.encoded.can_split()
-            && self.probe == ProbeState::Allowed
+            && self.probe_state == ProbeState::Allowed
     }
 
     /// Shortens the front to a probe.
     pub fn start_probe(&mut self, memory: &[u8]) {
-        self.probe = ProbeState::For(u32::try_from(self.encoded.front.len).unwrap_or(u32::MAX));
-        self.encoded.shorten(memory, MIN_LEN);
+        self.probe_state = ProbeState::Active(u32::try_from(self.encoded.front.len).unwrap_or(u32::MAX));
+        self.encoded.shorten_front(memory, MIN_WINDOW_LEN);
     }
 
     /// Makes the next attempt send the whole front, unless the front is a probe already.
     pub fn rule_out_probe(&mut self) {
-        if self.probe == ProbeState::Allowed {
-            self.probe = ProbeState::RuledOut;
+        if self.probe_state == ProbeState::Allowed {
+            self.probe_state = ProbeState::RuledOut;
         }
     }
 
     /// Restores the original front after the broker has refused a probe. Returns `false` if the front is not a probe, or if too
     /// many probes have been refused.
     pub fn restore_after_probe(&mut self, memory: &[u8]) -> bool {
-        let ProbeState::For(len) = self.probe else { return false };
+        let ProbeState::Active(len) = self.probe_state else { return false };
         if self.refused_probes == MAX_REFUSED_PROBES {
             return false;
         }
         self.refused_probes += 1;
-        self.probe = ProbeState::RuledOut;
+        self.probe_state = ProbeState::RuledOut;
         self.encoded.extend_front(memory, len as usize);
         true
     }
@@ -290,18 +290,18 @@ impl ProducerBatch {
         if let ProducerBatchState::InFlight(request, _) = self.state { Some(request) } else { None }
     }
 
-    pub fn send_snapshot(&self) -> Option<SendSnapshot> {
+    pub fn send_snapshot(&self) -> Option<SendWindowSnapshot> {
         if let ProducerBatchState::InFlight(_, snapshot) = self.state { Some(snapshot) } else { None }
     }
 
-    pub fn on_sent(&mut self, request: SentRequest, snapshot: SendSnapshot) {
+    pub fn on_sent(&mut self, request: SentRequest, snapshot: SendWindowSnapshot) {
         debug_assert!(
             matches!(self.state, ProducerBatchState::Closed) && self.sequence.is_some(),
             "the batch should be sealed"
         );
         self.state = ProducerBatchState::InFlight(request, snapshot);
-        if self.probe == ProbeState::RuledOut {
-            self.probe = ProbeState::Allowed;
+        if self.probe_state == ProbeState::RuledOut {
+            self.probe_state = ProbeState::Allowed;
         }
     }
 
@@ -319,7 +319,7 @@ impl ProducerBatch {
     /// Queues the batch again after an attempt that may have stored it.
     pub fn on_attempt_in_doubt(&mut self) {
         self.on_attempt_refused();
-        self.doubt = self.doubt.max(DoubtScope::Front);
+        self.doubt_scope = self.doubt_scope.max(DoubtScope::Front);
     }
 
     // Awaiting a successor
@@ -327,7 +327,7 @@ impl ProducerBatch {
     /// Whether an acknowledgement of `next` would prove that this batch is stored too. For that, this batch must be in doubt and
     /// unsplit, and `next` must continue its sequence numbers and be either stored, or queued and in doubt.
     pub fn can_be_confirmed_by(&self, next: &ProducerBatch) -> bool {
-        let is_whole = self.doubt == DoubtScope::Front && self.encoded.held_back == 0;
+        let is_whole = self.doubt_scope == DoubtScope::Front && self.encoded.held_back_count == 0;
         let next_sequence = self.sequence().map(|first| sequence_after(first, self.encoded.record_count()));
         let is_consecutive = next_sequence.is_some() && next.sequence() == next_sequence;
         is_whole && is_consecutive && (next.is_stored() || next.is_queued() && next.is_in_doubt())
@@ -344,13 +344,13 @@ impl ProducerBatch {
     }
 
     /// Makes the delivery timeout end together with the timeout of an earlier batch.
-    pub fn share_timeout(&mut self, earlier: &ProducerBatch) {
+    pub fn inherit_delivery_timeout(&mut self, earlier: &ProducerBatch) {
         self.queued_at = earlier.queued_at;
         self.has_restarted_timeout = earlier.has_restarted_timeout;
     }
 
     /// Marks the batch as stored, because the broker has acknowledged a later one. Its offsets stay unknown.
-    pub fn confirm(&mut self) {
+    pub fn confirm_by_successor(&mut self) {
         debug_assert!(self.awaits_successor());
         self.state = ProducerBatchState::Done(Outcome::Stored { base_offset: None });
     }
@@ -363,9 +363,9 @@ impl ProducerBatch {
         if self.sent_request().is_some() {
             self.on_attempt_in_doubt();
         }
-        if self.doubt == DoubtScope::All {
+        if self.doubt_scope == DoubtScope::All {
             self.encoded.extend_front(memory, usize::MAX);
-        } else if let ProbeState::For(len) = self.probe {
+        } else if let ProbeState::Active(len) = self.probe_state {
             self.encoded.extend_front(memory, len as usize);
         }
         self.state = ProducerBatchState::Done(if self.is_in_doubt() {
@@ -382,15 +382,15 @@ impl ProducerBatch {
 
     /// Whether all of its records are stored.
     pub fn is_stored(&self) -> bool {
-        matches!(self.state, ProducerBatchState::Done(Outcome::Stored { .. })) && self.encoded.held_back == 0
+        matches!(self.state, ProducerBatchState::Done(Outcome::Stored { .. })) && self.encoded.held_back_count == 0
     }
 
     /// Queues the batch as one that was never sent.
     pub fn requeue_as_new(&mut self) {
         self.state = ProducerBatchState::Closed;
         self.sequence = None;
-        self.doubt = DoubtScope::None;
-        self.probe = ProbeState::Allowed;
+        self.doubt_scope = DoubtScope::None;
+        self.probe_state = ProbeState::Allowed;
         self.refused_probes = 0;
     }
 
@@ -416,7 +416,7 @@ impl ProducerBatch {
     }
 
     /// Gives a requeued batch a new delivery timeout, which starts with a backoff.
-    pub fn restart_after_backoff(&mut self, now: u64) {
+    pub fn restart_timeout_with_backoff(&mut self, now: u64) {
         self.queued_at = now;
         self.needs_backoff = true;
     }

@@ -64,7 +64,7 @@ impl ProducerIdManager {
     }
 
     /// Asks for another ID in place of the current one.
-    pub fn discard(&mut self) {
+    pub fn discard_id(&mut self) {
         if let ProducerIdState::Known(_) = self.state {
             self.state = ProducerIdState::Wanted;
         }
@@ -85,12 +85,12 @@ impl ProducerIdManager {
     pub fn skip_used_epochs(&mut self) {
         match (&mut self.state, self.first_unused_epoch) {
             (ProducerIdState::Known(id), Some(epoch)) => id.first_epoch = epoch,
-            _ => self.discard(),
+            _ => self.discard_id(),
         }
     }
 
     /// Asks for an ID if one is wanted.
-    pub fn send(&mut self, brokers: &mut Brokers<'_>) {
+    pub fn request_id_if_wanted(&mut self, brokers: &mut Brokers<'_>) {
         if matches!(self.state, ProducerIdState::Wanted) && self.request.poll_can_send(&mut brokers.context).is_ready()
         {
             self.request.start_attempt(send_init_producer_id(brokers));
@@ -98,7 +98,7 @@ impl ProducerIdManager {
     }
 
     /// Reads the response, if it has arrived. Returns whether it brought a new ID.
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>) -> bool {
+    pub fn receive_new_id(&mut self, brokers: &mut Brokers<'_>) -> bool {
         let result = self.request.poll_attempt(|sent_request| {
             sent_request.poll_whole_response::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
                 (
@@ -122,7 +122,7 @@ impl ProducerIdManager {
                 warn_if!(brokers.admit_broker_warning(socket, error), "{}: {}", brokers.peer_name(socket), error);
                 brokers.context.report_error(error);
             }
-            Ok((code, _)) => BrokerError::new(API, code).report(brokers, socket),
+            Ok((code, _)) => BrokerError::new(API, code).log_and_report(brokers, socket),
             Err(_) => {}
         }
         self.request.back_off_or_change_broker(brokers);

@@ -24,7 +24,7 @@ pub(super) struct DueLeader {
 }
 
 /// A walk through the partitions that may have a batch for one leader. The caller has to check each of them.
-pub(super) struct LeaderPartitions {
+pub(super) struct LeaderPartitionWalk {
     leader: DueLeader,
     /// The slots that a scan has yet to visit. They wrap around at `slot_count`.
     unscanned: Range<usize>,
@@ -57,8 +57,10 @@ impl<'m> ReadyPartitions<'m> {
 
     /// Returns whether this step has to check every partition. If so, all requests for scans are cleared, and the caller has to
     /// request again each later scan that it still needs.
-    pub fn take_full_scan(&mut self, brokers: &Brokers<'_>) -> bool {
-        self.queues.get_mut().is_none_or(|queues| queues.take_full_scan(&brokers.sockets, brokers.context.now()))
+    pub fn begin_full_scan_if_due(&mut self, brokers: &Brokers<'_>) -> bool {
+        self.queues
+            .get_mut()
+            .is_none_or(|queues| queues.begin_full_scan_if_due(&brokers.sockets, brokers.context.now()))
     }
 
     // Changes and outcomes
@@ -105,9 +107,9 @@ impl<'m> ReadyPartitions<'m> {
 
     /// Removes each partition from its leader's queue unless `waits_for` is true for the partition and that leader. The removed
     /// partitions are marked as changed.
-    pub fn retain_for_leaders(&mut self, waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
+    pub fn prune_leader_queues(&mut self, waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
         if let Some(queues) = self.queues.get_mut() {
-            queues.retain_for_leaders(waits_for);
+            queues.prune_leader_queues(waits_for);
         }
     }
 
@@ -129,10 +131,10 @@ impl<'m> ReadyPartitions<'m> {
         due_at: impl Fn(PartitionSlot) -> Option<u64>,
     ) -> Option<DueLeader> {
         let start = previous.map_or(0, |previous| previous.position + 1);
-        let end = self.queues.get().map_or(brokers.topics.partition_slot_count(), ReadyQueues::leader_count);
+        let end = self.queues.get().map_or(brokers.topics.partition_slot_count(), ReadyQueues::leader_queue_count);
         for position in start..end {
             let waiting = match self.queues.get() {
-                Some(queues) => queues.waiting_leader(position),
+                Some(queues) => queues.leader_and_due_time(position),
                 None => {
                     let slot = PartitionSlot::at(position);
                     due_at(slot).map(|due_at| (brokers.topics[slot].leader, due_at))
@@ -147,32 +149,32 @@ impl<'m> ReadyPartitions<'m> {
     }
 
     /// The partition that has waited longest for a leader, if that is known.
-    pub fn longest_waiting(&self, leader: DueLeader) -> Option<PartitionSlot> {
+    pub fn longest_waiting_partition(&self, leader: DueLeader) -> Option<PartitionSlot> {
         self.queues.get()?.first_for_leader(leader.position)
     }
 
     /// Starts a walk through a leader's partitions. No partition starves if a request cannot hold all of them: a host's queue
     /// visits the longest waiting partition first, and a microcontroller's scan starts at a random slot.
-    pub fn partitions_for(&self, brokers: &mut Brokers<'_>, leader: DueLeader) -> LeaderPartitions {
+    pub fn start_leader_walk(&self, brokers: &mut Brokers<'_>, leader: DueLeader) -> LeaderPartitionWalk {
         let slot_count = brokers.topics.partition_slot_count();
         let start = match self.queues.get() {
             Some(_) => 0,
             None => (brokers.context.random() as usize).checked_rem(slot_count).unwrap_or(0),
         };
-        LeaderPartitions { leader, unscanned: start..start + slot_count, slot_count }
+        LeaderPartitionWalk { leader, unscanned: start..start + slot_count, slot_count }
     }
 
     /// The current partition of a walk.
-    pub fn current(&self, walk: &LeaderPartitions) -> Option<PartitionSlot> {
+    pub fn current_in_walk(&self, walk: &LeaderPartitionWalk) -> Option<PartitionSlot> {
         if self.queues.get().is_some() {
-            return self.longest_waiting(walk.leader);
+            return self.longest_waiting_partition(walk.leader);
         }
         let index = walk.unscanned.clone().next()?;
         Some(PartitionSlot::at(index.checked_sub(walk.slot_count).unwrap_or(index)))
     }
 
     /// Moves a walk to its next partition. On a host, this removes the current partition from its leader's queue.
-    pub fn advance(&mut self, walk: &mut LeaderPartitions) {
+    pub fn advance_walk(&mut self, walk: &mut LeaderPartitionWalk) {
         match self.queues.get_mut() {
             Some(queues) => queues.pop_for_leader(walk.leader.position),
             None => walk.unscanned.start += 1,
@@ -216,7 +218,7 @@ impl<'m> ReadyPartitions<'m> {
     }
 
     /// Whether a step will check a partition, or send its batch, by the uptime `time`.
-    pub fn will_visit(&self, slot: PartitionSlot, time: u64) -> bool {
+    pub fn will_visit_partition_by(&self, slot: PartitionSlot, time: u64) -> bool {
         self.will_scan_by(time) || self.queues.get().is_some_and(|queues| queues.is_changed_or_enqueued(slot))
     }
 }

@@ -8,7 +8,8 @@ use crate::cluster::{SentRequest, SocketPool};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{
-    InvalidSlotFlag, List, ListStorage, PartitionSlot, ReadyLink, ReadyQueue, ReadySet, SocketSlot, Table, TableStorage,
+    InvalidSlotFlag, List, ListStorage, PartitionQueue, PartitionQueueLink, PartitionSlot, ReadyPartitionSet,
+    SocketSlot, Table, TableStorage,
 };
 use crate::time::NEVER;
 
@@ -17,14 +18,14 @@ pub(super) const IMMINENT_RESPONSE_MS: u64 = 100;
 
 /// The partitions that have changed, that have an outcome, or that wait to send a batch.
 pub(super) struct ReadyQueues<'m> {
-    pub changed: ReadySet<'m>,
+    pub changed: ReadyPartitionSet<'m>,
     /// The partitions whose oldest batch may have its outcome.
-    pub deliverable: ReadySet<'m>,
+    pub deliverable: ReadyPartitionSet<'m>,
     /// One queue per leader. The list has room for as many queues as there are partitions, so every leader gets a queue, even an
     /// unknown leader such as -1.
     leaders: List<'m, LeaderQueue>,
     /// The links of all queues in `leaders`.
-    leader_links: Table<'m, PartitionSlot, ReadyLink>,
+    leader_links: Table<'m, PartitionSlot, PartitionQueueLink>,
     in_flight: Table<'m, SocketSlot, InFlightProduces>,
     full_scan_at: u64,
     response_imminent_until: u64,
@@ -35,7 +36,7 @@ pub(super) struct ReadyQueues<'m> {
 /// Requests are filled from the front, and a partition rejoins at the back, so no partition starves if not all fit.
 struct LeaderQueue {
     node: i32,
-    partitions: ReadyQueue,
+    partitions: PartitionQueue,
     /// When the first of the batches stops lingering.
     due_at: u64,
 }
@@ -52,20 +53,20 @@ type InFlightProduces = [Option<InFlightProduce>; MAX_IN_FLIGHT];
 
 /// The tables of [`ReadyQueues`].
 pub(super) struct ReadyQueuesStorage<const SOCKETS: usize, const PARTITIONS: usize> {
-    changed: TableStorage<ReadyLink, PARTITIONS>,
-    deliverable: TableStorage<ReadyLink, PARTITIONS>,
+    changed: TableStorage<PartitionQueueLink, PARTITIONS>,
+    deliverable: TableStorage<PartitionQueueLink, PARTITIONS>,
     leaders: ListStorage<LeaderQueue, PARTITIONS>,
-    leader_links: TableStorage<ReadyLink, PARTITIONS>,
+    leader_links: TableStorage<PartitionQueueLink, PARTITIONS>,
     in_flight: TableStorage<InFlightProduces, SOCKETS>,
 }
 
 impl<const SOCKETS: usize, const PARTITIONS: usize> ReadyQueuesStorage<SOCKETS, PARTITIONS> {
     pub fn new() -> Self {
         ReadyQueuesStorage {
-            changed: TableStorage::filled(ReadyLink::NONE),
-            deliverable: TableStorage::filled(ReadyLink::NONE),
+            changed: TableStorage::filled(PartitionQueueLink::NONE),
+            deliverable: TableStorage::filled(PartitionQueueLink::NONE),
             leaders: ListStorage::new(),
-            leader_links: TableStorage::filled(ReadyLink::NONE),
+            leader_links: TableStorage::filled(PartitionQueueLink::NONE),
             in_flight: TableStorage::filled([None; MAX_IN_FLIGHT]),
         }
     }
@@ -73,10 +74,10 @@ impl<const SOCKETS: usize, const PARTITIONS: usize> ReadyQueuesStorage<SOCKETS, 
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self) {
         use crate::limits;
-        self.changed.reserve(limits::PARTITIONS, || ReadyLink::NONE);
-        self.deliverable.reserve(limits::PARTITIONS, || ReadyLink::NONE);
+        self.changed.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
+        self.deliverable.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
         self.leaders.reserve(limits::PARTITIONS);
-        self.leader_links.reserve(limits::PARTITIONS, || ReadyLink::NONE);
+        self.leader_links.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
         self.in_flight.reserve(limits::SOCKETS, || [None; MAX_IN_FLIGHT]);
     }
 }
@@ -87,8 +88,8 @@ impl<'m> ReadyQueues<'m> {
         invalid_slot: &'m InvalidSlotFlag,
     ) -> Result<Self, Error> {
         Ok(ReadyQueues {
-            changed: ReadySet::new(storage.changed.table(invalid_slot)?),
-            deliverable: ReadySet::new(storage.deliverable.table(invalid_slot)?),
+            changed: ReadyPartitionSet::new(storage.changed.table(invalid_slot)?),
+            deliverable: ReadyPartitionSet::new(storage.deliverable.table(invalid_slot)?),
             leaders: storage.leaders.list(),
             leader_links: storage.leader_links.table(invalid_slot)?,
             in_flight: storage.in_flight.table(invalid_slot)?,
@@ -110,7 +111,7 @@ impl<'m> ReadyQueues<'m> {
 
     /// Forgets the requests that have ended, and returns whether this step has to check every partition. If so, all requests for
     /// scans are cleared, and the caller has to request again each later scan that it still needs.
-    pub fn take_full_scan(&mut self, sockets: &SocketPool<'_>, now: u64) -> bool {
+    pub fn begin_full_scan_if_due(&mut self, sockets: &SocketPool<'_>, now: u64) -> bool {
         self.remove_ended_requests(sockets);
         let is_due = self.full_scan_at <= now;
         if is_due {
@@ -164,17 +165,17 @@ impl<'m> ReadyQueues<'m> {
             return index;
         }
         let index = self.leaders.len();
-        let _ = self.leaders.push(LeaderQueue { node, partitions: ReadyQueue::EMPTY, due_at: NEVER });
+        let _ = self.leaders.push(LeaderQueue { node, partitions: PartitionQueue::EMPTY, due_at: NEVER });
         index
     }
 
     /// The number of leader queues, including empty ones.
-    pub fn leader_count(&self) -> usize {
+    pub fn leader_queue_count(&self) -> usize {
         self.leaders.len()
     }
 
     /// The node of the queue at `index`, and when a request is due, unless the queue is empty.
-    pub fn waiting_leader(&self, index: usize) -> Option<(i32, u64)> {
+    pub fn leader_and_due_time(&self, index: usize) -> Option<(i32, u64)> {
         let leader = self.leaders.get(index)?;
         leader.partitions.first()?;
         Some((leader.node, leader.due_at))
@@ -193,7 +194,7 @@ impl<'m> ReadyQueues<'m> {
 
     /// Removes the partitions that no longer wait for their queue's leader, and marks them as changed. The other partitions
     /// keep their order.
-    pub fn retain_for_leaders(&mut self, mut waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
+    pub fn prune_leader_queues(&mut self, mut waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
         for leader in self.leaders.iter_mut() {
             leader.partitions.retain(&mut self.leader_links, |slot| {
                 let is_waiting = waits_for(slot, leader.node);
@@ -237,7 +238,9 @@ impl<'m> ReadyQueues<'m> {
     fn remove_ended_requests(&mut self, sockets: &SocketPool<'_>) {
         for socket in self.in_flight.slots() {
             for entry in &mut self.in_flight[socket] {
-                let Some(request) = entry.take_if(|request| request.sent_request.has_ended(sockets)) else { continue };
+                let Some(request) = entry.take_if(|request| request.sent_request.is_finished_or_lost(sockets)) else {
+                    continue;
+                };
                 if request.unanswered_batches > 0 {
                     self.full_scan_at = 0;
                 }
@@ -264,8 +267,8 @@ mod tests {
     /// The node of each leader that is due at `now`, with the index of its first partition.
     fn due(ready: &ReadyQueues<'_>, now: u64) -> Vec<(i32, usize)> {
         let mut due = Vec::new();
-        for index in 0..ready.leader_count() {
-            if let Some((node, _)) = ready.waiting_leader(index).filter(|(_, due_at)| *due_at <= now) {
+        for index in 0..ready.leader_queue_count() {
+            if let Some((node, _)) = ready.leader_and_due_time(index).filter(|(_, due_at)| *due_at <= now) {
                 due.push((node, ready.first_for_leader(index).unwrap().index()));
             }
         }
@@ -283,7 +286,7 @@ mod tests {
         assert_eq!(due(&ready, 20), [(7, 0)]);
         assert_eq!(due(&ready, 40), [(7, 0), (8, 1)]);
 
-        ready.retain_for_leaders(|_, node| node == 7);
+        ready.prune_leader_queues(|_, node| node == 7);
         assert_eq!(ready.changed.pop(), Some(Slot::at(1)));
         ready.enqueue_for_leader(Slot::at(1), 9, 50);
         assert_eq!(due(&ready, 49), [(7, 0)]);

@@ -74,7 +74,7 @@ impl<'a> Record<'a> {
     pub(crate) fn write_content(&self, out: &mut SliceWriter<'_>) {
         write_field(self.key, out);
         write_field(self.value, out);
-        out.varint(self.headers.len() as i64);
+        out.write_varint(self.headers.len() as i64);
         for header in self.headers {
             write_field(Some(header.key.as_bytes()), out);
             write_field(header.value, out);
@@ -90,8 +90,8 @@ impl fmt::Debug for Record<'_> {
 
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn write_field(field: Option<&[u8]>, out: &mut SliceWriter<'_>) {
-    out.varint(field.map_or(-1, |bytes| bytes.len() as i64));
+    out.write_varint(field.map_or(-1, |bytes| bytes.len() as i64));
     if let Some(bytes) = field {
-        out.bytes(bytes);
+        out.write_bytes(bytes);
     }
 }

@@ -7,7 +7,7 @@ use super::accumulator::{ProducePartitionResult, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::BATCHES_PER_REQUEST;
 use crate::cluster::{ArrivingResponse, Brokers, SentRequest};
-use crate::connection::response_events;
+use crate::connection::chunked_response_decoder;
 use crate::error::{Error, ProtocolError};
 use crate::platform::HostOnly;
 use crate::slot::{SocketSlot, Table, TopicSlot};
@@ -77,8 +77,10 @@ impl<'m> ProduceResponseReader<'m> {
         while let Some((request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
             let result = match self.chunked.get_mut() {
                 Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => request
-                    .poll_response(brokers, |brokers, arriving| reader.read(brokers, accumulator, request, arriving)),
-                _ => read_whole(brokers, accumulator, request),
+                    .poll_response(brokers, |brokers, arriving| {
+                        reader.read_arrived_chunk(brokers, accumulator, request, arriving)
+                    }),
+                _ => read_whole_response(brokers, accumulator, request),
             };
             match result {
                 Poll::Pending => return,
@@ -92,7 +94,7 @@ impl<'m> ProduceResponseReader<'m> {
 
 impl ChunkedProduceReader<'_> {
     /// Reads the part of a response that is in the window.
-    fn read(
+    fn read_arrived_chunk(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
@@ -102,7 +104,8 @@ impl ChunkedProduceReader<'_> {
         let response = match &mut self.responses[request.socket()] {
             Some(response) if response.request == request => response,
             outdated => {
-                let events = response_events(arriving.len, arriving.version).ok_or(ProtocolError::Malformed(API))?;
+                let events =
+                    chunked_response_decoder(arriving.len, arriving.version).ok_or(ProtocolError::Malformed(API))?;
                 outdated.insert(PartialProduceResponse { request, topic: None, pending_result: None, events })
             }
         };
@@ -148,7 +151,7 @@ impl ChunkedProduceReader<'_> {
 }
 
 /// Decodes a response once all of it is in the window.
-fn read_whole(
+fn read_whole_response(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
     request: SentRequest,

@@ -14,7 +14,7 @@ pub(super) struct SequenceState {
     sequence: i32,
     pending_reset: Option<SequenceReset>,
     /// Whether a batch in doubt has been repeated with this producer ID.
-    has_repeated: bool,
+    has_resent_batch_in_doubt: bool,
 }
 
 /// What has to change before another batch gets sequence numbers. A new producer ID includes a new epoch.
@@ -31,13 +31,13 @@ impl SequenceState {
         epoch: -1,
         sequence: -1,
         pending_reset: Some(SequenceReset::Epoch),
-        has_repeated: false,
+        has_resent_batch_in_doubt: false,
     };
 
     /// The state for the ID, epoch and sequence number that an outbox has chosen.
     pub fn starting_at(fields: ProducerFields) -> Self {
         let ProducerFields { producer_id, epoch, sequence } = fields;
-        SequenceState { producer_id, epoch, sequence, pending_reset: None, has_repeated: false }
+        SequenceState { producer_id, epoch, sequence, pending_reset: None, has_resent_batch_in_doubt: false }
     }
 
     pub fn needs_reset(&self) -> bool {
@@ -60,7 +60,7 @@ impl SequenceState {
 
     /// Starts a new epoch if a reset is pending, and returns whether it did. If the reset needs another producer ID, this
     /// discards the current ID and returns `false`, so the caller has to try again once the new ID has arrived.
-    pub fn try_reset(&mut self, producer_ids: &mut ProducerIdManager) -> bool {
+    pub fn try_start_new_epoch(&mut self, producer_ids: &mut ProducerIdManager) -> bool {
         let Some(reset) = self.pending_reset else { return false };
         let Some(current) = producer_ids.current() else { return false };
         let is_same_id = current.id == self.producer_id;
@@ -68,17 +68,23 @@ impl SequenceState {
             _ if !is_same_id || current.id < 0 => current.first_epoch,
             Some(epoch) if reset == SequenceReset::Epoch => epoch,
             _ => {
-                producer_ids.discard();
+                producer_ids.discard_id();
                 return false;
             }
         };
-        let has_repeated = self.has_repeated && is_same_id;
-        *self = SequenceState { producer_id: current.id, epoch, sequence: 0, pending_reset: None, has_repeated };
+        let has_repeated = self.has_resent_batch_in_doubt && is_same_id;
+        *self = SequenceState {
+            producer_id: current.id,
+            epoch,
+            sequence: 0,
+            pending_reset: None,
+            has_resent_batch_in_doubt: has_repeated,
+        };
         true
     }
 
     /// Reserves the sequence numbers for `count` records, and returns the first.
-    pub fn take_sequences(&mut self, count: usize) -> i32 {
+    pub fn reserve_sequence_numbers(&mut self, count: usize) -> i32 {
         debug_assert!(!self.needs_reset(), "sequence numbers are never reused");
         let first = self.sequence;
         self.sequence = sequence_after(first, count);
@@ -92,11 +98,11 @@ impl SequenceState {
     }
 
     pub fn on_batch_repeated(&mut self) {
-        self.has_repeated = true;
+        self.has_resent_batch_in_doubt = true;
     }
 
-    pub fn has_repeated(&self) -> bool {
-        self.has_repeated
+    pub fn has_resent_batch_in_doubt(&self) -> bool {
+        self.has_resent_batch_in_doubt
     }
 }
 
@@ -106,14 +112,17 @@ mod tests {
     use super::*;
 
     fn sequence_state(epoch: i16, sequence: i32) -> SequenceState {
-        SequenceState { producer_id: 1, epoch, sequence, pending_reset: None, has_repeated: true }
+        SequenceState { producer_id: 1, epoch, sequence, pending_reset: None, has_resent_batch_in_doubt: true }
     }
 
     #[test]
     fn the_sequence_wraps_to_zero_also_inside_a_batch() {
         for (sequence, expected) in [(i32::MAX - 3, i32::MAX), (i32::MAX - 2, 0), (i32::MAX, 2)] {
             let mut sequence_state = sequence_state(0, sequence);
-            assert_eq!([sequence_state.take_sequences(3), sequence_state.take_sequences(1)], [sequence, expected]);
+            assert_eq!(
+                [sequence_state.reserve_sequence_numbers(3), sequence_state.reserve_sequence_numbers(1)],
+                [sequence, expected]
+            );
         }
     }
 
@@ -121,7 +130,10 @@ mod tests {
     fn a_new_epoch_keeps_the_producer_id() {
         let mut sequence_state = sequence_state(4, 9);
         sequence_state.require_reset(SequenceReset::Epoch, "");
-        assert!(sequence_state.try_reset(&mut ProducerIdManager::known(1)) && sequence_state.has_repeated());
+        assert!(
+            sequence_state.try_start_new_epoch(&mut ProducerIdManager::known(1))
+                && sequence_state.has_resent_batch_in_doubt()
+        );
         assert!(matches!(sequence_state, SequenceState { producer_id: 1, epoch: 5, sequence: 0, .. }));
     }
 
@@ -132,8 +144,11 @@ mod tests {
             let mut producer_ids = ProducerIdManager::known(1);
             sequence_state.require_reset(reset, "");
             sequence_state.require_reset(SequenceReset::Epoch, "");
-            assert!(!sequence_state.try_reset(&mut producer_ids) && producer_ids.current().is_none());
-            assert!(sequence_state.try_reset(&mut ProducerIdManager::known(2)) && !sequence_state.has_repeated());
+            assert!(!sequence_state.try_start_new_epoch(&mut producer_ids) && producer_ids.current().is_none());
+            assert!(
+                sequence_state.try_start_new_epoch(&mut ProducerIdManager::known(2))
+                    && !sequence_state.has_resent_batch_in_doubt()
+            );
             assert!(matches!(sequence_state, SequenceState { producer_id: 2, epoch: 0, sequence: 0, .. }));
         }
     }
@@ -141,7 +156,7 @@ mod tests {
     #[test]
     fn without_idempotence_all_numbers_are_minus_one() {
         let mut sequence_state = SequenceState::NEW;
-        assert!(sequence_state.try_reset(&mut ProducerIdManager::new(false)));
+        assert!(sequence_state.try_start_new_epoch(&mut ProducerIdManager::new(false)));
         assert!(matches!(
             sequence_state.producer_fields(7),
             ProducerFields { producer_id: -1, epoch: -1, sequence: -1 }

@@ -22,12 +22,12 @@
 
 use super::config::Acks;
 use super::encoded_batch::ProducerFields;
-use super::expiry_clock::ExpiryClock;
+use super::expiry_clock::ProducerExpiryClock;
 use super::pool::{BatchPool, BatchQueue};
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::sequence_state::{SequenceReset, SequenceState};
-use super::window::MIN_LEN;
+use super::window::MIN_WINDOW_LEN;
 use crate::cluster::{Backoff, BrokerError, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
@@ -36,7 +36,7 @@ use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
 /// After a broker has refused a batch as too large, each stored batch raises the partition's size limit by this fraction, because
 /// the topic's limit may have been raised. If the topic's limit is unchanged, one batch in about 45 is refused and split.
-const GROWTH_DIVISOR: usize = 64;
+const BATCH_LIMIT_GROWTH_DIVISOR: usize = 64;
 
 /// Why an attempt to store a batch has failed.
 #[derive(Clone, Copy)]
@@ -63,9 +63,9 @@ pub(super) struct Sequencer {
     last_batch_timestamp: i64,
     /// The base offset of the last acknowledged head. It becomes `NOT_IN_LOG` as soon as an acknowledgement's log start offset
     /// fails to show that the log still contains that batch.
-    last_head_offset: i64,
+    last_acked_head_offset: i64,
     /// Whether a head has been stored in this epoch, and no attempt has failed since. Batches are pipelined only then.
-    is_confirmed: bool,
+    is_epoch_confirmed: bool,
 }
 
 const NOT_IN_LOG: i64 = -1;
@@ -80,8 +80,8 @@ impl Sequencer {
         last_error: None,
         sequence_state: SequenceState::NEW,
         last_batch_timestamp: i64::MIN,
-        last_head_offset: NOT_IN_LOG,
-        is_confirmed: false,
+        last_acked_head_offset: NOT_IN_LOG,
+        is_epoch_confirmed: false,
     };
 
     /// The size to which batches are split.
@@ -97,12 +97,12 @@ impl Sequencer {
     /// The oldest batch that is neither stored nor awaits its successor.
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn head(&self, pool: &BatchPool<'_>) -> Option<BatchSlot> {
-        let mut batches = pool.iter(self.queue.first());
+        let mut batches = pool.iter_queue_from(self.queue.first());
         batches.find(|(_, batch)| !batch.is_stored() && !batch.awaits_successor()).map(|(slot, _)| slot)
     }
 
     /// Whether the oldest batch has its outcome.
-    pub fn has_outcome(&self, pool: &BatchPool<'_>) -> bool {
+    pub fn has_deliverable_outcome(&self, pool: &BatchPool<'_>) -> bool {
         self.queue.first().is_some_and(|first| pool[first].outcome().is_some())
     }
 
@@ -118,55 +118,66 @@ impl Sequencer {
 
     /// The socket of the batches in flight. Sending a later batch on another socket could reorder them.
     pub fn socket_in_use(&self, pool: &BatchPool<'_>) -> Option<SocketSlot> {
-        find_sent(pool, self.head(pool), &|batch| batch.sent_request().is_some())?
+        find_in_sent_range(pool, self.head(pool), &|batch| batch.sent_request().is_some())?
             .sent_request()
             .map(SentRequest::socket)
     }
 
     /// Whether the broker is sure to remember the producer, no matter which of the numbered batches from `first` on it stored
     /// last.
-    fn is_remembered(pool: &BatchPool<'_>, first: BatchSlot, clock: &ExpiryClock) -> bool {
-        find_sent(pool, Some(first), &|batch| clock.has_expired(batch)).is_none()
+    fn is_producer_remembered(pool: &BatchPool<'_>, first: BatchSlot, clock: &ProducerExpiryClock) -> bool {
+        find_in_sent_range(pool, Some(first), &|batch| clock.is_batch_expired(batch)).is_none()
     }
 
     /// Whether the idle head can be sent without the risk of a duplicate or of reordering.
-    pub fn is_safe_to_send(pool: &BatchPool<'_>, head: BatchSlot, clock: &ExpiryClock) -> bool {
+    pub fn is_safe_to_send(pool: &BatchPool<'_>, head: BatchSlot, clock: &ProducerExpiryClock) -> bool {
         let is_numbered = pool[head].sequence().is_some();
         if pool[head].is_in_doubt() {
-            is_numbered && Self::is_remembered(pool, head, clock)
+            is_numbered && Self::is_producer_remembered(pool, head, clock)
         } else {
             // If a later batch is already stored, sending the head would reorder them. That happens only if the broker forgot the
             // producer too early.
-            !(is_numbered && find_sent(pool, Some(head), &ProducerBatch::is_stored).is_some())
+            !(is_numbered && find_in_sent_range(pool, Some(head), &ProducerBatch::is_stored).is_some())
         }
     }
 
     /// Shortens the idle head to a probe if the head is in doubt and exceeds `limit`. The head stays whole if the probe's records
     /// are so old that a broker would forget the producer after storing them.
-    pub fn probe_if_above(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, limit: usize, clock: &ExpiryClock) {
-        let (batch, memory) = pool.with_memory(head);
+    pub fn probe_if_oversized(
+        &mut self,
+        pool: &mut BatchPool<'_>,
+        head: BatchSlot,
+        limit: usize,
+        clock: &ProducerExpiryClock,
+    ) {
+        let (batch, memory) = pool.batch_and_memory_mut(head);
         if !batch.needs_probe(limit) {
             return;
         }
         let mut probe = *batch;
         probe.start_probe(memory);
-        if !clock.has_expired(&probe) {
+        if !clock.is_batch_expired(&probe) {
             *batch = probe;
-            self.note_possibly_stored(&probe);
+            self.lower_last_batch_timestamp(&probe);
         }
     }
 
     /// Lowers `last_batch_timestamp` to cover a batch that the broker may have stored last. The batch may no longer be the head
     /// when the producer's expiry is checked.
-    fn note_possibly_stored(&mut self, batch: &ProducerBatch) {
+    fn lower_last_batch_timestamp(&mut self, batch: &ProducerBatch) {
         self.last_batch_timestamp = self.last_batch_timestamp.min(batch.broker_timestamp().unwrap_or(i64::MIN));
     }
 
     /// Gives up the batches that await the idle head's acknowledgement, if the broker may have forgotten the producer. Such a
     /// broker would accept the head even after a gap, so its acknowledgement would prove nothing. Returns whether any batch was
     /// given up.
-    pub fn expire_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, clock: &ExpiryClock) -> bool {
-        if !clock.is_expired(self.last_batch_timestamp) {
+    pub fn expire_predecessors(
+        &mut self,
+        pool: &mut BatchPool<'_>,
+        head: BatchSlot,
+        clock: &ProducerExpiryClock,
+    ) -> bool {
+        if !clock.is_timestamp_expired(self.last_batch_timestamp) {
             return false;
         }
         self.give_up_predecessors(pool, head)
@@ -174,8 +185,8 @@ impl Sequencer {
 
     /// Ends the batches that await the head as unknown. Returns whether there were any.
     fn give_up_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) -> bool {
-        let has_predecessors = self.oldest_awaiting(pool, head).is_some();
-        while let Some(slot) = self.oldest_awaiting(pool, head) {
+        let has_predecessors = self.oldest_awaiting_predecessor(pool, head).is_some();
+        while let Some(slot) = self.oldest_awaiting_predecessor(pool, head) {
             self.sequence_state.require_reset(SequenceReset::Epoch, "a batch that was given up may leave a gap");
             pool.give_up(slot, OUT_OF_ORDER);
         }
@@ -183,8 +194,8 @@ impl Sequencer {
     }
 
     /// The oldest batch that awaits the acknowledgement of `successor`.
-    fn oldest_awaiting(&self, pool: &BatchPool<'_>, successor: BatchSlot) -> Option<BatchSlot> {
-        let mut earlier = pool.iter(self.queue.first()).take_while(|(slot, _)| *slot != successor);
+    fn oldest_awaiting_predecessor(&self, pool: &BatchPool<'_>, successor: BatchSlot) -> Option<BatchSlot> {
+        let mut earlier = pool.iter_queue_from(self.queue.first()).take_while(|(slot, _)| *slot != successor);
         earlier.find(|(_, batch)| batch.awaits_successor()).map(|(slot, _)| slot)
     }
 
@@ -195,31 +206,31 @@ impl Sequencer {
         pool: &mut BatchPool<'_>,
         head: BatchSlot,
         producer_ids: &mut ProducerIdManager,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) {
         if pool[head].is_in_doubt() {
             return;
         }
-        if self.sequence_state.has_repeated()
-            || find_sent(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
+        if self.sequence_state.has_resent_batch_in_doubt()
+            || find_in_sent_range(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
         {
             let mut front_only = pool[head].encoded;
             // The send window may shorten the front down to this size.
-            front_only.shorten(pool.memory(head), self.max_batch_len.min(MIN_LEN));
-            if clock.is_expired(clock.append_time().unwrap_or(front_only.front.max_timestamp)) {
+            front_only.shorten_front(pool.memory(head), self.max_batch_len.min(MIN_WINDOW_LEN));
+            if clock.is_timestamp_expired(clock.append_time().unwrap_or(front_only.front.max_timestamp)) {
                 self.sequence_state.require_reset(
                     SequenceReset::ProducerId,
                     "old timestamps would make the broker forget a repeated batch",
                 );
-                self.is_confirmed = false;
+                self.is_epoch_confirmed = false;
             }
         }
         if self.sequence_state.needs_reset() {
             self.clear_doubts_after_gap(pool, head);
         }
-        let has_reset = self.sequence_state.try_reset(producer_ids);
+        let has_reset = self.sequence_state.try_start_new_epoch(producer_ids);
         if has_reset {
-            for_each_sent(pool, head, &ProducerBatch::clear_sequence);
+            for_each_in_sent_range(pool, head, &ProducerBatch::clear_sequence);
         }
     }
 
@@ -229,27 +240,29 @@ impl Sequencer {
         let batch = &pool[head];
         let is_gap = batch.sequence().is_some() && batch.is_queued() && !batch.is_in_doubt();
         // A broker that forgot the producer too early accepts a later batch despite the gap, and then refuses the head's numbers.
-        let may_be_overtaken = find_sent(pool, Some(head), &ProducerBatch::is_stored).is_some()
+        let may_be_overtaken = find_in_sent_range(pool, Some(head), &ProducerBatch::is_stored).is_some()
             || self.last_error.is_some_and(is_sequence_mismatch);
-        if is_gap && !may_be_overtaken && find_sent(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
+        if is_gap
+            && !may_be_overtaken
+            && find_in_sent_range(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
         {
             self.sequence_state.on_batch_repeated();
-            for_each_sent(pool, head, &ProducerBatch::on_gap_before);
+            for_each_in_sent_range(pool, head, &ProducerBatch::on_sequence_gap_before);
         }
     }
 
     /// Whether the head would get other sequence numbers before it is sent again.
-    pub fn needs_reset(&self) -> bool {
+    pub fn needs_sequence_reset(&self) -> bool {
         self.sequence_state.needs_reset()
     }
 
     /// Whether records have been sent again with this producer ID while their first attempt may still arrive.
-    pub fn has_repeated(&self) -> bool {
-        self.sequence_state.has_repeated()
+    pub fn has_resent_batch_in_doubt(&self) -> bool {
+        self.sequence_state.has_resent_batch_in_doubt()
     }
 
     /// Uses the producer ID, epoch and sequence number that an outbox has chosen.
-    pub fn use_fields(&mut self, fields: ProducerFields) {
+    pub fn set_producer_fields(&mut self, fields: ProducerFields) {
         self.sequence_state = SequenceState::starting_at(fields);
     }
 
@@ -261,30 +274,38 @@ impl Sequencer {
 
     pub fn on_cluster_replaced(&mut self) {
         self.sequence_state.on_cluster_replaced();
-        self.is_confirmed = false;
+        self.is_epoch_confirmed = false;
     }
 
     /// The batch that may be sent next.
-    pub fn next_sendable(&self, pool: &BatchPool<'_>, max_in_flight: usize, clock: &ExpiryClock) -> Option<BatchSlot> {
+    pub fn next_sendable(
+        &self,
+        pool: &BatchPool<'_>,
+        max_in_flight: usize,
+        clock: &ProducerExpiryClock,
+    ) -> Option<BatchSlot> {
         let head = self.head(pool)?;
         if self.idle_head(pool).is_some() {
             return (!self.sequence_state.needs_reset() || pool[head].is_in_doubt()).then_some(head);
         }
-        if !self.is_confirmed || clock.is_expired(self.last_batch_timestamp) || !Self::is_remembered(pool, head, clock)
+        if !self.is_epoch_confirmed
+            || clock.is_timestamp_expired(self.last_batch_timestamp)
+            || !Self::is_producer_remembered(pool, head, clock)
         {
             return None;
         }
         let is_fully_sent = |batch: &ProducerBatch| {
-            batch.is_stored() || (batch.sent_request().is_some() && batch.encoded.held_back == 0)
+            batch.is_stored() || (batch.sent_request().is_some() && batch.encoded.held_back_count == 0)
         };
-        let (slot, batch) = pool.iter(Some(head)).take(max_in_flight).find(|(_, batch)| !is_fully_sent(batch))?;
+        let (slot, batch) =
+            pool.iter_queue_from(Some(head)).take(max_in_flight).find(|(_, batch)| !is_fully_sent(batch))?;
         // Splitting may leave older timestamps in front, and a batch in doubt from an earlier epoch cannot be repeated.
         let can_be_pipelined = if batch.is_in_doubt() {
             batch.sequence().is_some()
         } else {
             batch.encoded.front.len <= self.max_batch_len
         };
-        (batch.is_queued() && can_be_pipelined && !clock.would_be_expired(batch)).then_some(slot)
+        (batch.is_queued() && can_be_pipelined && !clock.would_expire_once_stored(batch)).then_some(slot)
     }
 
     /// Gives a closed batch sequence numbers, unless it has some, and returns its header fields. A batch that is not in doubt
@@ -294,17 +315,17 @@ impl Sequencer {
         batch: &mut ProducerBatch,
         memory: &[u8],
         limit: usize,
-        clock: &ExpiryClock,
+        clock: &ProducerExpiryClock,
     ) -> ProducerFields {
         if batch.is_in_doubt() {
             self.sequence_state.on_batch_repeated();
         } else {
-            batch.split(memory, self.max_batch_len.min(limit));
+            batch.hold_back_beyond(memory, self.max_batch_len.min(limit));
         }
         let sequence = match batch.sequence() {
             Some(sequence) => sequence,
             None => {
-                let sequence = self.sequence_state.take_sequences(batch.encoded.record_count());
+                let sequence = self.sequence_state.reserve_sequence_numbers(batch.encoded.record_count());
                 batch.set_sequence(sequence, clock.append_time());
                 sequence
             }
@@ -317,34 +338,35 @@ impl Sequencer {
     pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: i64, log_start_offset: i64) {
         let is_head = self.head(pool) == Some(slot);
         pool[slot].on_stored((base_offset >= 0).then_some(base_offset));
-        self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / GROWTH_DIVISOR + 1);
-        if !(0..=self.last_head_offset).contains(&log_start_offset) {
-            self.last_head_offset = NOT_IN_LOG;
+        self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / BATCH_LIMIT_GROWTH_DIVISOR + 1);
+        if !(0..=self.last_acked_head_offset).contains(&log_start_offset) {
+            self.last_acked_head_offset = NOT_IN_LOG;
         }
         if !is_head {
             return;
         }
-        if self.last_head_offset == NOT_IN_LOG {
+        if self.last_acked_head_offset == NOT_IN_LOG {
             self.give_up_predecessors(pool, slot);
         }
         self.confirm_up_to(pool, slot);
-        self.last_head_offset = base_offset.max(NOT_IN_LOG);
+        self.last_acked_head_offset = base_offset.max(NOT_IN_LOG);
     }
 
     /// Confirms the batches that await the acknowledged batch `stored`. Unless a new epoch is pending, this also ends the backoff
     /// and allows pipelining.
     fn confirm_up_to(&mut self, pool: &mut BatchPool<'_>, stored: BatchSlot) {
-        while let Some(slot) = self.oldest_awaiting(pool, stored) {
-            pool[slot].confirm();
+        while let Some(slot) = self.oldest_awaiting_predecessor(pool, stored) {
+            pool[slot].confirm_by_successor();
         }
         if self.sequence_state.needs_reset() {
             return;
         }
         // A later batch may have been acknowledged first.
-        let later = pool.iter(Some(stored)).take(MAX_IN_FLIGHT).filter(|(_, batch)| batch.is_stored()).last();
+        let later =
+            pool.iter_queue_from(Some(stored)).take(MAX_IN_FLIGHT).filter(|(_, batch)| batch.is_stored()).last();
         let last = later.map_or(&pool[stored], |(_, batch)| batch);
         self.last_batch_timestamp = last.broker_timestamp().unwrap_or(i64::MIN);
-        self.is_confirmed = true;
+        self.is_epoch_confirmed = true;
         self.clear_failure();
     }
 
@@ -352,18 +374,20 @@ impl Sequencer {
     /// cannot confirm the head.
     fn defer_to_successor(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) -> bool {
         let batch = pool[head];
-        let Some(next) = pool.next(head).filter(|next| batch.can_be_confirmed_by(&pool[*next])) else { return false };
+        let Some(next) = pool.next_in_queue(head).filter(|next| batch.can_be_confirmed_by(&pool[*next])) else {
+            return false;
+        };
         // After a batch was given up, the error may be for the gap that it left.
-        if self.sequence_state.needs_reset() || self.last_head_offset == NOT_IN_LOG {
+        if self.sequence_state.needs_reset() || self.last_acked_head_offset == NOT_IN_LOG {
             return false;
         }
         debug!("the broker does not recognize a batch in doubt, so the next batch has to confirm it");
-        self.note_possibly_stored(&batch);
+        self.lower_last_batch_timestamp(&batch);
         pool[head].await_successor();
         if pool[next].is_stored() {
             self.confirm_up_to(pool, next);
         } else {
-            pool[next].share_timeout(&batch);
+            pool[next].inherit_delivery_timeout(&batch);
         }
         true
     }
@@ -386,7 +410,7 @@ impl Sequencer {
             }
             AttemptFailure::Lost(cause) => cause,
         };
-        self.is_confirmed = false;
+        self.is_epoch_confirmed = false;
         if !is_head {
             return;
         }
@@ -403,12 +427,12 @@ impl Sequencer {
     /// renumbered, restored after its probe, left to await its successor, or given up.
     fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, broker_error: BrokerError) {
         let error = broker_error.error();
-        let (batch, memory) = pool.with_memory(head);
+        let (batch, memory) = pool.batch_and_memory_mut(head);
         match broker_error.action {
             ErrorAction::SplitBatch if batch.encoded.can_split() => {
                 debug!("splitting a batch of {} bytes, because it is too large", batch.encoded.front.len);
                 self.max_batch_len = batch.encoded.front.len / 2;
-                batch.split(memory, self.max_batch_len);
+                batch.hold_back_beyond(memory, self.max_batch_len);
             }
             ErrorAction::RenewProducerId if !batch.is_in_doubt() => {
                 self.sequence_state.require_reset(SequenceReset::Epoch, "the broker expects other numbers");
@@ -425,20 +449,20 @@ impl Sequencer {
                 }
                 let is_deferred = self.defer_to_successor(pool, head);
                 if !is_deferred {
-                    self.give_up(pool, head, error);
+                    self.give_up_head(pool, head, error);
                 }
             }
-            _ => self.give_up(pool, head, error),
+            _ => self.give_up_head(pool, head, error),
         }
     }
 
     /// Ends the head as refused or unknown, together with the batches that await it.
-    pub fn give_up(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, error: Error) {
+    pub fn give_up_head(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, error: Error) {
         if pool[head].sequence().is_some() {
             self.sequence_state.require_reset(SequenceReset::Epoch, "a batch that was given up leaves a gap");
         }
         self.clear_doubts_after_gap(pool, head);
-        self.is_confirmed = false;
+        self.is_epoch_confirmed = false;
         self.give_up_predecessors(pool, head);
         pool.give_up(head, error);
     }
@@ -447,21 +471,21 @@ impl Sequencer {
 /// Finds a matching batch among the `MAX_IN_FLIGHT` batches from `head` on. Only those can have been sent, and a queue may hold
 /// thousands more.
 #[cfg_attr(not(target_os = "none"), inline(always))]
-fn find_sent<'p>(
+fn find_in_sent_range<'p>(
     pool: &'p BatchPool<'_>,
     head: Option<BatchSlot>,
     matches: &dyn Fn(&ProducerBatch) -> bool,
 ) -> Option<&'p ProducerBatch> {
-    pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, batch)| batch).find(|batch| matches(batch))
+    pool.iter_queue_from(head).take(MAX_IN_FLIGHT).map(|(_, batch)| batch).find(|batch| matches(batch))
 }
 
 /// Calls `change` for the `MAX_IN_FLIGHT` batches from `head` on, which are the only ones that can have been sent.
-fn for_each_sent(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dyn Fn(&mut ProducerBatch)) {
+fn for_each_in_sent_range(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dyn Fn(&mut ProducerBatch)) {
     let mut next = Some(head);
     for _ in 0..MAX_IN_FLIGHT {
         let Some(slot) = next else { break };
         change(&mut pool[slot]);
-        next = pool.next(slot);
+        next = pool.next_in_queue(slot);
     }
 }
 
@@ -523,8 +547,8 @@ mod tests {
 
     const NOW: i64 = 2 * MIN_UNIX_MS;
 
-    fn clock(unix_ms: i64) -> ExpiryClock {
-        ExpiryClock::new(&ProducerConfig::new(""), Time::new(0, Some(unix_ms)))
+    fn clock(unix_ms: i64) -> ProducerExpiryClock {
+        ProducerExpiryClock::new(&ProducerConfig::new(""), Time::new(0, Some(unix_ms)))
     }
 
     /// Queues three batches of one record.
@@ -534,8 +558,11 @@ mod tests {
             let slot = pool
                 .allocate(&ProducerBatch::new(EncodedBatch::new(NOW), 0), 100, AllocationPolicy::UNRESTRICTED)
                 .unwrap();
-            let (batch, memory) = pool.with_memory(slot);
-            batch.encoded.push(memory, usize::MAX, &RecordInfo { id: 0, timestamp: NOW, content_len: 1 }).unwrap();
+            let (batch, memory) = pool.batch_and_memory_mut(slot);
+            batch
+                .encoded
+                .push_record(memory, usize::MAX, &RecordInfo { id: 0, timestamp: NOW, content_len: 1 })
+                .unwrap();
             pool.push(&mut sequencer.queue, slot);
             slot
         });
@@ -549,7 +576,7 @@ mod tests {
         }
         let slot = sequencer.next_sendable(pool, 5, &clock(NOW))?;
         pool.close(slot);
-        let (batch, memory) = pool.with_memory(slot);
+        let (batch, memory) = pool.batch_and_memory_mut(slot);
         let fields = sequencer.assign_sequence(batch, memory, usize::MAX, &clock(NOW));
         batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
         Some((fields.epoch, fields.sequence))

@@ -5,7 +5,7 @@ use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::ProduceDispatcher;
 use super::encoded_batch::{self, EncodedBatch, ID_LEN, RecordInfo, SINGLE_RECORD_OVERHEAD};
-use super::expiry_clock::ExpiryClock;
+use super::expiry_clock::ProducerExpiryClock;
 use super::memory::{Memory, ProducerParts};
 use super::partitioner::Partitioner;
 use super::pool::BatchPool;
@@ -28,7 +28,7 @@ use kafka_view::records::RecordBatch;
 pub struct Producer<'m> {
     /// Whether the application is waiting in a `flush`. If a step comes late during a flush, the network has delayed it and not
     /// the application, so the delivery timeouts are not restarted.
-    is_awaited: bool,
+    is_flush_waiting: bool,
     accumulator: RecordAccumulator<'m>,
     partitioner: Partitioner<'m>,
     dispatcher: ProduceDispatcher<'m>,
@@ -48,11 +48,11 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        let (parts, _) = memory.divide(config, 0, entropy)?;
+        let (parts, _) = memory.divide_into_parts(config, 0, entropy)?;
         let ProducerParts { mut cluster, partitioner, accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_partial_topics();
         let producer_ids = ProducerIdManager::new(config.idempotent);
-        Ok(Producer { is_awaited: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
+        Ok(Producer { is_flush_waiting: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
     }
 
     /// Accepts a record, with or without a connection.
@@ -73,22 +73,22 @@ impl<'m> Producer<'m> {
         if accumulator.pool.is_empty() || !brokers.is_refreshing_metadata() {
             brokers.expire_partition_counts(now.uptime());
         }
-        let to = partitioner.destination(brokers, accumulator, record.topic, record.partition, record.key)?;
+        let to = partitioner.route_record(brokers, accumulator, record.topic, record.partition, record.key)?;
         let info = RecordInfo { id: record.id, timestamp, content_len: record.content_len() };
         // Usually the record fits into an open batch, and no memory has to be allocated.
-        if let Some((batch, limit)) = partitioner.open_batch(accumulator, to) {
-            let is_appended = try_append(&mut accumulator.pool, batch, limit, &info, record);
+        if let Some((batch, limit)) = partitioner.find_open_batch(accumulator, to) {
+            let is_appended = try_append_record(&mut accumulator.pool, batch, limit, &info, record);
             if is_appended {
                 return Ok(());
             }
         }
-        accumulator.config().check_size(info.content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        let batch = partitioner.make_room(
+        accumulator.config().check_max_request_size(info.content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        let batch = partitioner.make_room_for_record(
             brokers,
             accumulator,
             to,
             &info,
-            &AppendContext { now: now.uptime(), source: None },
+            &AppendContext { now: now.uptime(), source_batch: None },
         )?;
         let place = accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");
@@ -110,15 +110,15 @@ impl<'m> Producer<'m> {
         id: u32,
         now: Time,
     ) -> Result<(), Error> {
-        let count = count_records(&batch).ok_or(Invalid::Batch)?;
-        self.accumulator.config().check_size(batch.size())?;
+        let count = count_records_if_sendable(&batch).ok_or(Invalid::Batch)?;
+        self.accumulator.config().check_max_request_size(batch.size())?;
         let Producer { cluster, accumulator, partitioner, .. } = self;
         let brokers = &mut cluster.brokers;
-        let to = partitioner.destination(brokers, accumulator, topic, Some(partition), None)?;
+        let to = partitioner.route_record(brokers, accumulator, topic, Some(partition), None)?;
         let finished = EncodedBatch::from_finished(&batch, count);
-        let append = AppendContext { now: now.uptime(), source: None };
+        let append = AppendContext { now: now.uptime(), source_batch: None };
         let slot = partitioner.start_batch(brokers, accumulator, to, finished, batch.size() + ID_LEN, &append)?;
-        encoded_batch::copy_finished(&batch, id, accumulator.pool.with_memory(slot).1);
+        encoded_batch::copy_finished_batch(&batch, id, accumulator.pool.batch_and_memory_mut(slot).1);
         Ok(())
     }
 
@@ -139,9 +139,9 @@ impl<'m> Producer<'m> {
             None => {
                 let mut topics = partitioner.topics_with_unassigned(brokers);
                 let topic = topics.find(|topic| {
-                    Delivery::first_outcome(&accumulator.pool, partitioner.unassigned(*topic)).is_some()
+                    Delivery::first_outcome(&accumulator.pool, partitioner.unassigned_queue(*topic)).is_some()
                 })?;
-                (topic, partitioner.unassigned(topic))
+                (topic, partitioner.unassigned_queue(topic))
             }
         };
         Delivery::new(&mut accumulator.pool, queue, brokers.topics.name(topic), &brokers.context)
@@ -192,7 +192,7 @@ impl<'m> Producer<'m> {
 
     /// Sets whether the application is waiting in a `flush`. During a flush, a late step does not restart the delivery timeouts.
     pub(crate) fn set_flush_waiting(&mut self, is_awaited: bool) {
-        self.is_awaited = is_awaited;
+        self.is_flush_waiting = is_awaited;
     }
 
     /// A number that changes whenever there may be room after [`Error::Full`].
@@ -211,7 +211,7 @@ impl Producer<'_> {
     /// timeout is restarted at most once.
     fn restart_delivery_timeouts(&mut self, now: u64) {
         let half_timeout = u64::from(self.accumulator.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if !self.is_awaited
+        if !self.is_flush_waiting
             && now.saturating_sub(self.accumulator.next_step_at()) > half_timeout.max(LATE_CALL_THRESHOLD_MS)
         {
             self.accumulator.pool.for_each(&|batch| batch.restart_timeout_once(now));
@@ -221,7 +221,7 @@ impl Producer<'_> {
 }
 
 /// The number of records in a batch that the application has encoded, or `None` if a producer must not send the batch.
-fn count_records(batch: &RecordBatch<'_>) -> Option<usize> {
+fn count_records_if_sendable(batch: &RecordBatch<'_>) -> Option<usize> {
     let is_plain = !batch.is_transactional() && !batch.is_control() && !matches!(batch.codec(), Codec::Unknown(_));
     let count = batch.records_count()?;
     let has_consecutive_offsets = count > 0 && count - 1 == batch.last_offset_delta();
@@ -231,15 +231,15 @@ fn count_records(batch: &RecordBatch<'_>) -> Option<usize> {
 
 /// Appends a record to an open batch if it fits into the batch's memory and within `limit`. Returns whether it did.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn try_append(
+fn try_append_record(
     pool: &mut BatchPool<'_>,
     batch: BatchSlot,
     limit: usize,
     info: &RecordInfo,
     record: &Record<'_>,
 ) -> bool {
-    let (batch, memory) = pool.with_memory(batch);
-    let Some(place) = batch.encoded.push(memory, limit, info) else { return false };
+    let (batch, memory) = pool.batch_and_memory_mut(batch);
+    let Some(place) = batch.encoded.push_record(memory, limit, info) else { return false };
     record.write_content(&mut SliceWriter::new(place));
     true
 }
@@ -253,12 +253,12 @@ impl<'m> Machine<'m> for Producer<'m> {
         let brokers = &mut self.cluster.brokers;
         let accumulator = &mut self.accumulator;
         if brokers.has_cluster_changed() {
-            self.producer_ids.discard();
+            self.producer_ids.discard_id();
             accumulator.on_cluster_replaced();
         }
         self.partitioner.assign_batches(brokers, accumulator);
         self.partitioner.skip_epochs_of_evicted_partitions(&mut self.producer_ids);
-        let has_new_id = self.producer_ids.receive(brokers);
+        let has_new_id = self.producer_ids.receive_new_id(brokers);
         if has_new_id || brokers.has_new_metadata() {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
@@ -266,10 +266,10 @@ impl<'m> Machine<'m> for Producer<'m> {
             self.responses.receive(brokers, accumulator, socket);
         }
         if !accumulator.pool.is_empty() {
-            let clock = ExpiryClock::new(accumulator.config(), now);
+            let clock = ProducerExpiryClock::new(accumulator.config(), now);
             accumulator.check_changed_partitions(brokers, &mut self.producer_ids, &clock);
-            self.producer_ids.send(brokers);
-            self.dispatcher.send(brokers, accumulator, &mut self.producer_ids, &clock);
+            self.producer_ids.request_id_if_wanted(brokers);
+            self.dispatcher.send_due_batches(brokers, accumulator, &mut self.producer_ids, &clock);
         }
         let next_step_at = self.cluster.end_step();
         self.accumulator.set_next_step_at(next_step_at);
@@ -277,7 +277,7 @@ impl<'m> Machine<'m> for Producer<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.dispatcher.socket(&mut self.cluster, &mut self.accumulator.pool, index)
+        self.dispatcher.socket_with_payload(&mut self.cluster, &mut self.accumulator.pool, index)
     }
 }
 

@@ -8,11 +8,11 @@ use crate::cluster::{Brokers, ConnectionKind};
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
-const SLOW_MS: u64 = 1000;
+const SLOW_PARTITION_MS: u64 = 1000;
 
 /// In a topic with more partitions than this, only a sample of this many is compared, starting at the partition whose turn is
 /// next. All partitions are compared if none in the sample is acceptable.
-const SAMPLE_LEN: usize = 16;
+const PARTITION_SAMPLE_COUNT: usize = 16;
 
 /// The most batches of one partition that count towards its load.
 const MAX_COUNTED_BATCHES: usize = 64;
@@ -167,8 +167,8 @@ impl PartitionRanking<'_, '_, '_> {
         let topics = &self.brokers.topics;
         let mut best = None;
         let mut has_acceptable = false;
-        if count > SAMPLE_LEN {
-            for position in self.first_candidate..self.first_candidate + SAMPLE_LEN {
+        if count > PARTITION_SAMPLE_COUNT {
+            for position in self.first_candidate..self.first_candidate + PARTITION_SAMPLE_COUNT {
                 let index = position.checked_sub(count).unwrap_or(position);
                 let Some(slot) = topics.find_partition(topic, index.try_into().ok()?) else { continue };
                 has_acceptable |= self.keep_cheaper(&mut best, slot).is_acceptable();
@@ -246,7 +246,7 @@ impl PartitionHealth {
         let pool = &accumulator.pool;
         let linger_ms = u64::from(accumulator.config().linger_ms);
         let age_ms = |batch: BatchSlot| brokers.context.now().saturating_sub(pool[batch].queued_at());
-        if age_ms(oldest) > linger_ms + SLOW_MS {
+        if age_ms(oldest) > linger_ms + SLOW_PARTITION_MS {
             return Self::Slow;
         }
         let is_newest_overdue = pool[newest].is_queued() && age_ms(newest) >= linger_ms.max(1);
@@ -257,7 +257,9 @@ impl PartitionHealth {
 impl PartitionLoad {
     fn of(accumulator: &RecordAccumulator<'_>, slot: PartitionSlot) -> Self {
         let mut load = PartitionLoad { closed_batches: 0, needs_new_batch: true };
-        for (_, batch) in accumulator.pool.iter(accumulator.sequencers[slot].queue.first()).take(MAX_COUNTED_BATCHES) {
+        for (_, batch) in
+            accumulator.pool.iter_queue_from(accumulator.sequencers[slot].queue.first()).take(MAX_COUNTED_BATCHES)
+        {
             load.needs_new_batch = !batch.is_open();
             load.closed_batches += u32::from(!batch.is_open());
         }

@@ -14,15 +14,15 @@ const INITIAL_LEN: u32 = 32 << 10;
 
 /// After a timeout, the window is at most this large. Slow responses alone never shrink the window below this size, because the
 /// broker and not the link may be slow.
-const RESTART_LEN: u32 = 16 << 10;
+const LEN_AFTER_TIMEOUT: u32 = 16 << 10;
 
 /// The smallest window, and the size of a probe.
-pub(super) const MIN_LEN: usize = 1 << 10;
+pub(super) const MIN_WINDOW_LEN: usize = 1 << 10;
 
 /// A response grows the window to at most this multiple of the bytes that were acknowledged while its request was in flight. A
 /// link may let a short burst pass quickly, so a small request proves little about a large one.
-const GROWTH: u32 = 64;
-const GROWTH_AFTER_LOSS: u32 = 4;
+const MAX_GROWTH_FACTOR: u32 = 64;
+const MAX_GROWTH_FACTOR_AFTER_LOSS: u32 = 4;
 
 /// The target time is this fraction of the request timeout, and of the time between two breaks.
 const TARGETS_PER_TIMEOUT: u32 = 4;
@@ -57,7 +57,7 @@ struct RequestLoss {
 
 /// The time and the window's counters when a batch was sent.
 #[derive(Clone, Copy)]
-pub(super) struct SendSnapshot {
+pub(super) struct SendWindowSnapshot {
     /// The low bits of the uptime.
     at: u32,
     answered_len: u32,
@@ -79,37 +79,37 @@ impl SendWindow {
     }
 
     pub fn len(&self) -> usize {
-        (self.len as usize).max(MIN_LEN)
+        (self.len as usize).max(MIN_WINDOW_LEN)
     }
 
     /// The most bytes in a request, while `other_connections` have requests in flight and share the window.
     pub fn max_request_len(&self, other_connections: usize) -> usize {
-        self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_LEN)
+        self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_WINDOW_LEN)
     }
 
     /// The extra timeout for a request that exceeds the window, once the link has been slow. It is at most 1 ms per byte, which
     /// suits a link of 8 kbit/s.
-    pub fn extra_time_ms(&self, request_len: usize) -> u32 {
+    pub fn extra_timeout_ms(&self, request_len: usize) -> u32 {
         if !self.has_been_slow || request_len <= self.len() {
             return 0;
         }
-        let windows = saturate(request_len.checked_div(self.len()).unwrap_or(0) as u64);
-        windows.saturating_mul(self.max_target_ms).min(saturate(request_len as u64))
+        let windows = saturate_to_u32(request_len.checked_div(self.len()).unwrap_or(0) as u64);
+        windows.saturating_mul(self.max_target_ms).min(saturate_to_u32(request_len as u64))
     }
 
     /// Whether the latest response was much slower than the fastest from any broker, or both took no time.
     /// More requests in flight would then only wait, in the broker or on the link.
-    pub fn is_queueing(&self) -> bool {
+    pub fn are_requests_queueing(&self) -> bool {
         self.latest_response_ms >= self.fastest_response_ms.saturating_mul(QUEUEING_FACTOR)
     }
 
-    pub fn snapshot(&self, now: u64) -> SendSnapshot {
-        SendSnapshot { at: low_bits(now), answered_len: self.answered_len, loss_count: self.loss_count }
+    pub fn snapshot(&self, now: u64) -> SendWindowSnapshot {
+        SendWindowSnapshot { at: low_bits(now), answered_len: self.answered_len, loss_count: self.loss_count }
     }
 
     /// Adapts the window to the response for a batch of `len` bytes, unless the batch was sent before the latest loss.
-    pub fn on_response(&mut self, snapshot: SendSnapshot, len: usize, now: u64) {
-        self.answered_len = self.answered_len.wrapping_add(saturate(len as u64));
+    pub fn on_response(&mut self, snapshot: SendWindowSnapshot, len: usize, now: u64) {
+        self.answered_len = self.answered_len.wrapping_add(saturate_to_u32(len as u64));
         if snapshot.loss_count != self.loss_count {
             return;
         }
@@ -119,17 +119,17 @@ impl SendWindow {
 
         // Everything that was answered in the meantime has crossed the link too.
         let carried_len = self.answered_len.wrapping_sub(snapshot.answered_len);
-        let target_ms = self.target_ms(now);
-        let growth = if self.latest_loss.is_some() { GROWTH_AFTER_LOSS } else { GROWTH };
-        let estimate = scale(carried_len, target_ms, response_ms).min(carried_len.saturating_mul(growth));
-        let was_alone = carried_len <= self.len.max(saturate(MIN_LEN as u64));
+        let target_ms = self.target_transfer_ms(now);
+        let growth = if self.latest_loss.is_some() { MAX_GROWTH_FACTOR_AFTER_LOSS } else { MAX_GROWTH_FACTOR };
+        let estimate = scale_by_ratio(carried_len, target_ms, response_ms).min(carried_len.saturating_mul(growth));
+        let was_alone = carried_len <= self.len.max(saturate_to_u32(MIN_WINDOW_LEN as u64));
         let is_near_fastest = response_ms - self.fastest_response_ms <= response_ms / 4;
         if was_alone && is_near_fastest {
             // No smaller request has been much faster, so the broker and not the link may account for the response time. Grow the
             // window by half, so that a larger request shows which of them it is.
             self.len = self.len.max(carried_len.saturating_add(carried_len / 2));
         } else if response_ms / 2 > target_ms {
-            self.len = self.len.min(RESTART_LEN);
+            self.len = self.len.min(LEN_AFTER_TIMEOUT);
             if was_alone {
                 self.fastest_response_ms = response_ms;
             }
@@ -139,7 +139,7 @@ impl SendWindow {
     }
 
     /// Shrinks the window because a batch's response is lost. Batches that were in flight together count as one loss.
-    pub fn on_loss(&mut self, snapshot: SendSnapshot, cause: Error, now: u64) {
+    pub fn on_loss(&mut self, snapshot: SendWindowSnapshot, cause: Error, now: u64) {
         let has_timed_out = cause == Error::TimedOut;
         self.has_been_slow |= has_timed_out;
         if snapshot.loss_count != self.loss_count {
@@ -147,7 +147,7 @@ impl SendWindow {
         }
         self.loss_count = self.loss_count.wrapping_add(1);
         let proven_len = if has_timed_out { 0 } else { self.answered_len / TARGETS_PER_BREAK };
-        self.len = (self.len / 2).min(proven_len.max(RESTART_LEN));
+        self.len = (self.len / 2).min(proven_len.max(LEN_AFTER_TIMEOUT));
         self.answered_len = 0;
         self.fastest_response_ms = u32::MAX;
         self.latest_loss =
@@ -156,7 +156,7 @@ impl SendWindow {
     }
 
     /// How long a request should take to cross the link.
-    fn target_ms(&self, now: u64) -> u32 {
+    fn target_transfer_ms(&self, now: u64) -> u32 {
         let between_breaks_ms = self.latest_loss.map_or(u32::MAX, |loss| loss.interval_ms.max(loss.age_ms(now)));
         (between_breaks_ms / TARGETS_PER_BREAK).max(MIN_TARGET_MS).min(self.max_target_ms)
     }
@@ -164,23 +164,23 @@ impl SendWindow {
 
 impl RequestLoss {
     fn age_ms(self, now: u64) -> u32 {
-        saturate(now.saturating_sub(self.at))
+        saturate_to_u32(now.saturating_sub(self.at))
     }
 }
 
-impl SendSnapshot {
+impl SendWindowSnapshot {
     fn age_ms(self, now: u64) -> u32 {
         low_bits(now).wrapping_sub(self.at)
     }
 }
 
 /// About `value * numerator / denominator`. It avoids 64-bit division, for which a microcontroller has no instruction.
-fn scale(value: u32, numerator: u32, denominator: u32) -> u32 {
+fn scale_by_ratio(value: u32, numerator: u32, denominator: u32) -> u32 {
     let sixty_fourths = numerator.saturating_mul(64).checked_div(denominator).unwrap_or(u32::MAX);
     (value / 8).saturating_mul(sixty_fourths) / 8
 }
 
-fn saturate(value: u64) -> u32 {
+fn saturate_to_u32(value: u64) -> u32 {
     u32::try_from(value).unwrap_or(u32::MAX)
 }
 
@@ -217,7 +217,7 @@ mod tests {
         let mut window = SendWindow::new(30_000);
         send(&mut window, u64::from(u32::MAX) - 10_000, 10, |len| 600 + len / 8);
         assert!((50_000..60_000).contains(&window.len()), "{}", window.len());
-        assert!((120_000..150_000).contains(&window.extra_time_ms(1_000_000)));
+        assert!((120_000..150_000).contains(&window.extra_timeout_ms(1_000_000)));
     }
 
     #[test]
@@ -226,7 +226,7 @@ mod tests {
         let mut now = 0;
         for response_ms in [8000, 2000, 20_000] {
             now = send(&mut window, now, 15, |_| response_ms);
-            assert!(window.len() > 1_000_000 && !window.is_queueing(), "{response_ms} ms");
+            assert!(window.len() > 1_000_000 && !window.are_requests_queueing(), "{response_ms} ms");
         }
     }
 
@@ -234,14 +234,14 @@ mod tests {
     fn a_timeout_restarts_the_window_once_for_all_batches_in_flight() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 5, |_| 10);
-        assert_eq!(window.extra_time_ms(usize::MAX), 0);
+        assert_eq!(window.extra_timeout_ms(usize::MAX), 0);
         let snapshot = window.snapshot(now);
         for _ in 0..5 {
             window.on_loss(snapshot, Error::TimedOut, now);
         }
         window.on_response(snapshot, 1000, now);
-        assert_eq!(window.len(), RESTART_LEN as usize);
-        assert!(window.extra_time_ms(1_000_000) > 125_000);
+        assert_eq!(window.len(), LEN_AFTER_TIMEOUT as usize);
+        assert!(window.extra_timeout_ms(1_000_000) > 125_000);
     }
 
     #[test]

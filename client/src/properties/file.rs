@@ -44,7 +44,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
     for line in PropertiesIter::new(escaped.as_bytes()) {
         match line.map(|line| (line.line_number(), line.consume_content())) {
             Ok((_, LineContent::Comment(_))) => {}
-            Ok((_, LineContent::KVPair(key, value))) if is_property(&key, &value) => pairs.push((key, value)),
+            Ok((_, LineContent::KVPair(key, value))) if looks_like_property(&key, &value) => pairs.push((key, value)),
             Ok((number, _)) => {
                 let problem =
                     "is not like `name.of.key=value`; a value that continues needs a backslash before the line break";
@@ -68,7 +68,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
 ///
 /// A line that does not may be the continuation of a password or a PEM key. Treating it as an unsupported key would leak that
 /// secret into warnings and errors.
-fn is_property(key: &str, value: &str) -> bool {
+fn looks_like_property(key: &str, value: &str) -> bool {
     let is_name = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     let has_value = !value.trim_matches(['=', ' ']).is_empty();

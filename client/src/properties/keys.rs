@@ -84,7 +84,7 @@ pub(super) const NAMES_AND_PATHS: [PropertyKey; 10] =
     [CLIENT_ID, GROUP, TRANSACTIONAL_ID, ASSIGNOR, USERNAME, CA_FILE, TRUSTSTORE, CERTIFICATE_FILE, KEY_FILE, KEYSTORE];
 
 /// Whether `#` can be part of this property's value, so that it does not start a comment.
-pub(super) fn is_free_text(name: &str) -> bool {
+pub(super) fn can_value_contain_hash(name: &str) -> bool {
     let secrets_and_pem = [JAAS, PASSWORD, CA_PEM, CERTIFICATE_PEM, KEY_PEM];
     name.ends_with(".password") || NAMES_AND_PATHS.iter().chain(&secrets_and_pem).any(|key| key.contains(&name))
 }

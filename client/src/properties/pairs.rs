@@ -31,23 +31,23 @@ impl PropertyPairs {
     }
 
     /// The pairs as they were given, including any comments after their values.
-    pub fn verbatim(&self) -> impl Iterator<Item = PropertyPair<'_>> {
+    pub fn iter_with_comments(&self) -> impl Iterator<Item = PropertyPair<'_>> {
         self.0.iter().map(|(name, value)| PropertyPair { name, value })
     }
 
     /// The pairs without the comments after their values.
     pub fn iter(&self) -> impl Iterator<Item = PropertyPair<'_>> {
-        self.verbatim().map(PropertyPair::without_comment)
+        self.iter_with_comments().map(PropertyPair::without_comment)
     }
 
     /// The pairs that have any name of this key.
-    pub fn all(&self, key: PropertyKey) -> impl Iterator<Item = PropertyPair<'_>> {
+    pub fn all_with_key(&self, key: PropertyKey) -> impl Iterator<Item = PropertyPair<'_>> {
         self.iter().filter(|pair| key.contains(&pair.name))
     }
 
     /// The last pair that has any name of this key. Returns `None` if there is no such pair, or if its value is empty.
     pub fn get(&self, key: PropertyKey) -> Option<PropertyPair<'_>> {
-        self.all(key).last().filter(|pair| !pair.value.is_empty())
+        self.all_with_key(key).last().filter(|pair| !pair.value.is_empty())
     }
 
     pub fn require(&self, key: PropertyKey) -> Result<PropertyPair<'_>, PropertyError> {
@@ -55,7 +55,7 @@ impl PropertyPairs {
     }
 
     /// If the key has a value, parses it into `setting`.
-    pub fn read<'a, T>(
+    pub fn parse_into<'a, T>(
         &'a self,
         key: PropertyKey,
         setting: &mut T,
@@ -68,7 +68,7 @@ impl PropertyPairs {
     }
 
     /// If the key has a value, passes the pair to `check`. This is for keys that are only validated, and change no setting.
-    pub fn validate<'a>(
+    pub fn validate_if_set<'a>(
         &'a self,
         key: PropertyKey,
         check: impl FnOnce(PropertyPair<'a>) -> Result<(), PropertyError>,
@@ -81,7 +81,9 @@ impl PropertyPair<'_> {
     /// Removes a comment after the value. Java's format has no such comments, but people write them.
     fn without_comment(self) -> Self {
         match self.value.split_once('#') {
-            Some((value, _)) if !keys::is_free_text(self.name) => PropertyPair { value: value.trim_end(), ..self },
+            Some((value, _)) if !keys::can_value_contain_hash(self.name) => {
+                PropertyPair { value: value.trim_end(), ..self }
+            }
             _ => self,
         }
     }
@@ -103,28 +105,28 @@ impl PropertyPair<'_> {
         PropertyError::new(self.name, problem)
     }
 
-    pub fn number(self) -> Result<u32, PropertyError> {
+    pub fn parse_u32(self) -> Result<u32, PropertyError> {
         self.value.parse().map_err(|_| self.error(format!("must be a whole number from 0 to {}", u32::MAX)))
     }
 
-    pub fn positive(self) -> Result<u32, PropertyError> {
-        self.number().ok().filter(|number| *number > 0).ok_or_else(|| self.error("must be a positive whole number"))
+    pub fn parse_positive_u32(self) -> Result<u32, PropertyError> {
+        self.parse_u32().ok().filter(|number| *number > 0).ok_or_else(|| self.error("must be a positive whole number"))
     }
 
     /// Parses a time limit. Returns `None` for the values that turn a limit off: -1 in Java, and 0 or -1 in librdkafka.
-    pub fn optional_limit(self) -> Result<Option<u32>, PropertyError> {
-        if matches!(self.value, "-1" | "0") { Ok(None) } else { self.number().map(Some) }
+    pub fn parse_optional_time_limit(self) -> Result<Option<u32>, PropertyError> {
+        if matches!(self.value, "-1" | "0") { Ok(None) } else { self.parse_u32().map(Some) }
     }
 
-    pub fn boolean(self) -> Result<bool, PropertyError> {
+    pub fn parse_bool(self) -> Result<bool, PropertyError> {
         match self.value {
             "1" | "0" => Ok(self.value == "1"),
-            _ => self.one_of(&[("true", true), ("false", false)]),
+            _ => self.parse_one_of(&[("true", true), ("false", false)]),
         }
     }
 
     /// Looks the value up among `choices`, ignoring case.
-    pub fn one_of<T: Copy>(self, choices: &[(&str, T)]) -> Result<T, PropertyError> {
+    pub fn parse_one_of<T: Copy>(self, choices: &[(&str, T)]) -> Result<T, PropertyError> {
         if let Some((_, choice)) = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(self.value)) {
             return Ok(*choice);
         }

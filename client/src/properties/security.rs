@@ -31,7 +31,7 @@ const MECHANISMS: [(&str, SaslMechanismInfo); 4] = [
     ("OAUTHBEARER", SaslMechanismInfo { login_module: "OAuthBearerLoginModule", constructor: None }),
 ];
 
-const ONLY_PEM: &str = "only PEM files without a password are supported; convert with keytool or openssl";
+const ONLY_PEM_MESSAGE: &str = "only PEM files without a password are supported; convert with keytool or openssl";
 
 /// Creates a [`Sasl`] from a user name and a password.
 type PasswordSaslConstructor = for<'a> fn(&'a str, &'a str) -> Sasl<'a>;
@@ -76,15 +76,15 @@ enum ConfiguredLogin {
 
 impl SecuritySettings {
     pub fn new(pairs: &PropertyPairs) -> Result<Self, PropertyError> {
-        refuse_unsupported(pairs)?;
-        let (servers, protocol) = parse_servers(pairs)?;
+        refuse_unsupported_security_keys(pairs)?;
+        let (servers, protocol) = parse_servers_and_protocol(pairs)?;
         if !protocol.has_sasl {
-            refuse_unused(pairs, keys::SASL, "SASL_SSL or SASL_PLAINTEXT")?;
+            refuse_keys_without_effect(pairs, keys::SASL, "SASL_SSL or SASL_PLAINTEXT")?;
         }
         if protocol.has_tls {
             refuse_weaker_tls(pairs)?;
         } else {
-            refuse_unused(pairs, keys::TLS, "SSL or SASL_SSL")?;
+            refuse_keys_without_effect(pairs, keys::TLS, "SSL or SASL_SSL")?;
         }
         let login = if protocol.has_sasl { Some(parse_credentials(pairs)?) } else { None };
         Ok(SecuritySettings { servers, has_tls: protocol.has_tls, login })
@@ -103,7 +103,7 @@ impl SecuritySettings {
 
     /// Builds the TLS settings from the CA certificates and, for mTLS, the client's certificate and key. Returns `None` if the
     /// protocol does not use TLS.
-    pub fn tls(&self, pairs: &PropertyPairs) -> Result<Option<Tls>, PropertyError> {
+    pub fn load_tls(&self, pairs: &PropertyPairs) -> Result<Option<Tls>, PropertyError> {
         if !self.has_tls {
             return Ok(None);
         }
@@ -131,7 +131,11 @@ impl SecuritySettings {
 }
 
 /// Fails if any key in `unused` has a value. `needed` names the protocols that would use these keys, for the error message.
-fn refuse_unused(pairs: &PropertyPairs, unused: &[PropertyKey], needed: &str) -> Result<(), PropertyError> {
+fn refuse_keys_without_effect(
+    pairs: &PropertyPairs,
+    unused: &[PropertyKey],
+    needed: &str,
+) -> Result<(), PropertyError> {
     match unused.iter().find_map(|key| pairs.get(key)) {
         Some(pair) => Err(pair.error(format!("has no effect unless security.protocol is {needed}"))),
         None => Ok(()),
@@ -139,18 +143,18 @@ fn refuse_unused(pairs: &PropertyPairs, unused: &[PropertyKey], needed: &str) ->
 }
 
 /// Fails for a security setting that is unknown, or that has two different values.
-fn refuse_unsupported(pairs: &PropertyPairs) -> Result<(), PropertyError> {
+fn refuse_unsupported_security_keys(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     for pair in pairs.iter() {
         match keys::find(pair.name) {
             None if !keys::is_about_security(pair.name, pair.value) => {}
             // Templates leave unused settings empty.
             None if pair.value.is_empty() && (pair.name.starts_with("ssl.") || pair.name.starts_with("sasl.")) => {}
             None if pair.name.starts_with("ssl.") && pair.name.ends_with(".password") => {
-                return Err(pair.error(ONLY_PEM));
+                return Err(pair.error(ONLY_PEM_MESSAGE));
             }
             None => return Err(pair.error("this security setting is not supported")),
             Some(_) if !keys::is_about_security(pair.name, "") => {}
-            Some(key) if pairs.all(key).all(|other| other.value == pair.value) => {}
+            Some(key) if pairs.all_with_key(key).all(|other| other.value == pair.value) => {}
             Some(_) => return Err(pair.error("is given twice, with different values")),
         }
     }
@@ -161,14 +165,16 @@ fn refuse_unsupported(pairs: &PropertyPairs) -> Result<(), PropertyError> {
 fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     let message = "a broker's certificate and host name are always verified; remove this key";
     // In Java, an empty value turns the check off.
-    if let Some(pair) = pairs.all(keys::HOST_CHECK).find(|pair| !pair.value.eq_ignore_ascii_case("https")) {
+    if let Some(pair) = pairs.all_with_key(keys::HOST_CHECK).find(|pair| !pair.value.eq_ignore_ascii_case("https")) {
         return Err(pair.error(message));
     }
-    if let Some(pair) = pairs.get(keys::VERIFICATION).filter(|pair| pair.boolean() != Ok(true)) {
+    if let Some(pair) = pairs.get(keys::VERIFICATION).filter(|pair| pair.parse_bool() != Ok(true)) {
         return Err(pair.error(message));
     }
     // With each of these values, the Java client can fall back to TLS 1.2, as this client does.
-    pairs.validate(keys::TLS_PROTOCOL, |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;
+    pairs.validate_if_set(keys::TLS_PROTOCOL, |pair| {
+        pair.parse_one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())])
+    })?;
     if let Some(pair) = pairs.get(keys::TLS_VERSIONS) {
         if !pair.value.split(',').any(|version| version.trim() == "TLSv1.2") {
             return Err(pair.error("must include TLSv1.2, because the client offers TLS 1.2 and 1.3"));
@@ -176,7 +182,7 @@ fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     }
     for key in [keys::TRUSTSTORE_TYPE, keys::KEYSTORE_TYPE] {
         if let Some(pair) = pairs.get(key).filter(|pair| !pair.value.eq_ignore_ascii_case("PEM")) {
-            return Err(pair.error(ONLY_PEM));
+            return Err(pair.error(ONLY_PEM_MESSAGE));
         }
     }
     Ok(())
@@ -184,10 +190,11 @@ fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
 
 /// Returns the bootstrap list without prefixes such as `SSL://`, and the security protocol. Fails unless all prefixes and
 /// `security.protocol` name the same protocol.
-fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), PropertyError> {
+fn parse_servers_and_protocol(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), PropertyError> {
     let list = pairs.require(keys::SERVERS)?;
     // An empty protocol is an error. It probably comes from a variable that was not set, so it must not select plaintext.
-    let mut protocol = pairs.all(keys::PROTOCOL).last().map(|pair| pair.one_of(&PROTOCOLS)).transpose()?;
+    let mut protocol =
+        pairs.all_with_key(keys::PROTOCOL).last().map(|pair| pair.parse_one_of(&PROTOCOLS)).transpose()?;
     let mut servers = Vec::new();
     for entry in list.value.split(',').flat_map(str::split_whitespace) {
         let Some((prefix, address)) = entry.split_once("://") else {
@@ -195,7 +202,7 @@ fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), Pr
             continue;
         };
         let named = PropertyPair { value: prefix, ..list }
-            .one_of(&PROTOCOLS)
+            .parse_one_of(&PROTOCOLS)
             .map_err(|_| list.error("a prefix must be a security.protocol, as in SASL_SSL://host:9093"))?;
         if protocol.is_some_and(|protocol| protocol != named) {
             return Err(list.error("a prefix contradicts security.protocol, or another prefix"));
@@ -204,7 +211,7 @@ fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), Pr
         servers.push(address);
     }
     let servers = servers.join(",");
-    if servers.is_empty() || Address::list(&servers).any(|address| address.is_none()) {
+    if servers.is_empty() || Address::parse_list(&servers).any(|address| address.is_none()) {
         return Err(list.error("must be a list like host:9092,[::1]:9092"));
     }
     Ok((servers, protocol.unwrap_or_default()))
@@ -212,7 +219,7 @@ fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), Pr
 
 /// Reads the mechanism and its credentials, from `sasl.jaas.config` or from librdkafka's keys.
 fn parse_credentials(pairs: &PropertyPairs) -> Result<ConfiguredLogin, PropertyError> {
-    let mechanism = pairs.require(keys::MECHANISM)?.one_of(&MECHANISMS)?;
+    let mechanism = pairs.require(keys::MECHANISM)?.parse_one_of(&MECHANISMS)?;
     let module = mechanism.login_module;
     let mut jaas = JaasConfig::default();
     if let Some(pair) = pairs.get(keys::JAAS) {

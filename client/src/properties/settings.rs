@@ -122,7 +122,7 @@ impl Properties {
     /// Returns the last value that was given under exactly this name. Use it to read your application's own keys.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.pairs.verbatim().filter(|pair| pair.name == key).last().map(|pair| pair.value)
+        self.pairs.iter_with_comments().filter(|pair| pair.name == key).last().map(|pair| pair.value)
     }
 
     /// The given keys that no client of this crate supports. With the feature `log`, the first use of the properties also logs a
@@ -134,7 +134,7 @@ impl Properties {
     /// A message for each supported key whose value seems to end in a comment. With the feature `log`, the first use of
     /// the properties also logs them.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.pairs.verbatim().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
+        self.pairs.iter_with_comments().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
     }
 
     fn security(&self) -> Result<&SecuritySettings, PropertyError> {
@@ -162,7 +162,7 @@ impl Properties {
     ///
     /// The servers are missing or invalid, a security setting is unsupported or contradicts another, or a file is unusable.
     pub fn tls(&self) -> Result<Option<Tls>, PropertyError> {
-        self.security()?.tls(&self.pairs)
+        self.security()?.load_tls(&self.pairs)
     }
 
     /// A network for blocking clients, with TLS if the security protocol uses it.
@@ -196,22 +196,22 @@ impl Properties {
         let security = self.security()?;
         let pairs = &self.pairs;
         let mut config = Config::new(&security.servers);
-        let or_never = |pair: PropertyPair<'_>| Ok(pair.optional_limit()?.unwrap_or(u32::MAX));
+        let or_never = |pair: PropertyPair<'_>| Ok(pair.parse_optional_time_limit()?.unwrap_or(u32::MAX));
         config.sasl = security.sasl(self.tokens.as_ref().map(|tokens| tokens as _))?;
-        pairs.read(keys::CLIENT_ID, &mut config.client_id, |pair| Ok(pair.value))?;
-        pairs.validate(keys::DNS_LOOKUP, |pair| pair.one_of(&[("use_all_dns_ips", ())]))?;
-        pairs.read(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, PropertyPair::positive)?;
-        pairs.read(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, PropertyPair::positive)?;
-        pairs.read(keys::MAX_IDLE, &mut config.max_idle_ms, or_never)?;
-        pairs.read(keys::MAX_IDLE, &mut config.max_idle_with_keepalive_ms, or_never)?;
-        pairs.read(keys::BACKOFF, &mut config.backoff_ms, PropertyPair::number)?;
-        pairs.read(keys::MAX_BACKOFF, &mut config.max_backoff_ms, PropertyPair::number)?;
-        pairs.read(keys::METADATA_MAX_AGE, &mut config.metadata_max_age_ms, |pair| match pair.value {
+        pairs.parse_into(keys::CLIENT_ID, &mut config.client_id, |pair| Ok(pair.value))?;
+        pairs.validate_if_set(keys::DNS_LOOKUP, |pair| pair.parse_one_of(&[("use_all_dns_ips", ())]))?;
+        pairs.parse_into(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, PropertyPair::parse_positive_u32)?;
+        pairs.parse_into(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, PropertyPair::parse_positive_u32)?;
+        pairs.parse_into(keys::MAX_IDLE, &mut config.max_idle_ms, or_never)?;
+        pairs.parse_into(keys::MAX_IDLE, &mut config.max_idle_with_keepalive_ms, or_never)?;
+        pairs.parse_into(keys::BACKOFF, &mut config.backoff_ms, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::MAX_BACKOFF, &mut config.max_backoff_ms, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::METADATA_MAX_AGE, &mut config.metadata_max_age_ms, |pair| match pair.value {
             "-1" => Ok(u32::MAX),
-            _ => pair.positive(),
+            _ => pair.parse_positive_u32(),
         })?;
-        pairs.read(keys::METADATA_MAX_IDLE, &mut config.metadata_max_idle_ms, or_never)?;
-        pairs.read(keys::CREATE_TOPICS, &mut config.create_topics, PropertyPair::boolean)?;
+        pairs.parse_into(keys::METADATA_MAX_IDLE, &mut config.metadata_max_idle_ms, or_never)?;
+        pairs.parse_into(keys::CREATE_TOPICS, &mut config.create_topics, PropertyPair::parse_bool)?;
         Ok(config)
     }
 
@@ -224,28 +224,34 @@ impl Properties {
     pub fn producer(&self) -> Result<ProducerConfig<'_>, PropertyError> {
         let mut config = ProducerConfig { client: self.client()?, ..ProducerConfig::new("") };
         let pairs = &self.pairs;
-        pairs.validate(keys::TRANSACTIONAL_ID, |pair| Err(pair.error("transactions are not supported")))?;
-        pairs.read(keys::ACKS, &mut config.acks, |pair| pair.one_of(&ACKS))?;
+        pairs.validate_if_set(keys::TRANSACTIONAL_ID, |pair| Err(pair.error("transactions are not supported")))?;
+        pairs.parse_into(keys::ACKS, &mut config.acks, |pair| pair.parse_one_of(&ACKS))?;
         config.idempotent = config.acks == Acks::All;
-        pairs.read(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.boolean()? {
+        pairs.parse_into(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.parse_bool()? {
             true if config.acks != Acks::All => Err(pair.error("needs acks=all")),
             is_idempotent => Ok(is_idempotent),
         })?;
         // librdkafka allows fractions of a millisecond, which are rounded down here.
-        pairs.read(keys::LINGER, &mut config.linger_ms, |pair| {
+        pairs.parse_into(keys::LINGER, &mut config.linger_ms, |pair| {
             let whole = pair.value.split_once('.').filter(|(_, rest)| rest.bytes().all(|byte| byte.is_ascii_digit()));
-            PropertyPair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
+            PropertyPair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.parse_u32()
         })?;
-        pairs.read(keys::BATCH_SIZE, &mut config.batch_size, |pair| Ok(pair.number()? as usize))?;
-        pairs.read(keys::MAX_REQUEST_SIZE, &mut config.max_request_size, |pair| Ok(Some(pair.positive()? as usize)))?;
-        pairs.read(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |pair| {
-            Ok(MAX_IN_FLIGHT.min(pair.positive()? as usize))
+        pairs.parse_into(keys::BATCH_SIZE, &mut config.batch_size, |pair| Ok(pair.parse_u32()? as usize))?;
+        pairs.parse_into(keys::MAX_REQUEST_SIZE, &mut config.max_request_size, |pair| {
+            Ok(Some(pair.parse_positive_u32()? as usize))
         })?;
-        pairs.read(keys::COMPRESSION, &mut config.compression, |pair| {
-            pair.one_of(CODECS)
+        pairs.parse_into(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |pair| {
+            Ok(MAX_IN_FLIGHT.min(pair.parse_positive_u32()? as usize))
+        })?;
+        pairs.parse_into(keys::COMPRESSION, &mut config.compression, |pair| {
+            pair.parse_one_of(CODECS)
                 .map_err(|_| pair.error("must be none, or gzip, snappy, lz4 or zstd with its Cargo feature"))
         })?;
-        pairs.read(keys::DELIVERY_TIMEOUT, &mut config.delivery_timeout_ms, PropertyPair::optional_limit)?;
+        pairs.parse_into(
+            keys::DELIVERY_TIMEOUT,
+            &mut config.delivery_timeout_ms,
+            PropertyPair::parse_optional_time_limit,
+        )?;
         Ok(config)
     }
 
@@ -255,26 +261,26 @@ impl Properties {
     ///
     /// The errors of [`client`](Self::client), or the properties ask for automatic commits.
     pub fn consumer(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
-        self.pairs.validate(keys::AUTO_COMMIT, |pair| match pair.boolean()? {
+        self.pairs.validate_if_set(keys::AUTO_COMMIT, |pair| match pair.parse_bool()? {
             true => Err(pair.error("only a group consumer commits automatically")),
             false => Ok(()),
         })?;
-        self.fetch_config()
+        self.common_consumer_config()
     }
 
     /// The configuration that a partition consumer and a group consumer share.
-    fn fetch_config(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
+    fn common_consumer_config(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
         let mut config = ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") };
         let pairs = &self.pairs;
         config.group = pairs.get(keys::GROUP).map(|pair| pair.value);
-        pairs.read(keys::RESET, &mut config.reset, |pair| pair.one_of(&RESETS))?;
-        pairs.read(keys::ISOLATION, &mut config.read_committed, |pair| {
-            pair.one_of(&[("read_committed", true), ("read_uncommitted", false)])
+        pairs.parse_into(keys::RESET, &mut config.reset, |pair| pair.parse_one_of(&RESETS))?;
+        pairs.parse_into(keys::ISOLATION, &mut config.read_committed, |pair| {
+            pair.parse_one_of(&[("read_committed", true), ("read_uncommitted", false)])
         })?;
-        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::number)?;
-        pairs.read(keys::FETCH_MIN_BYTES, &mut config.min_bytes, PropertyPair::number)?;
-        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::number)?;
-        pairs.read(keys::PARTITION_BYTES, &mut config.max_partition_bytes, |pair| pair.number().map(Some))?;
+        pairs.parse_into(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::FETCH_MIN_BYTES, &mut config.min_bytes, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::PARTITION_BYTES, &mut config.max_partition_bytes, |pair| pair.parse_u32().map(Some))?;
         Ok(config)
     }
 
@@ -284,20 +290,22 @@ impl Properties {
     ///
     /// The errors of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
     pub fn group<'a>(&'a self, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, PropertyError> {
-        let mut consumer = self.fetch_config()?;
+        let mut consumer = self.common_consumer_config()?;
         let pairs = &self.pairs;
         let mut config = GroupConfig::new("", pairs.require(keys::GROUP)?.value, topics);
         consumer.client.request_buffer_len = config.consumer.client.request_buffer_len;
         config.consumer = consumer;
-        pairs.validate(keys::GROUP_PROTOCOL, |pair| pair.one_of(&[("consumer", ())]))?;
+        pairs.validate_if_set(keys::GROUP_PROTOCOL, |pair| pair.parse_one_of(&[("consumer", ())]))?;
         config.assignor = pairs.get(keys::ASSIGNOR).map(|pair| pair.value);
-        let auto_commit = pairs.get(keys::AUTO_COMMIT).map(PropertyPair::boolean).transpose()?;
+        let auto_commit = pairs.get(keys::AUTO_COMMIT).map(PropertyPair::parse_bool).transpose()?;
         if auto_commit == Some(false) {
-            pairs.validate(keys::AUTO_COMMIT_INTERVAL, |pair| pair.number().map(drop))?;
+            pairs.validate_if_set(keys::AUTO_COMMIT_INTERVAL, |pair| pair.parse_u32().map(drop))?;
             config.auto_commit_ms = None;
         } else {
             // An interval of 0 is refused, because it means "always commit" in Java, and "never commit" in librdkafka.
-            pairs.read(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| pair.positive().map(Some))?;
+            pairs.parse_into(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| {
+                pair.parse_positive_u32().map(Some)
+            })?;
         }
         Ok(config)
     }
@@ -313,11 +321,13 @@ impl Properties {
         let pairs = &self.pairs;
         let mut config = ShareConfig { client, ..ShareConfig::new("", pairs.require(keys::GROUP)?.value, topics) };
         for key in [keys::RESET, keys::ISOLATION] {
-            pairs.validate(key, |pair| Err(pair.error(format!("set share.{} on the group instead", pair.name))))?;
+            pairs.validate_if_set(key, |pair| {
+                Err(pair.error(format!("set share.{} on the group instead", pair.name)))
+            })?;
         }
-        pairs.read(keys::MAX_RECORDS, &mut config.max_records, PropertyPair::positive)?;
-        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::number)?;
-        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::number)?;
+        pairs.parse_into(keys::MAX_RECORDS, &mut config.max_records, PropertyPair::parse_positive_u32)?;
+        pairs.parse_into(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::parse_u32)?;
+        pairs.parse_into(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::parse_u32)?;
         Ok(config)
     }
 }

@@ -19,14 +19,14 @@ pub(super) fn respond(
         (1, _) => {}
         _ => return Err(AuthError::Rejected),
     }
-    out.byte(SEPARATOR);
+    out.write_byte(SEPARATOR);
     Ok(SaslProgress::Send)
 }
 
 fn write_token(credentials: &SaslCredentials<'_>, out: &mut SliceWriter<'_>) -> Result<(), AuthError> {
     let source = credentials.token.ok_or(AuthError::Credentials)?;
     let mut result = Err(AuthError::Credentials);
-    out.bytes(b"n,,\x01auth=Bearer ");
+    out.write_bytes(b"n,,\x01auth=Bearer ");
     // A token from a file often ends with a newline.
     source.token(&mut |token| result = write_field(token.trim_ascii(), SEPARATOR, out));
     for (name, value) in source.extensions() {
@@ -41,7 +41,7 @@ fn write_field(text: &str, end: u8, out: &mut SliceWriter<'_>) -> Result<(), Aut
     if text.is_empty() || text.bytes().any(|byte| byte == SEPARATOR || byte == end) {
         return Err(AuthError::Credentials);
     }
-    out.bytes(text.as_bytes());
-    out.byte(end);
+    out.write_bytes(text.as_bytes());
+    out.write_byte(end);
     Ok(())
 }

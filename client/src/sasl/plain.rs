@@ -17,8 +17,8 @@ pub(super) fn respond(
         if part.is_empty() || part.bytes().any(|byte| byte == 0) {
             return Err(AuthError::Credentials);
         }
-        out.byte(0);
-        out.bytes(part.as_bytes());
+        out.write_byte(0);
+        out.write_bytes(part.as_bytes());
     }
     Ok(SaslProgress::Send)
 }

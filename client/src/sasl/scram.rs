@@ -19,7 +19,7 @@ pub(super) const SHA_512: SaslRespondFn = respond::<Sha512, Hmac<Sha512>>;
 
 /// The PBKDF2 iteration counts that the client accepts. With fewer iterations, a fake broker could brute-force the password from
 /// the client's proof. With more, it could stall the client.
-const ITERATIONS: RangeInclusive<u32> = 4096..=1 << 20;
+const ACCEPTED_ITERATIONS: RangeInclusive<u32> = 4096..=1 << 20;
 
 /// Kafka's salts have about 26 bytes.
 const MAX_SALT_LEN: usize = 192;
@@ -28,7 +28,7 @@ const MAX_SALT_LEN: usize = 192;
 const MAX_BASE64_LEN: usize = 88;
 
 /// The start of the client's final message. `biws` is the header `n,,` in Base64.
-const FINAL_PREFIX: &[u8] = b"c=biws,r=";
+const CLIENT_FINAL_PREFIX: &[u8] = b"c=biws,r=";
 
 /// The bounds that SCRAM and PBKDF2 need of an HMAC.
 trait ScramHmac: KeyInit + FixedOutput + Clone + Sync {}
@@ -57,8 +57,8 @@ fn respond_with_nonce<H: Digest, M: ScramHmac>(
     match exchange.messages_sent {
         0 if credentials.user.is_empty() => return Err(AuthError::Credentials),
         0 => {
-            out.bytes(b"n,,");
-            write_client_first(credentials.user, nonce, &mut |bytes| out.bytes(bytes));
+            out.write_bytes(b"n,,");
+            write_client_first(credentials.user, nonce, &mut |bytes| out.write_bytes(bytes));
         }
         1 => copy(&mut exchange.server_signature, &write_client_final::<H, M>(credentials, nonce, challenge, out)?),
         _ => {
@@ -102,7 +102,7 @@ fn write_client_final<H: Digest, M: ScramHmac>(
         return Err(AuthError::Challenge);
     }
     let iterations = parse_decimal(iterations).ok_or(AuthError::Challenge)?;
-    if !ITERATIONS.contains(&iterations) {
+    if !ACCEPTED_ITERATIONS.contains(&iterations) {
         return Err(AuthError::Iterations(iterations));
     }
     let mut salt = [0; MAX_SALT_LEN];
@@ -116,7 +116,7 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     let sign_auth_message = |key: &[u8]| {
         sign_parts::<M>(key, &|write| {
             write_client_first(credentials.user, nonce, write);
-            for part in [b",", challenge, b",", FINAL_PREFIX, both_nonces] {
+            for part in [b",", challenge, b",", CLIENT_FINAL_PREFIX, both_nonces] {
                 write(part);
             }
         })
@@ -126,8 +126,8 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     for (proof_byte, key_byte) in proof.iter_mut().zip(&client_key) {
         *proof_byte ^= key_byte;
     }
-    for part in [FINAL_PREFIX, both_nonces, b",p=", encode_base64(&proof, &mut [0; MAX_BASE64_LEN])?] {
-        out.bytes(part);
+    for part in [CLIENT_FINAL_PREFIX, both_nonces, b",p=", encode_base64(&proof, &mut [0; MAX_BASE64_LEN])?] {
+        out.write_bytes(part);
     }
     sign_auth_message(&sign::<M>(&salted, b"Server Key")?)
 }

@@ -68,13 +68,13 @@ impl PartitionAcks {
     }
 
     /// Whether acknowledgements are in flight, or have a result that the application has not received.
-    pub fn has_sent(&self) -> bool {
+    pub fn has_unreported_sent_acks(&self) -> bool {
         !matches!(self.sent_state, SentAcksState::Empty)
     }
 
     /// Whether the application has received the result of every acknowledgement.
     pub fn is_flushed(&self) -> bool {
-        !self.has_sent() && !self.has_queued()
+        !self.has_unreported_sent_acks() && !self.has_queued()
     }
 
     pub fn queue(&mut self, offsets: RangeInclusive<i64>, kind: AcknowledgeType) -> Result<(), Error> {
@@ -85,7 +85,7 @@ impl PartitionAcks {
 
     /// Moves the queue to [`sent`](Self::sent).
     pub fn mark_queue_as_sent(&mut self) {
-        debug_assert!(!self.has_sent(), "earlier results should have been taken");
+        debug_assert!(!self.has_unreported_sent_acks(), "earlier results should have been taken");
         self.sent.clone_from(&self.queued);
         self.queued.clear();
         self.has_queued_renewal = false;
@@ -93,7 +93,7 @@ impl PartitionAcks {
     }
 
     /// Adds the consumer's own renewal of unread records to [`sent`](Self::sent).
-    pub fn add_sent_renewal(&mut self, offsets: RangeInclusive<i64>) {
+    pub fn add_internal_renewal(&mut self, offsets: RangeInclusive<i64>) {
         let added = self.sent.add(offsets, AcknowledgeType::RENEW);
         debug_assert!(added.is_ok(), "the unread ranges should fit into one request");
         self.sent_state = SentAcksState::InFlight;
@@ -113,7 +113,7 @@ impl PartitionAcks {
     }
 
     /// The result that the application has yet to receive.
-    pub fn result(&self) -> Option<Result<(), Error>> {
+    pub fn unreported_result(&self) -> Option<Result<(), Error>> {
         match self.sent_state {
             SentAcksState::Completed { result, .. } => Some(result),
             _ => None,
@@ -160,6 +160,6 @@ mod tests {
         let mut acks = PartitionAcks::new();
         acks.mark_queue_as_sent();
         acks.on_result(Err(Error::TimedOut));
-        assert!(acks.is_flushed() && acks.result().is_none());
+        assert!(acks.is_flushed() && acks.unreported_result().is_none());
     }
 }

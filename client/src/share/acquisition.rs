@@ -18,7 +18,7 @@ const MAX_BATCH_LEN: u64 = 1 << 20;
 const MAX_WHOLE_BATCH_RECORDS: u64 = 16_000;
 /// The number of free rows in the range table that a request for whole batches needs. In the worst case, each requested record
 /// needs a row, and so does each record of one more batch that consists of the smallest possible records.
-const MIN_WHOLE_BATCH_RANGES: usize = 128_000;
+const MIN_FREE_ROWS_FOR_WHOLE_BATCHES: usize = 128_000;
 /// The number of partitions whose acknowledgements fit into one request.
 const PARTITIONS_PER_ACK_REQUEST: u64 = 128;
 /// The number of jobs after which their average time counts as known.
@@ -43,11 +43,11 @@ pub(super) struct AcquisitionBudget {
     /// The duration of a lock.
     pub lock_ms: u32,
     /// The number of open sessions, whose records share the application's time.
-    pub sessions: u32,
+    pub open_sessions: u32,
     /// The configured limit, which does not apply to whole batches.
     pub max_records: u32,
     /// The free rows of the range table. In the worst case, each record needs one.
-    pub free_ranges: usize,
+    pub free_range_rows: usize,
     /// The capacity of the record buffer.
     pub buffer_len: usize,
     /// The most bytes that the settings and the link allow.
@@ -64,7 +64,7 @@ pub(super) struct AcquisitionLimits {
 
 impl AcquisitionLimits {
     /// Limits that the broker does not exceed to finish a batch.
-    pub fn strict(records: u32, bytes: u32) -> Self {
+    pub fn with_strict_record_limit(records: u32, bytes: u32) -> Self {
         AcquisitionLimits { records, bytes, mode: ShareAcquireMode::RECORD_LIMIT }
     }
 }
@@ -89,14 +89,15 @@ impl AcquisitionSizer {
         let whole_batches = self.next_whole_batch_limits(job_time, budget);
         self.cap_slow_start_limit(job_time.job_ms(), budget);
         let max_bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
-        whole_batches.unwrap_or(AcquisitionLimits::strict(self.slow_start_limit, max_bytes))
+        whole_batches.unwrap_or(AcquisitionLimits::with_strict_record_limit(self.slow_start_limit, max_bytes))
     }
 
     /// Lowers the slow start limit so that the jobs for the records of all sessions take at most half the lock duration. The
     /// range table and `max_records` also cap the limit, but it is always at least 1.
     fn cap_slow_start_limit(&mut self, job_ms: u32, budget: &AcquisitionBudget) {
-        let fit_in_time = (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.sessions)).unwrap_or(u32::MAX);
-        let fit_in_table = saturating_i32(budget.free_ranges).unsigned_abs();
+        let fit_in_time =
+            (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.open_sessions)).unwrap_or(u32::MAX);
+        let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
         self.slow_start_limit = self.slow_start_limit.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1);
     }
 
@@ -107,14 +108,14 @@ impl AcquisitionSizer {
         budget: &AcquisitionBudget,
     ) -> Option<AcquisitionLimits> {
         let history = job_time.history()?;
-        if budget.free_ranges < MIN_WHOLE_BATCH_RANGES {
+        if budget.free_range_rows < MIN_FREE_ROWS_FOR_WHOLE_BATCHES {
             return None;
         }
         if history.has_only_instant_jobs() {
             // Skip the first requests of the slow start, because each of them would transfer a whole batch.
             self.slow_start_limit = self.slow_start_limit.max(MIN_SAMPLE_JOBS);
         }
-        let records = whole_batch_records(history, job_time.job_ms(), budget);
+        let records = whole_batch_record_limit(history, job_time.job_ms(), budget);
         job_time.decay_history();
         self.requested_whole_batches = records.is_some();
         self.buffer_limited_requests = self.buffer_limited_requests.saturating_sub(1);
@@ -136,9 +137,9 @@ pub(super) fn max_buffered_bytes(max_response_bytes: u32, buffer_len: usize) -> 
 
 /// The record limit of a request for whole batches. Returns `None` unless jobs are known to be quick, and the budget leaves time
 /// for the extra batch by which a broker may exceed the limit.
-fn whole_batch_records(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
+fn whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
     let job_us = history.average_job_us()?;
-    let is_sample_complete = history.records() >= MIN_SAMPLE_JOBS.into();
+    let is_sample_complete = history.record_count() >= MIN_SAMPLE_JOBS.into();
     // The latest measurement can be off by one tick of the clock.
     let are_jobs_quick = job_us < TICK_US && latest_job_ms <= 1;
     if !is_sample_complete || !are_jobs_quick {
@@ -146,12 +147,13 @@ fn whole_batch_records(history: &JobHistory, latest_job_ms: u32, budget: &Acquis
     }
     let record_len = history.average_record_len()?;
     let records_per_batch = MAX_BATCH_LEN.checked_div(record_len)?;
-    let time_us = u64::from((budget.lock_ms / 2).checked_div(budget.sessions)?) * TICK_US;
+    let time_us = u64::from((budget.lock_ms / 2).checked_div(budget.open_sessions)?) * TICK_US;
     let fit_in_time = time_us.checked_div(job_us)?.checked_sub(records_per_batch)?;
 
     let buffer_len = budget.buffer_len as u64;
     let fit_in_buffer = buffer_len.saturating_sub(MAX_BATCH_LEN).max(buffer_len / 4).checked_div(record_len)?;
-    let fit_in_ack_request = history.records_spanning(PARTITIONS_PER_ACK_REQUEST)?.max(HOST_RECORD_LIMIT.into());
+    let fit_in_ack_request =
+        history.records_spanning_partitions(PARTITIONS_PER_ACK_REQUEST)?.max(HOST_RECORD_LIMIT.into());
 
     let records = fit_in_time.min(fit_in_buffer).min(fit_in_ack_request);
     u32::try_from(records.clamp(1, MAX_WHOLE_BATCH_RECORDS)).ok()
@@ -163,9 +165,9 @@ mod tests {
 
     const BUDGET: AcquisitionBudget = AcquisitionBudget {
         lock_ms: 30_000,
-        sessions: 1,
+        open_sessions: 1,
         max_records: 20,
-        free_ranges: MIN_WHOLE_BATCH_RANGES,
+        free_range_rows: MIN_FREE_ROWS_FOR_WHOLE_BATCHES,
         buffer_len: 2 << 20,
         max_response_bytes: 50 << 20,
     };
@@ -176,7 +178,8 @@ mod tests {
         let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
         let mut now = 0;
         core::array::from_fn(|_| {
-            let limit = sizer.next_limits(&mut job_time, &AcquisitionBudget { sessions, ..BUDGET }).records;
+            let limit =
+                sizer.next_limits(&mut job_time, &AcquisitionBudget { open_sessions: sessions, ..BUDGET }).records;
             for _ in 0..limit {
                 sizer.on_job_started();
                 job_time.on_job_started(now);
@@ -198,7 +201,7 @@ mod tests {
     #[test]
     fn whole_batches_need_a_known_job_time_at_which_a_batch_fits_into_half_a_lock() {
         let records_after = |jobs, record_len, job_us, latest_job_ms| {
-            whole_batch_records(&JobHistory::of_equal_jobs(jobs, record_len, job_us, 1), latest_job_ms, &BUDGET)
+            whole_batch_record_limit(&JobHistory::of_equal_jobs(jobs, record_len, job_us, 1), latest_job_ms, &BUDGET)
         };
         assert_eq!(records_after(31, 128, 0, 0), None);
         assert_eq!(records_after(1000, 128, 0, 0), Some(8192));
@@ -211,7 +214,7 @@ mod tests {
     #[test]
     fn large_records_and_many_partitions_lower_the_number() {
         let records_after = |record_len, partition_changes| {
-            whole_batch_records(&JobHistory::of_equal_jobs(1000, record_len, 0, partition_changes), 0, &BUDGET)
+            whole_batch_record_limit(&JobHistory::of_equal_jobs(1000, record_len, 0, partition_changes), 0, &BUDGET)
         };
         assert_eq!(records_after(1 << 16, 1), Some(16));
         assert_eq!(records_after(128, 100), Some(1280));

@@ -11,7 +11,7 @@ pub(super) struct ApplicationState {
     is_flushing: bool,
     is_closing: bool,
     pub job_time: JobTimeEstimator,
-    pub sizer: AcquisitionSizer,
+    pub acquisition_sizer: AcquisitionSizer,
 }
 
 impl ApplicationState {
@@ -21,7 +21,7 @@ impl ApplicationState {
             is_flushing: false,
             is_closing: false,
             job_time,
-            sizer: AcquisitionSizer::NEW,
+            acquisition_sizer: AcquisitionSizer::NEW,
         }
     }
 
@@ -36,7 +36,7 @@ impl ApplicationState {
     /// Notes that the application has received a record, or an error in place of one.
     pub fn on_job_started(&mut self, now: u64) {
         self.job_time.on_job_started(now);
-        self.sizer.on_job_started();
+        self.acquisition_sizer.on_job_started();
     }
 
     /// Whether the consumer acquires whole batches once jobs prove to be quick.

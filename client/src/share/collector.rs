@@ -6,7 +6,7 @@
 use super::acks::{AckResult, MAX_ACK_RANGES};
 use super::application::ApplicationState;
 use super::locks::LockState;
-use super::matching::{self, BufferFront, OffsetAction};
+use super::matching::{self, AcquiredOffsetAction, RecordBufferFront};
 use super::ranges::AcquiredRange;
 use super::receipt::{Acknowledged, LOCK_EXPIRED, Receipt, SESSION_LOST};
 use super::sessions::ShareSessions;
@@ -48,22 +48,22 @@ impl<'a> Deref for Acquired<'a> {
 /// Collects the records, errors and acknowledgement results that a share consumer returns to the application.
 pub(super) struct ShareRecordCollector {
     /// The receipt for the latest [`ConsumeError::Unreadable`] that the application has received.
-    unreadable: Option<Receipt>,
+    unreadable_receipt: Option<Receipt>,
     /// The receipt for the [`ConsumeError::Unreadable`] that the next poll returns.
-    next_unreadable: Option<Receipt>,
-    failed_ack: Option<FailedAck>,
+    next_unreadable_receipt: Option<Receipt>,
+    failed_ack: Option<UnsentFailedAck>,
 }
 
 /// An acknowledgement that has failed without being sent, and whose result the application has yet to receive.
-struct FailedAck {
+struct UnsentFailedAck {
     receipt: Receipt,
     kind: AcknowledgeType,
     error: Error,
 }
 
-/// How the search for the application's next record continues after one [`OffsetAction`].
+/// How the search for the application's next record continues after one [`AcquiredOffsetAction`].
 #[derive(Clone, Copy, PartialEq)]
-enum MatchProgress {
+enum RecordSearchProgress {
     /// An acquired record is at the front of the buffer.
     RecordReady,
     Continue,
@@ -72,7 +72,8 @@ enum MatchProgress {
 
 /// Records.
 impl ShareRecordCollector {
-    pub const NEW: Self = ShareRecordCollector { unreadable: None, next_unreadable: None, failed_ack: None };
+    pub const NEW: Self =
+        ShareRecordCollector { unreadable_receipt: None, next_unreadable_receipt: None, failed_ack: None };
 
     /// Skips other members' records and offsets without a record. Ready if an acquired record is next in the buffer.
     pub fn poll_record(
@@ -84,18 +85,18 @@ impl ShareRecordCollector {
         if app.is_closing() {
             return Poll::Pending;
         }
-        while let Some(slot) = sessions.fetcher.reader.buffer.front() {
-            match self.process_next_offset(brokers, sessions, app, slot, BufferFront::OwnRecord) {
-                MatchProgress::RecordReady => return Poll::Ready(()),
-                MatchProgress::Continue => {}
-                MatchProgress::Blocked => return Poll::Pending,
+        while let Some(slot) = sessions.fetcher.reader.buffer.next_record_partition() {
+            match self.process_next_offset(brokers, sessions, app, slot, RecordBufferFront::RecordOfPartition) {
+                RecordSearchProgress::RecordReady => return Poll::Ready(()),
+                RecordSearchProgress::Continue => {}
+                RecordSearchProgress::Blocked => return Poll::Pending,
             }
         }
         let mut active = sessions.partitions.active_cursor();
         while let Some(slot) = active.next(&sessions.partitions) {
-            let mut progress = MatchProgress::Continue;
-            while progress == MatchProgress::Continue {
-                progress = self.process_next_offset(brokers, sessions, app, slot, BufferFront::Empty);
+            let mut progress = RecordSearchProgress::Continue;
+            while progress == RecordSearchProgress::Continue {
+                progress = self.process_next_offset(brokers, sessions, app, slot, RecordBufferFront::Empty);
             }
         }
         Poll::Pending
@@ -108,18 +109,20 @@ impl ShareRecordCollector {
         sessions: &mut ShareSessions<'_>,
         app: &mut ApplicationState,
         slot: PartitionSlot,
-        front: BufferFront,
-    ) -> MatchProgress {
-        match matching::next_action(brokers, sessions, app, slot, front) {
-            OffsetAction::HandOver => MatchProgress::RecordReady,
-            OffsetAction::MatchAgain => MatchProgress::Continue,
-            OffsetAction::Wait => MatchProgress::Blocked,
-            OffsetAction::Skip { last, kind } => skip_offsets(sessions, slot, last, kind),
-            OffsetAction::ReportUnreadable { last, cause } => {
-                self.report_unreadable(brokers, sessions, app, slot, last, cause);
-                MatchProgress::Blocked
+        front: RecordBufferFront,
+    ) -> RecordSearchProgress {
+        match matching::action_for_next_offset(brokers, sessions, app, slot, front) {
+            AcquiredOffsetAction::HandOver => RecordSearchProgress::RecordReady,
+            AcquiredOffsetAction::MatchAgain => RecordSearchProgress::Continue,
+            AcquiredOffsetAction::Wait => RecordSearchProgress::Blocked,
+            AcquiredOffsetAction::AcknowledgeInternally { last, kind } => {
+                acknowledge_offsets_internally(sessions, slot, last, kind)
             }
-            OffsetAction::ReportExpired => self.report_expired(&brokers.topics, sessions, slot),
+            AcquiredOffsetAction::ReportUnreadable { last, cause } => {
+                self.report_unreadable(brokers, sessions, app, slot, last, cause);
+                RecordSearchProgress::Blocked
+            }
+            AcquiredOffsetAction::ReportExpired => self.report_expired_locks(&brokers.topics, sessions, slot),
         }
     }
 
@@ -133,30 +136,30 @@ impl ShareRecordCollector {
         last: i64,
         cause: Unreadable,
     ) {
-        self.next_unreadable = start_job(brokers, sessions, app, slot, last);
-        if let Some(receipt) = &self.next_unreadable {
+        self.next_unreadable_receipt = issue_receipt_and_start_job(brokers, sessions, app, slot, last);
+        if let Some(receipt) = &self.next_unreadable_receipt {
             let error = PartitionError::Unreadable(cause, *receipt.offsets().end());
-            sessions.fetcher.next_error.set(receipt.error(&brokers.topics, error));
+            sessions.fetcher.next_error.set(receipt.as_consume_error(&brokers.topics, error));
         }
         // Otherwise this step would acquire more records, whose locks would run during the job.
         app.set_wants_records(false);
     }
 
     /// Drops the first unread range of a partition, and reports it to the application as a release that has failed.
-    fn report_expired(
+    fn report_expired_locks(
         &mut self,
         topics: &TopicCache<'_>,
         sessions: &mut ShareSessions<'_>,
         slot: PartitionSlot,
-    ) -> MatchProgress {
+    ) -> RecordSearchProgress {
         if self.failed_ack.is_some() {
-            return MatchProgress::Blocked;
+            return RecordSearchProgress::Blocked;
         }
         warn!("{}: locks have expired before their records were polled", topics.partition_name(slot));
-        let receipt = take_offsets(topics, sessions, slot, i64::MAX);
+        let receipt = take_offsets_as_receipt(topics, sessions, slot, i64::MAX);
         self.failed_ack =
-            receipt.map(|receipt| FailedAck { receipt, kind: AcknowledgeType::RELEASE, error: LOCK_EXPIRED });
-        MatchProgress::Continue
+            receipt.map(|receipt| UnsentFailedAck { receipt, kind: AcknowledgeType::RELEASE, error: LOCK_EXPIRED });
+        RecordSearchProgress::Continue
     }
 
     /// Removes and returns the record that `poll_record` has found, or the next error.
@@ -168,15 +171,15 @@ impl ShareRecordCollector {
         app: &mut ApplicationState,
     ) -> Result<Acquired<'a>, ConsumeError> {
         let receipt = match next_buffered_offset(sessions) {
-            Some((slot, offset)) => start_job(brokers, sessions, app, slot, offset),
+            Some((slot, offset)) => issue_receipt_and_start_job(brokers, sessions, app, slot, offset),
             None => None,
         };
         let Some(receipt) = receipt else {
-            self.unreadable = self.next_unreadable.take().or(self.unreadable);
+            self.unreadable_receipt = self.next_unreadable_receipt.take().or(self.unreadable_receipt);
             return Err(sessions.fetcher.next_error.take(&brokers.context));
         };
         let offset = *receipt.offsets().start();
-        match sessions.fetcher.reader.buffer.pop(offset) {
+        match sessions.fetcher.reader.buffer.pop_record(offset) {
             Ok((record, _)) => {
                 app.job_time.on_record_taken(receipt.slot(), &record);
                 Ok(Acquired {
@@ -189,14 +192,14 @@ impl ShareRecordCollector {
             }
             Err((cause, _)) => {
                 sessions.fetcher.cursors[receipt.slot()].seek(FetchPosition::at(offset));
-                self.unreadable = Some(receipt);
-                Err(receipt.error(&brokers.topics, PartitionError::Unreadable(cause, offset)))
+                self.unreadable_receipt = Some(receipt);
+                Err(receipt.as_consume_error(&brokers.topics, PartitionError::Unreadable(cause, offset)))
             }
         }
     }
 
-    pub fn take_unreadable(&mut self) -> Option<Receipt> {
-        self.unreadable.take()
+    pub fn take_unreadable_receipt(&mut self) -> Option<Receipt> {
+        self.unreadable_receipt.take()
     }
 }
 
@@ -213,14 +216,14 @@ impl ShareRecordCollector {
             if self.failed_ack.is_some() {
                 return Err(Error::Full);
             }
-            self.failed_ack = Some(FailedAck { receipt, kind, error: SESSION_LOST });
+            self.failed_ack = Some(UnsentFailedAck { receipt, kind, error: SESSION_LOST });
             return Ok(());
         };
         let is_renewal = kind == AcknowledgeType::RENEW;
-        if is_renewal && !sessions.sockets[socket].can_renew() {
+        if is_renewal && !sessions.sockets[socket].can_renew_locks() {
             return Err(Error::Unsupported(ApiKey::SHARE_FETCH));
         }
-        sessions.activate(receipt.slot());
+        sessions.activate_partition(receipt.slot());
         let partition = &mut sessions.partitions[receipt.slot()];
         partition.acks.queue(receipt.offsets(), kind)?;
         if is_renewal {
@@ -232,7 +235,8 @@ impl ShareRecordCollector {
     }
 
     pub fn has_ack_result(&self, sessions: &ShareSessions<'_>) -> bool {
-        self.failed_ack.is_some() || sessions.partitions.active().any(|partition| partition.acks.result().is_some())
+        self.failed_ack.is_some()
+            || sessions.partitions.active().any(|partition| partition.acks.unreported_result().is_some())
     }
 
     pub fn take_ack_result<'a>(
@@ -240,14 +244,14 @@ impl ShareRecordCollector {
         topics: &'a TopicCache<'_>,
         sessions: &mut ShareSessions<'_>,
     ) -> Option<Acknowledged<'a>> {
-        if let Some(FailedAck { receipt, kind, error }) = self.failed_ack.take() {
+        if let Some(UnsentFailedAck { receipt, kind, error }) = self.failed_ack.take() {
             let ack = AckResult { offsets: receipt.offsets(), kind, result: Err(error) };
-            return Some(acknowledged(receipt.topic(topics), receipt.partition(), ack));
+            return Some(build_acknowledged(receipt.topic(topics), receipt.partition(), ack));
         }
         let partitions = &mut sessions.partitions;
-        let slot = partitions.active_slots().find(|slot| partitions[*slot].acks.result().is_some())?;
+        let slot = partitions.active_slots().find(|slot| partitions[*slot].acks.unreported_result().is_some())?;
         let ack = partitions[slot].acks.take_result()?;
-        Some(acknowledged(topics.name(topics[slot].topic), topics[slot].index, ack))
+        Some(build_acknowledged(topics.name(topics[slot].topic), topics[slot].index, ack))
     }
 
     /// Whether the application has received the result of every acknowledgement.
@@ -256,14 +260,14 @@ impl ShareRecordCollector {
     }
 }
 
-fn acknowledged(topic: &str, partition: i32, ack: AckResult) -> Acknowledged<'_> {
+fn build_acknowledged(topic: &str, partition: i32, ack: AckResult) -> Acknowledged<'_> {
     let (first_offset, last_offset) = ack.offsets.into_inner();
     Acknowledged { topic, partition, first_offset, last_offset, kind: ack.kind, result: ack.result }
 }
 
 /// The partition and the acquired offset of the record at the front of the buffer, unless an error comes first.
 fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSlot, i64)> {
-    let slot = sessions.fetcher.reader.buffer.front()?;
+    let slot = sessions.fetcher.reader.buffer.next_record_partition()?;
     if !sessions.fetcher.next_error.is_empty() {
         return None;
     }
@@ -271,41 +275,41 @@ fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSl
 }
 
 /// Acknowledges a partition's first unread range, up to and including `last`, without showing the offsets to the application.
-fn skip_offsets(
+fn acknowledge_offsets_internally(
     sessions: &mut ShareSessions<'_>,
     slot: PartitionSlot,
     last: i64,
     mut kind: AcknowledgeType,
-) -> MatchProgress {
+) -> RecordSearchProgress {
     let next_range = sessions.first_unread_range(slot);
     let partition = &mut sessions.partitions[slot];
     let queued = partition.acks.queued();
     // The application may just have finished an earlier delivery of this offset. A release must not replace its acknowledgement.
     let may_overlap_queue = |range: AcquiredRange| queued.iter().any(|(offsets, _)| *offsets.end() >= range.first);
     if kind == AcknowledgeType::RELEASE && next_range.is_some_and(may_overlap_queue) {
-        return MatchProgress::Blocked;
+        return RecordSearchProgress::Blocked;
     }
     // A gap after every record would fill the queue. Once the queue is half full, gaps are accepted instead. That affects no
     // record, and lets the accepted ranges around a gap merge.
     if kind == AcknowledgeType::GAP && queued.len() > MAX_ACK_RANGES / 2 {
         kind = AcknowledgeType::ACCEPT;
     }
-    let Some(skipped) = sessions.ranges.take_through(&mut partition.unread, last) else {
-        return MatchProgress::Blocked;
+    let Some(skipped) = sessions.ranges.take_offsets_through(&mut partition.unread, last) else {
+        return RecordSearchProgress::Blocked;
     };
     if partition.locks.state() == LockState::SessionLost {
-        return MatchProgress::Continue;
+        return RecordSearchProgress::Continue;
     }
     match partition.acks.queue(skipped.first..=skipped.last, kind) {
-        Ok(()) => MatchProgress::Continue,
-        Err(_) => MatchProgress::Blocked,
+        Ok(()) => RecordSearchProgress::Continue,
+        Err(_) => RecordSearchProgress::Blocked,
     }
 }
 
 /// Issues a receipt for a partition's first unread range, up to and including `last`, and counts the start of a job. The
 /// application has to acknowledge the receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn start_job(
+fn issue_receipt_and_start_job(
     brokers: &Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
     app: &mut ApplicationState,
@@ -318,18 +322,18 @@ fn start_job(
         sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
     }
     app.on_job_started(brokers.context.now());
-    take_offsets(&brokers.topics, sessions, slot, last)
+    take_offsets_as_receipt(&brokers.topics, sessions, slot, last)
 }
 
 /// Removes the offsets of a partition's first unread range, up to and including `last`, and returns their receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn take_offsets(
+fn take_offsets_as_receipt(
     topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,
     slot: PartitionSlot,
     last: i64,
 ) -> Option<Receipt> {
     let partition = &mut sessions.partitions[slot];
-    let range = sessions.ranges.take_through(&mut partition.unread, last)?;
+    let range = sessions.ranges.take_offsets_through(&mut partition.unread, last)?;
     Some(Receipt::new(topics, slot, partition.receipt_generation(), range))
 }

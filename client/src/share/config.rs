@@ -1,6 +1,6 @@
 //! The settings of a share consumer.
 
-use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
+use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_MAX_WAIT_MS};
 use crate::config::Config;
 use crate::fetched::DEFAULT_WINDOW_LEN;
 
@@ -61,7 +61,7 @@ impl<'a> ShareConfig<'a> {
             group,
             topics,
             max_records: if SUPPORTS_WHOLE_BATCHES { GROWING_MAX_RECORDS } else { 64 },
-            max_wait_ms: DEFAULT_WAIT_MS,
+            max_wait_ms: DEFAULT_MAX_WAIT_MS,
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
             window_len: DEFAULT_WINDOW_LEN,

@@ -3,7 +3,9 @@
 use super::config::ShareConfig;
 use super::sessions::ShareSessions;
 use crate::cluster::{Brokers, RequestSender, SentRequest, TopicCache};
-use crate::coordination::{AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent};
+use crate::coordination::{
+    AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, Membership, MembershipChange, MembershipIntent,
+};
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use kafka_view::messages::share_group_heartbeat::{AssignmentView, ShareGroupHeartbeatRequest};
@@ -12,13 +14,13 @@ use kafka_view::{ApiKey, Str};
 /// Applies the assignment in a heartbeat response that has arrived, and sends the next heartbeat if it is due. A member that has
 /// been fenced loses all of its partitions.
 #[inline(never)]
-pub(super) fn advance(
+pub(super) fn advance_heartbeats(
     member: &mut Membership,
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
     intent: MembershipIntent,
 ) {
-    let change = member.receive::<ShareGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
+    let change = member.receive_heartbeat_response::<ShareGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
         let new_assignment = response.assignment.as_ref().filter(|_| response.error_code.is_ok());
         let assignment = apply_assignment(sessions, topics, new_assignment);
         HeartbeatOutcome {
@@ -28,11 +30,13 @@ pub(super) fn advance(
             assignment,
         }
     });
-    if change == MemberChange::Fenced {
+    if change == MembershipChange::Fenced {
         sessions.revoke_all();
     }
     let config = sessions.config();
-    member.send(brokers, config.group, intent, |brokers, socket, id, epoch| send(brokers, socket, config, id, epoch));
+    member.send_heartbeat_if_due(brokers, config.group, intent, |brokers, socket, id, epoch| {
+        send_share_group_heartbeat(brokers, socket, config, id, epoch)
+    });
 }
 
 /// Applies the assignment of a response, if it has one. Returns the status of the member's resulting assignment.
@@ -42,7 +46,7 @@ fn apply_assignment(
     assignment: Option<&AssignmentView<'_>>,
 ) -> Result<AssignmentStatus, Error> {
     if let Some(assignment) = assignment {
-        let is_complete = sessions.assign(topics, assignment)?;
+        let is_complete = sessions.apply_assignment(topics, assignment)?;
         if !is_complete {
             return Ok(AssignmentStatus::Incomplete);
         }
@@ -50,7 +54,7 @@ fn apply_assignment(
     Ok(if sessions.has_assigned_partitions() { AssignmentStatus::Complete } else { AssignmentStatus::Empty })
 }
 
-fn send(
+fn send_share_group_heartbeat(
     brokers: &mut Brokers<'_>,
     socket: SocketSlot,
     config: &ShareConfig<'_>,

@@ -7,17 +7,21 @@
 
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, DEFAULT_WAIT_MS};
+use crate::cluster::{Brokers, DEFAULT_MAX_WAIT_MS};
 use crate::slot::SocketSlot;
 
 /// The `max_records` of an idle poll. Kafka acquires nothing for a number below 1, but answers 0 without waiting.
 pub(super) const NO_RECORDS: i32 = -1;
 
 /// The `max_wait_ms` of an idle poll, if the session on a socket has nothing else to do.
-pub(super) fn wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> Option<u32> {
+pub(super) fn max_wait_ms_if_idle(
+    brokers: &Brokers<'_>,
+    sessions: &ShareSessions<'_>,
+    socket: SocketSlot,
+) -> Option<u32> {
     let config = sessions.config();
     let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, Some(config.group))?;
-    let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
+    let is_idle = config.max_wait_ms == DEFAULT_MAX_WAIT_MS
         && sessions.supports_idle_polls(socket)
         && sessions
             .active_partitions_on(socket)
@@ -31,22 +35,24 @@ pub(super) fn on_no_response(brokers: &mut Brokers<'_>, sessions: &mut ShareSess
     let wait_ms = brokers.capped_idle_wait_ms(sessions.config().idle_wait_ms);
     let halfway = sessions.sockets[socket].sent_at() + u64::from(wait_ms / 2);
     let is_past_halfway = brokers.context.poll_timer(halfway).is_ready();
-    if is_past_halfway && brokers.context.now() < earliest_expiry(brokers, sessions, socket) {
+    if is_past_halfway && brokers.context.now() < earliest_wait_expiry(brokers, sessions, socket) {
         sessions.sockets[socket].set_request_kind(ShareRequestKind::IdlePoll(IdlePollState::UnansweredAtHalfway));
     }
 }
 
 /// Whether the response on a socket is for an idle poll, and may have come early because there are records to acquire.
 pub(super) fn may_have_found_records(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> bool {
-    match sessions.sockets[socket].idle_poll() {
+    match sessions.sockets[socket].idle_poll_state() {
         None => false,
         Some(IdlePollState::Sent) => true,
-        Some(IdlePollState::UnansweredAtHalfway) => brokers.context.now() < earliest_expiry(brokers, sessions, socket),
+        Some(IdlePollState::UnansweredAtHalfway) => {
+            brokers.context.now() < earliest_wait_expiry(brokers, sessions, socket)
+        }
     }
 }
 
 /// The earliest time at which the broker's wait for the idle poll on a socket can expire.
-pub(super) fn earliest_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
+pub(super) fn earliest_wait_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
     // The clocks of both sides are rounded, and run at slightly different rates.
     let wait_ms = brokers.capped_idle_wait_ms(sessions.config().idle_wait_ms);
     sessions.sockets[socket].sent_at() + u64::from(wait_ms - wait_ms / 256)

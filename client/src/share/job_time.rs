@@ -91,18 +91,18 @@ impl JobTimeEstimator {
     }
 
     /// Whether jobs take a millisecond or more, which is long enough to send their acknowledgements one by one.
-    pub fn is_slow(&self) -> bool {
+    pub fn are_jobs_slow(&self) -> bool {
         self.job_ms > 0
     }
 
     /// Whether the application has done nothing but wait for a record since `time`.
-    pub fn has_waited_since(&self, time: u64) -> bool {
+    pub fn is_app_waiting_since(&self, time: u64) -> bool {
         matches!(self.activity, ApplicationActivity::Waiting { since } if since <= time)
     }
 
     /// Whether jobs are slow, and no step has checked the locks and sent the acknowledgements since the latest job.
     pub fn should_step_before_next_job(&self) -> bool {
-        self.is_slow() && matches!(self.activity, ApplicationActivity::Busy { .. })
+        self.are_jobs_slow() && matches!(self.activity, ApplicationActivity::Busy { .. })
     }
 
     /// The time that must remain of a lock when the next job starts. The lock lasts `lock_ms`, and ends at `locked_until`.
@@ -125,7 +125,7 @@ impl JobTimeEstimator {
 /// partition changes.
 #[derive(Default)]
 pub(super) struct JobHistory {
-    records: u64,
+    record_count: u64,
     bytes: u64,
     /// How often a record came from another partition than the record before it.
     partition_changes: u64,
@@ -149,7 +149,7 @@ impl JobHistory {
     fn add_record(&mut self, slot: PartitionSlot, record: &Record<'_>) {
         let key_len = record.key.map_or(0, <[u8]>::len);
         let value_len = record.value.map_or(0, <[u8]>::len);
-        self.records += 1;
+        self.record_count += 1;
         self.bytes += (RECORD_OVERHEAD + key_len + value_len + record.headers.as_bytes().len()) as u64;
         self.partition_changes += u64::from(self.latest_partition != Some(slot));
         self.latest_partition = Some(slot);
@@ -157,41 +157,41 @@ impl JobHistory {
     }
 
     fn decay(&mut self) {
-        if self.records > HISTORY_RECORDS {
+        if self.record_count > HISTORY_RECORDS {
             for sum in [&mut self.bytes, &mut self.partition_changes, &mut self.busy_us] {
-                *sum = sum.saturating_mul(HISTORY_RECORDS).div_ceil(self.records);
+                *sum = sum.saturating_mul(HISTORY_RECORDS).div_ceil(self.record_count);
             }
-            self.records = HISTORY_RECORDS;
+            self.record_count = HISTORY_RECORDS;
         }
     }
 
-    pub fn records(&self) -> u64 {
-        self.records
+    pub fn record_count(&self) -> u64 {
+        self.record_count
     }
 
     /// Whether there have been jobs, and none of them took a measurable time.
     pub fn has_only_instant_jobs(&self) -> bool {
-        self.records > 0 && self.busy_us == 0
+        self.record_count > 0 && self.busy_us == 0
     }
 
     /// An upper bound for the average time of a job. It allows for a measurement that is off by one tick of the clock.
     pub fn average_job_us(&self) -> Option<u64> {
-        (self.records > 0).then(|| self.busy_us.saturating_add(TICK_US).div_ceil(self.records))
+        (self.record_count > 0).then(|| self.busy_us.saturating_add(TICK_US).div_ceil(self.record_count))
     }
 
     pub fn average_record_len(&self) -> Option<u64> {
-        self.bytes.checked_div(self.records)
+        self.bytes.checked_div(self.record_count)
     }
 
     /// How many consecutive records it takes, on average, to span `partitions` partitions.
-    pub fn records_spanning(&self, partitions: u64) -> Option<u64> {
-        self.records.saturating_mul(partitions).checked_div(self.partition_changes)
+    pub fn records_spanning_partitions(&self, partitions: u64) -> Option<u64> {
+        self.record_count.saturating_mul(partitions).checked_div(self.partition_changes)
     }
 
     #[cfg(test)]
     pub fn of_equal_jobs(records: u64, record_len: u64, job_us: u64, partition_changes: u64) -> Self {
         let bytes = records * record_len;
-        JobHistory { records, bytes, partition_changes, busy_us: records * job_us, ..Self::default() }
+        JobHistory { record_count: records, bytes, partition_changes, busy_us: records * job_us, ..Self::default() }
     }
 }
 
@@ -217,12 +217,12 @@ mod tests {
             job_time.on_job_started(7);
         }
         job_time.on_step(8, true, || false);
-        assert!(!job_time.is_slow());
+        assert!(!job_time.are_jobs_slow());
         job_time.on_job_started(8);
         job_time.on_step(9, false, || false);
         assert!(job_time.should_step_before_next_job());
         job_time.on_step(9, true, || false);
-        assert!(job_time.is_slow() && !job_time.should_step_before_next_job());
+        assert!(job_time.are_jobs_slow() && !job_time.should_step_before_next_job());
     }
 
     #[test]

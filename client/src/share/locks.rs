@@ -23,7 +23,7 @@ pub(super) enum LockState {
     /// result, so a failed renewal would fail them too.
     Renewing,
     /// The locks are left to expire, or have expired.
-    Expiring,
+    LeftToExpire,
     /// The session has ended, so the records cannot be acknowledged.
     SessionLost,
 }
@@ -54,7 +54,7 @@ impl AcquisitionLocks {
 
     /// Whether the consumer no longer keeps the locks, so that records on their first delivery are left to other members.
     pub fn is_given_up(&self) -> bool {
-        matches!(self.state, LockState::Expiring | LockState::SessionLost)
+        matches!(self.state, LockState::LeftToExpire | LockState::SessionLost)
     }
 
     pub fn schedule_renewal(&mut self) {
@@ -64,7 +64,7 @@ impl AcquisitionLocks {
 
     pub fn give_up(&mut self) {
         debug_assert!(self.should_check_expiry());
-        self.state = LockState::Expiring;
+        self.state = LockState::LeftToExpire;
     }
 
     pub fn on_renewal_sent(&mut self, expires_at: u64) {
@@ -74,6 +74,6 @@ impl AcquisitionLocks {
 
     pub fn on_renewal_result(&mut self, is_renewed: bool) {
         debug_assert_eq!(self.state, LockState::Renewing);
-        self.state = if is_renewed { LockState::Held } else { LockState::Expiring };
+        self.state = if is_renewed { LockState::Held } else { LockState::LeftToExpire };
     }
 }

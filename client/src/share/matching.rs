@@ -14,22 +14,22 @@ use kafka_view::share::AcknowledgeType;
 
 /// What the record buffer holds while a partition's next offset is matched.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum BufferFront {
+pub(super) enum RecordBufferFront {
     /// The next record belongs to the partition.
-    OwnRecord,
+    RecordOfPartition,
     Empty,
 }
 
 /// What happens to the next acquired offsets of a partition. An action applies to the first unread range, up to and including
 /// `last` if the action has that field.
-pub(super) enum OffsetAction {
+pub(super) enum AcquiredOffsetAction {
     /// The record for the next offset is at the front of the buffer, and the application can have it.
     HandOver,
     /// Records that are not this member's have been dropped from the buffer, so the offset has to be matched again.
     MatchAgain,
     Wait,
     /// The consumer acknowledges the offsets itself, and the application does not see them.
-    Skip {
+    AcknowledgeInternally {
         last: i64,
         kind: AcknowledgeType,
     },
@@ -43,39 +43,43 @@ pub(super) enum OffsetAction {
 }
 
 /// Decides what happens to the next acquired offset of a partition.
-pub(super) fn next_action(
+pub(super) fn action_for_next_offset(
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
     app: &ApplicationState,
     slot: PartitionSlot,
-    front: BufferFront,
-) -> OffsetAction {
+    front: RecordBufferFront,
+) -> AcquiredOffsetAction {
     let fetcher = &mut sessions.fetcher;
     // Wait while the application has an error to receive, or while a response may be adding ranges or records to the partition.
     if !fetcher.next_error.is_empty() || fetcher.cursors[slot].is_awaiting_response() {
-        return OffsetAction::Wait;
+        return AcquiredOffsetAction::Wait;
     }
-    if let Some(error) = fetcher.cursors[slot].take_error_code() {
+    if let Some(error) = fetcher.cursors[slot].take_broker_error() {
         fetcher.next_error.set(error.as_consume_error(&brokers.topics, slot, -1));
-        return OffsetAction::Wait;
+        return AcquiredOffsetAction::Wait;
     }
     let Some(range) = sessions.first_unread_range(slot) else {
-        sessions.fetcher.reader.buffer.discard(slot);
-        return if front == BufferFront::OwnRecord { OffsetAction::MatchAgain } else { OffsetAction::Wait };
+        sessions.fetcher.reader.buffer.discard_partition(slot);
+        return if front == RecordBufferFront::RecordOfPartition {
+            AcquiredOffsetAction::MatchAgain
+        } else {
+            AcquiredOffsetAction::Wait
+        };
     };
     let partition = &sessions.partitions[slot];
     let locks = &partition.locks;
     let should_release = locks.is_given_up() && !range.is_redelivered();
     if should_release
-        && locks.state() == LockState::Expiring
+        && locks.state() == LockState::LeftToExpire
         && brokers.context.poll_timer(locks.expires_at()).is_ready()
     {
-        OffsetAction::ReportExpired
+        AcquiredOffsetAction::ReportExpired
     } else if locks.is_awaiting_renewal() || !partition.acks.queued().has_room() {
-        OffsetAction::Wait
+        AcquiredOffsetAction::Wait
     } else if should_release {
-        OffsetAction::Skip { last: i64::MAX, kind: AcknowledgeType::RELEASE }
-    } else if front == BufferFront::OwnRecord {
+        AcquiredOffsetAction::AcknowledgeInternally { last: i64::MAX, kind: AcknowledgeType::RELEASE }
+    } else if front == RecordBufferFront::RecordOfPartition {
         match_buffered_record(sessions, slot, range.first)
     } else {
         action_for_missing_record(&brokers.topics, sessions, app, slot, range)
@@ -83,21 +87,21 @@ pub(super) fn next_action(
 }
 
 /// Compares the next record in the buffer with the next acquired offset.
-fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, acquired: i64) -> OffsetAction {
+fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, acquired: i64) -> AcquiredOffsetAction {
     let buffer = &mut sessions.fetcher.reader.buffer;
     match buffer.peek_offset() {
-        Some(buffered) if buffered == acquired => return OffsetAction::HandOver,
+        Some(buffered) if buffered == acquired => return AcquiredOffsetAction::HandOver,
         Some(buffered) if buffered > acquired => return action_for_gap(sessions, slot, buffered),
         Some(_) => {
-            let skipped = buffer.skip(); // the record is another member's
+            let skipped = buffer.skip_record(); // the record is another member's
             if skipped.is_ok() {
-                return OffsetAction::MatchAgain;
+                return AcquiredOffsetAction::MatchAgain;
             }
         }
         None => {}
     }
     sessions.fetcher.seek(slot, FetchPosition::at(acquired));
-    OffsetAction::ReportUnreadable { last: acquired, cause: Unreadable::Inconsistent }
+    AcquiredOffsetAction::ReportUnreadable { last: acquired, cause: Unreadable::Inconsistent }
 }
 
 /// Decides what happens to the first offset of a range when the buffer has no record for that offset.
@@ -107,34 +111,38 @@ fn action_for_missing_record(
     app: &ApplicationState,
     slot: PartitionSlot,
     range: AcquiredRange,
-) -> OffsetAction {
+) -> AcquiredOffsetAction {
     let has_moved = !sessions.is_attached_to_leader(topics, slot);
     let cursor = &mut sessions.fetcher.cursors[slot];
     let read_until = cursor.position().offset;
     if read_until > range.first {
         return action_for_gap(sessions, slot, read_until);
     }
-    if let Some((cause, last)) = cursor.unreadable().filter(|(_, last)| *last >= range.first) {
+    if let Some((cause, last)) = cursor.unreadable_error().filter(|(_, last)| *last >= range.first) {
         // Like a record, the error is reported only after the current job has ended, because the locks are checked again then.
-        return if app.wants_records() { OffsetAction::ReportUnreadable { last, cause } } else { OffsetAction::Wait };
+        return if app.wants_records() {
+            AcquiredOffsetAction::ReportUnreadable { last, cause }
+        } else {
+            AcquiredOffsetAction::Wait
+        };
     }
     let is_deleted = cursor.take_error_unless_unreadable().is_some();
     if is_deleted || (has_moved && !range.is_redelivered()) {
         // Of a redelivered range, release only the deleted record. The later ones may still exist, and be on their last delivery.
         let last = if range.is_redelivered() { range.first } else { i64::MAX };
-        return OffsetAction::Skip { last, kind: AcknowledgeType::RELEASE };
+        return AcquiredOffsetAction::AcknowledgeInternally { last, kind: AcknowledgeType::RELEASE };
     }
     cursor.seek(FetchPosition::at(range.first)); // a Fetch reads the record
-    OffsetAction::Wait
+    AcquiredOffsetAction::Wait
 }
 
 /// Decides what happens to the acquired offsets below `next_record`, which have no record.
-fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> OffsetAction {
+fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> AcquiredOffsetAction {
     let last = next_record - 1;
-    match sessions.fetcher.cursors[slot].unreadable() {
+    match sessions.fetcher.cursors[slot].unreadable_error() {
         // A batch's checksum does not cover its base offset. If batches contradict each other, the gap may not be real, and
         // acknowledging it could lose records for good.
-        Some((cause @ Unreadable::Inconsistent, _)) => OffsetAction::ReportUnreadable { last, cause },
-        _ => OffsetAction::Skip { last, kind: AcknowledgeType::GAP },
+        Some((cause @ Unreadable::Inconsistent, _)) => AcquiredOffsetAction::ReportUnreadable { last, cause },
+        _ => AcquiredOffsetAction::AcknowledgeInternally { last, kind: AcknowledgeType::GAP },
     }
 }

@@ -11,7 +11,7 @@ use crate::error::{Error, Resource};
 use crate::fetched::{ConsumerBufferLayout, FetchCursor, Fetcher, HeapDecompressor};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{ReadyLink, ReadySet, Reserved, TableStorage};
+use crate::slot::{FixedCapacityVec, PartitionQueueLink, ReadyPartitionSet, TableStorage};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one byte for acquired ranges.
 const WINDOW_BYTES_PER_RANGE_BYTE: usize = 4;
@@ -35,12 +35,12 @@ pub struct Memory<
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: TableStorage<FetchCursor, PARTITIONS>,
     partitions: TableStorage<SharePartition, PARTITIONS>,
-    active_partitions: TableStorage<ReadyLink, PARTITIONS>,
+    active_partitions: TableStorage<PartitionQueueLink, PARTITIONS>,
     sessions: TableStorage<ShareSession, SOCKETS>,
     heap_decompressor: HeapDecompressor<'m>,
     /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Otherwise
     /// this is `None`, and the table is part of the memory's bytes.
-    heap_ranges: Option<Reserved<u8>>,
+    heap_ranges: Option<FixedCapacityVec<u8>>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -50,7 +50,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(FetchCursor::NEW),
             partitions: TableStorage::from_fn(SharePartition::new),
-            active_partitions: TableStorage::filled(ReadyLink::NONE),
+            active_partitions: TableStorage::filled(PartitionQueueLink::NONE),
             sessions: TableStorage::from_fn(|| ShareSession::NONE),
             heap_decompressor: HeapDecompressor::default(),
             heap_ranges: None,
@@ -72,7 +72,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let heap_decompressor = HeapDecompressor::new(len);
         let extra_window_len = heap_decompressor.extra_window_len();
-        let heap_ranges = crate::platform::IS_HOST.then(|| Reserved::new(0));
+        let heap_ranges = crate::platform::IS_HOST.then(|| FixedCapacityVec::new(0));
         let extra_ranges_len = if heap_ranges.is_some() { 0 } else { extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE };
         let bytes = alloc::vec![0; len.saturating_add(8 * (extra_window_len + extra_ranges_len))];
         let mut memory = alloc::boxed::Box::new(Memory { heap_decompressor, heap_ranges, ..Self::new(bytes) });
@@ -80,7 +80,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
-        memory.active_partitions.reserve(limits::PARTITIONS, || ReadyLink::NONE);
+        memory.active_partitions.reserve(limits::PARTITIONS, || PartitionQueueLink::NONE);
         memory
     }
 
@@ -103,7 +103,7 @@ impl ShareConfig<'_> {
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. The network needs at least `S` sockets.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.cluster.offer_sockets(sockets)
+        self.cluster.set_network_socket_count(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
@@ -125,14 +125,14 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let window_len = config.window_len.saturating_add(extra_window_len);
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
-        let active_partitions = ReadySet::new(self.active_partitions.table(invalid_slot)?);
+        let active_partitions = ReadyPartitionSet::new(self.active_partitions.table(invalid_slot)?);
         let partitions = SharePartitions::new(self.partitions.table(invalid_slot)?, active_partitions);
         let sessions = self.sessions.table(invalid_slot)?;
         let reserved_len = if self.heap_ranges.is_some() { 0 } else { ranges_len(S) };
         let mut layout = ConsumerBufferLayout::new(client, window_len, S, reserved_len, core.bytes)?;
         if let Some(bytes) = &mut self.heap_ranges {
             let len = ranges_len(sessions.capacity());
-            *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
+            *bytes = FixedCapacityVec::zeroed(len).ok_or(Resource::Memory.too_small_error(len))?;
             layout.reserved = bytes;
         }
         core.bytes = layout.sockets;

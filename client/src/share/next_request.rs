@@ -1,6 +1,6 @@
 //! Decides which request a share session sends next.
 //!
-//! One pass over the active partitions collects the [`SessionFacts`]. The first rule that applies to them chooses the request.
+//! One pass over the active partitions collects the [`NextRequestInputs`]. The first rule that applies to them chooses the request.
 
 use super::application::ApplicationState;
 use super::locks::LockState;
@@ -13,14 +13,14 @@ use crate::slot::SocketSlot;
 const ACK_LINGER_MS: u64 = 200;
 
 /// Returns the request that the session on a socket should send. The session has no request in flight.
-pub(super) fn choose(
+pub(super) fn choose_request_kind(
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
     app: &ApplicationState,
     socket: SocketSlot,
 ) -> Option<ShareRequestKind> {
-    let facts = SessionFacts::collect(brokers, sessions, socket)?;
-    let rules = RequestRules { facts, sessions, app, socket };
+    let facts = NextRequestInputs::collect(brokers, sessions, socket)?;
+    let rules = NextRequestRules { facts, sessions, app, socket };
     if rules.should_acknowledge_at_once() {
         Some(ShareRequestKind::Acknowledge)
     } else if app.is_closing() {
@@ -40,12 +40,12 @@ pub(super) fn choose(
 
 /// The state of the consumer's records and of one session's partitions, as far as it decides the session's next request.
 #[derive(Default)]
-struct SessionFacts {
+struct NextRequestInputs {
     /// The record buffer has records of any session.
     has_buffered_records: bool,
     /// A partition of any session has unread records. Records that wait for their leader do not count, so that they do not
     /// hold up the other partitions.
-    has_readable_records: bool,
+    has_fetchable_unread_records: bool,
     has_queued_acks: bool,
     /// A lock has to be renewed, or a queue of acknowledgements is full.
     has_urgent_acks: bool,
@@ -57,22 +57,23 @@ struct SessionFacts {
     has_moved_partition_with_unread: bool,
 }
 
-impl SessionFacts {
+impl NextRequestInputs {
     /// Returns `None` if the session has to wait until the application has received the results of its acknowledgements.
     fn collect(brokers: &Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) -> Option<Self> {
-        let mut facts = SessionFacts {
+        let mut facts = NextRequestInputs {
             has_buffered_records: sessions.has_buffered_records(),
             has_partitions_to_fetch: sessions.sockets[socket].has_inactive_partitions(),
-            ..SessionFacts::default()
+            ..NextRequestInputs::default()
         };
         for slot in sessions.partitions.active_slots() {
             let partition = &sessions.partitions[slot];
-            facts.has_readable_records |= partition.has_unread() && sessions.is_fetchable(brokers, slot);
+            facts.has_fetchable_unread_records |=
+                partition.has_unread_records() && sessions.is_fetchable(brokers, slot);
             if !partition.is_attached_to(socket) {
                 continue;
             }
             let acks = &partition.acks;
-            if acks.has_sent() {
+            if acks.has_unreported_sent_acks() {
                 return None;
             }
             let needs_renewal = acks.has_queued_renewal() || partition.locks.state() == LockState::RenewalDue;
@@ -89,17 +90,17 @@ impl SessionFacts {
 }
 
 /// The conditions under which a session sends each kind of request.
-struct RequestRules<'a, 'm> {
-    facts: SessionFacts,
+struct NextRequestRules<'a, 'm> {
+    facts: NextRequestInputs,
     sessions: &'a ShareSessions<'m>,
     app: &'a ApplicationState,
     socket: SocketSlot,
 }
 
-impl RequestRules<'_, '_> {
+impl NextRequestRules<'_, '_> {
     /// Whether the application is waiting for a record, and the consumer has none left.
     fn is_out_of_records(&self) -> bool {
-        self.app.wants_records() && !self.facts.has_buffered_records && !self.facts.has_readable_records
+        self.app.wants_records() && !self.facts.has_buffered_records && !self.facts.has_fetchable_unread_records
     }
 
     /// Urgent acknowledgements come first, and so do all acknowledgements while the application waits for their results.
@@ -124,8 +125,8 @@ impl RequestRules<'_, '_> {
 
     /// The sessions take turns if the jobs for even one record from each session would outlast a lock.
     fn should_wait_for_other_session(&self) -> bool {
-        self.app.job_time.would_outlast_lock(self.sessions.open_count(), self.sessions.lock_ms())
-            && self.sessions.has_request(ShareRequestKind::Acquire)
+        self.app.job_time.would_outlast_lock(self.sessions.open_session_count(), self.sessions.lock_ms())
+            && self.sessions.has_request_in_flight(ShareRequestKind::Acquire)
     }
 
     fn has_free_range_rows(&self) -> bool {
@@ -138,7 +139,7 @@ impl RequestRules<'_, '_> {
         if !self.facts.has_queued_acks {
             return false;
         }
-        let is_between_slow_jobs = self.app.wants_records() && self.app.job_time.is_slow();
+        let is_between_slow_jobs = self.app.wants_records() && self.app.job_time.are_jobs_slow();
         let linger_until = self.sessions.sockets[self.socket].sent_at() + ACK_LINGER_MS;
         self.is_out_of_records() || is_between_slow_jobs || context.poll_timer(linger_until).is_ready()
     }
@@ -153,10 +154,10 @@ impl RequestRules<'_, '_> {
     /// jobs, the Fetch therefore waits until the application wants a record, because only then is it known whether a renewal is
     /// needed.
     fn should_refetch(&self) -> bool {
-        let are_locks_checked = self.app.wants_records() || !self.app.job_time.is_slow();
+        let are_locks_checked = self.app.wants_records() || !self.app.job_time.are_jobs_slow();
         self.facts.has_records_to_refetch
             && !self.facts.has_buffered_records
             && are_locks_checked
-            && !self.sessions.has_request(ShareRequestKind::Refetch)
+            && !self.sessions.has_request_in_flight(ShareRequestKind::Refetch)
     }
 }

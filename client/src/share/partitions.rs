@@ -4,36 +4,36 @@
 //! the *active* partitions, so the work for a record does not grow with the assignment.
 
 use super::partition::SharePartition;
-use crate::slot::{PartitionSlot, ReadySet, Table, slots};
+use crate::slot::{PartitionSlot, ReadyPartitionSet, Table, slots};
 use core::ops::{Index, IndexMut};
 
 /// The state of each partition, and which partitions are active.
 pub(super) struct SharePartitions<'m> {
     table: Table<'m, PartitionSlot, SharePartition>,
     /// The number of partitions that have a slot.
-    len: usize,
-    active: ReadySet<'m>,
+    slot_count: usize,
+    active: ReadyPartitionSet<'m>,
 }
 
 /// A position among the active partitions. It borrows nothing, so a loop can change the partitions.
 pub(super) struct ActivePartitionCursor(Option<PartitionSlot>);
 
 impl<'m> SharePartitions<'m> {
-    pub fn new(table: Table<'m, PartitionSlot, SharePartition>, active: ReadySet<'m>) -> Self {
-        SharePartitions { table, len: 0, active }
+    pub fn new(table: Table<'m, PartitionSlot, SharePartition>, active: ReadyPartitionSet<'m>) -> Self {
+        SharePartitions { table, slot_count: 0, active }
     }
 
-    pub fn set_len(&mut self, len: usize) {
-        self.len = len;
+    pub fn set_slot_count(&mut self, len: usize) {
+        self.slot_count = len;
     }
 
-    pub fn checked(&self, slot: PartitionSlot) -> Option<&SharePartition> {
-        self.table.checked(slot)
+    pub fn checked_partition(&self, slot: PartitionSlot) -> Option<&SharePartition> {
+        self.table.row_if_valid(slot)
     }
 
     /// The slots of all partitions, including the inactive ones.
     pub fn all_slots(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
-        slots(self.len)
+        slots(self.slot_count)
     }
 
     /// The slots of the active partitions, in the order of their activation.
@@ -87,16 +87,16 @@ impl IndexMut<PartitionSlot> for SharePartitions<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::slot::{ReadyLink, Slot};
+    use crate::slot::{PartitionQueueLink, Slot};
     use std::vec::Vec;
 
     #[test]
     fn a_partition_is_visited_from_its_activation_until_its_deactivation() {
         let mut rows = [(); 5].map(|()| SharePartition::new());
-        let mut links = [ReadyLink::NONE; 5];
-        let active = ReadySet::new(Table::new(&mut links).unwrap());
+        let mut links = [PartitionQueueLink::NONE; 5];
+        let active = ReadyPartitionSet::new(Table::new(&mut links).unwrap());
         let mut partitions = SharePartitions::new(Table::new(&mut rows).unwrap(), active);
-        partitions.set_len(5);
+        partitions.set_slot_count(5);
         let were_inactive = [4, 3, 1, 3, 0].map(|index| partitions.activate(Slot::at(index)));
         assert_eq!(were_inactive, [true, true, true, false, true]);
         partitions.retain_active(|slot, _| ![0, 3].contains(&slot.index()));

@@ -48,7 +48,7 @@ pub struct PieceReader<'a, 'm, F> {
     consumer: &'a mut ShareConsumer<'m>,
     receipt: Receipt,
     state: PieceFetchState,
-    search: RecordSearch<F>,
+    extractor: RecordPieceExtractor<F>,
 }
 
 /// The state of the Fetch for the record.
@@ -60,7 +60,7 @@ enum PieceFetchState {
 }
 
 /// Looks for the record in a Fetch response, and passes its pieces to `sink`.
-struct RecordSearch<F> {
+struct RecordPieceExtractor<F> {
     sink: F,
     offset: i64,
     /// The timestamp of the record, once it is found.
@@ -74,7 +74,7 @@ enum PieceFailure {
     Client(Error),
     Unreadable(Unreadable),
     /// The response has no batch, for example because of a quota.
-    Empty,
+    NoBatch,
 }
 
 impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
@@ -88,7 +88,7 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
             consumer,
             receipt,
             state,
-            search: RecordSearch { sink, offset, record_timestamp: None, throttle_time_ms: 0 },
+            extractor: RecordPieceExtractor { sink, offset, record_timestamp: None, throttle_time_ms: 0 },
         }
     }
 
@@ -105,16 +105,16 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
         Some(result.map_err(|failure| match failure {
             PieceFailure::Client(error) => error.into(),
             PieceFailure::Unreadable(cause) => {
-                self.receipt.error(topics, PartitionError::Unreadable(cause, self.search.offset))
+                self.receipt.as_consume_error(topics, PartitionError::Unreadable(cause, self.extractor.offset))
             }
-            PieceFailure::Empty => self.receipt.error(topics, PartitionError::OutOfRange),
+            PieceFailure::NoBatch => self.receipt.as_consume_error(topics, PartitionError::OutOfRange),
         }))
     }
 }
 
 impl<F> PieceReader<'_, '_, F> {
     /// Ends the attempt, and skips what is left of its response.
-    fn abandon(&mut self) {
+    fn abandon_fetch(&mut self) {
         if let PieceFetchState::Sent(sent_request) = self.state {
             sent_request.abandon(&mut self.consumer.brokers().sockets);
         }
@@ -126,14 +126,16 @@ impl<'m, F: FnMut(Piece<'_>)> Machine<'m> for PieceReader<'_, 'm, F> {
     fn advance(&mut self, now: Time) -> u64 {
         let wake_at = self.consumer.step(now, |brokers, sessions| {
             self.state = match self.state {
-                PieceFetchState::Unsent => self.search.send(brokers, sessions, &self.receipt),
-                PieceFetchState::Sent(sent_request) => self.search.receive(brokers, sessions, sent_request),
+                PieceFetchState::Unsent => self.extractor.send_fetch(brokers, sessions, &self.receipt),
+                PieceFetchState::Sent(sent_request) => {
+                    self.extractor.receive_fetch_response(brokers, sessions, sent_request)
+                }
                 done @ PieceFetchState::Done(_) => done,
             };
         });
         let is_done = matches!(self.state, PieceFetchState::Done(_));
         if !is_done && self.consumer.sessions().socket_for_receipt(&self.receipt).is_none() {
-            self.abandon();
+            self.abandon_fetch();
         }
         wake_at
     }
@@ -145,7 +147,7 @@ impl<'m, F: FnMut(Piece<'_>)> Machine<'m> for PieceReader<'_, 'm, F> {
 
 impl<F> Drop for PieceReader<'_, '_, F> {
     fn drop(&mut self) {
-        self.abandon();
+        self.abandon_fetch();
     }
 }
 
@@ -155,9 +157,14 @@ impl PieceFetchState {
     }
 }
 
-impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
+impl<F: FnMut(Piece<'_>)> RecordPieceExtractor<F> {
     /// Fetches only the record's batch, on the connection of the record's session.
-    fn send(&self, brokers: &mut Brokers<'_>, sessions: &ShareSessions<'_>, receipt: &Receipt) -> PieceFetchState {
+    fn send_fetch(
+        &self,
+        brokers: &mut Brokers<'_>,
+        sessions: &ShareSessions<'_>,
+        receipt: &Receipt,
+    ) -> PieceFetchState {
         let Some(socket) = sessions.socket_for_receipt(receipt) else { return PieceFetchState::failed(SESSION_LOST) };
         let session = &sessions.sockets[socket];
         // A throttled Fetch is retried. Stop once the locks have expired, because the quota may never admit the batch.
@@ -187,7 +194,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
         }
     }
 
-    fn receive(
+    fn receive_fetch_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
@@ -200,8 +207,8 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
             let mut result = Poll::Pending;
             let window = brokers.sockets[sent_request.socket()].connection.window();
             match codecs {
-                Some(codecs) => codecs.lend(&mut |codecs| result = self.read(events, window, Some(codecs))),
-                None => result = self.read(events, window, None),
+                Some(codecs) => codecs.lend(&mut |codecs| result = self.read_first_batch(events, window, Some(codecs))),
+                None => result = self.read_first_batch(events, window, None),
             }
             let result = ready!(result);
             sent_request.apply_throttle(brokers, self.throttle_time_ms);
@@ -209,7 +216,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
         });
         match result {
             Poll::Pending => PieceFetchState::Sent(sent_request),
-            Poll::Ready(Ok(Err(PieceFailure::Empty))) if self.throttle_time_ms > 0 => PieceFetchState::Unsent,
+            Poll::Ready(Ok(Err(PieceFailure::NoBatch))) if self.throttle_time_ms > 0 => PieceFetchState::Unsent,
             Poll::Ready(Ok(result)) => PieceFetchState::Done(result),
             // The session ends with its connection.
             Poll::Ready(Err(_)) => PieceFetchState::failed(SESSION_LOST),
@@ -217,7 +224,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
     }
 
     /// Reads the response up to the end of its first batch.
-    fn read(
+    fn read_first_batch(
         &mut self,
         events: &mut ChunkedEvents<FetchResponseView<'static>>,
         window: &mut Window<'_>,
@@ -244,13 +251,13 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
                     break PieceFailure::Unreadable(why_not_streamed(batch));
                 }
                 Ok(Next::Records(Ok(event))) => {
-                    let is_record_complete = self.on_batch_event(event);
+                    let is_record_complete = self.emit_pieces_of_event(event);
                     if is_record_complete {
                         events.skip_batch();
                     }
                 }
                 Ok(Next::Records(Err(error))) => break PieceFailure::Unreadable(Unreadable::Batch(*error)),
-                Ok(Next::End) => break PieceFailure::Empty,
+                Ok(Next::End) => break PieceFailure::NoBatch,
                 Ok(_) => {}
                 Err(error) => break PieceFailure::Client(Error::from_read_error(API, error)),
             }
@@ -263,7 +270,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
 
     /// Passes the event's bytes to `sink` if they belong to the wanted record. Returns whether the record is complete, so that
     /// only the checksum is left to read.
-    fn on_batch_event(&mut self, event: &BatchEvent<'_>) -> bool {
+    fn emit_pieces_of_event(&mut self, event: &BatchEvent<'_>) -> bool {
         match (event, self.record_timestamp) {
             (&BatchEvent::Piece { part, bytes, left }, Some(timestamp)) => {
                 (self.sink)(Piece { part, bytes, left, timestamp })

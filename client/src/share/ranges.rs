@@ -10,26 +10,26 @@ use zerocopy::native_endian::{I16, I64, U32};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// The bytes of one row of the table.
-pub(super) const RANGE_ROW_LEN: usize = size_of::<StoredRange>();
+pub(super) const RANGE_ROW_LEN: usize = size_of::<AcquiredRangeRow>();
 
-/// The acquired ranges of all partitions. Each partition knows its own [`RangeRows`].
-pub(super) struct AcquiredRangeTable<'m>(&'m mut [StoredRange]);
+/// The acquired ranges of all partitions. Each partition knows its own [`RangeTableSpan`].
+pub(super) struct AcquiredRangeTable<'m>(&'m mut [AcquiredRangeRow]);
 
 /// An [`AcquiredRange`] as the table stores it.
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)] // The table lies in the application's bytes.
-struct StoredRange {
+struct AcquiredRangeRow {
     first: I64,
     /// The last offset minus the first. A broker counts the records of a response in 31 bits.
     last_offset_delta: U32,
     delivery_count: I16,
 }
 
-impl StoredRange {
+impl AcquiredRangeRow {
     /// Returns `None` if the range is empty, or too long for a row.
     fn new(range: AcquiredRange) -> Option<Self> {
         let last_offset_delta = u32::try_from(range.last - range.first).ok()?;
-        Some(StoredRange {
+        Some(AcquiredRangeRow {
             first: range.first.into(),
             last_offset_delta: last_offset_delta.into(),
             delivery_count: range.delivery_count.into(),
@@ -64,10 +64,10 @@ impl AcquiredRange {
 
 /// Adjacent rows of the table: the unread ranges of a partition, or the free rows for a response.
 #[derive(Clone)]
-pub(super) struct RangeRows(Range<usize>);
+pub(super) struct RangeTableSpan(Range<usize>);
 
-impl RangeRows {
-    pub const EMPTY: Self = RangeRows(0..0);
+impl RangeTableSpan {
+    pub const EMPTY: Self = RangeTableSpan(0..0);
 
     pub fn len(&self) -> usize {
         self.0.len()
@@ -78,8 +78,8 @@ impl RangeRows {
     }
 
     /// An empty span at the start of these rows. It grows into them as ranges are pushed.
-    pub fn empty_at_start(&self) -> RangeRows {
-        RangeRows(self.0.start..self.0.start)
+    pub fn empty_at_start(&self) -> RangeTableSpan {
+        RangeTableSpan(self.0.start..self.0.start)
     }
 }
 
@@ -89,7 +89,7 @@ pub(super) struct RangeTableFull;
 
 impl<'m> AcquiredRangeTable<'m> {
     pub fn new(bytes: &'m mut [u8]) -> Self {
-        AcquiredRangeTable(<[StoredRange]>::mut_from_bytes(bytes).unwrap_or_default())
+        AcquiredRangeTable(<[AcquiredRangeRow]>::mut_from_bytes(bytes).unwrap_or_default())
     }
 
     /// Returns the rows that a response on `socket` can fill, which come after all `unread` ranges. They are in the socket's own
@@ -99,25 +99,25 @@ impl<'m> AcquiredRangeTable<'m> {
         socket: SocketSlot,
         sockets: usize,
         rows_per_socket: usize,
-        unread: impl Iterator<Item = &'a RangeRows>,
-    ) -> RangeRows {
+        unread: impl Iterator<Item = &'a RangeTableSpan>,
+    ) -> RangeTableSpan {
         let mut own = socket.index() * rows_per_socket..(socket.index() + 1) * rows_per_socket;
         let mut spare = sockets * rows_per_socket..self.0.len();
-        for RangeRows(used) in unread.filter(|rows| !rows.is_empty()) {
+        for RangeTableSpan(used) in unread.filter(|rows| !rows.is_empty()) {
             if own.contains(&used.start) {
                 own.start = used.end;
             } else if spare.contains(&used.start) {
                 spare.start = used.end;
             }
         }
-        RangeRows(if spare.len() > own.len() { spare } else { own })
+        RangeTableSpan(if spare.len() > own.len() { spare } else { own })
     }
 
-    pub fn iter(&self, unread: &RangeRows) -> impl Iterator<Item = AcquiredRange> {
-        self.0.get(unread.0.clone()).unwrap_or_default().iter().map(StoredRange::range)
+    pub fn iter(&self, unread: &RangeTableSpan) -> impl Iterator<Item = AcquiredRange> {
+        self.0.get(unread.0.clone()).unwrap_or_default().iter().map(AcquiredRangeRow::range)
     }
 
-    pub fn first(&self, unread: &RangeRows) -> Option<AcquiredRange> {
+    pub fn first(&self, unread: &RangeTableSpan) -> Option<AcquiredRange> {
         self.iter(unread).next()
     }
 
@@ -125,18 +125,18 @@ impl<'m> AcquiredRangeTable<'m> {
     /// `free` starts.
     pub fn push(
         &mut self,
-        unread: &mut RangeRows,
-        free: &mut RangeRows,
+        unread: &mut RangeTableSpan,
+        free: &mut RangeTableSpan,
         range: AcquiredRange,
     ) -> Result<(), RangeTableFull> {
         debug_assert_eq!(unread.0.end, free.0.start);
-        match self.0.get_mut(unread.0.clone()).and_then(<[StoredRange]>::last_mut) {
+        match self.0.get_mut(unread.0.clone()).and_then(<[AcquiredRangeRow]>::last_mut) {
             Some(last_row) if last_row.range().can_merge_with(&range) => {
                 let merged = AcquiredRange { first: last_row.first.get(), ..range };
-                *last_row = StoredRange::new(merged).ok_or(RangeTableFull)?;
+                *last_row = AcquiredRangeRow::new(merged).ok_or(RangeTableFull)?;
             }
             _ => {
-                let stored = StoredRange::new(range).ok_or(RangeTableFull)?;
+                let stored = AcquiredRangeRow::new(range).ok_or(RangeTableFull)?;
                 let index = free.0.next().ok_or(RangeTableFull)?;
                 *self.0.get_mut(index).ok_or(RangeTableFull)? = stored;
                 unread.0.end += 1;
@@ -146,11 +146,11 @@ impl<'m> AcquiredRangeTable<'m> {
     }
 
     /// Removes and returns the offsets of the first unread range, up to and including `last`. Later offsets stay unread.
-    pub fn take_through(&mut self, unread: &mut RangeRows, last: i64) -> Option<AcquiredRange> {
+    pub fn take_offsets_through(&mut self, unread: &mut RangeTableSpan, last: i64) -> Option<AcquiredRange> {
         let range = self.first(unread)?;
         let row = self.0.get_mut(unread.0.start)?;
         let taken = AcquiredRange { last: range.last.min(last), ..range };
-        match StoredRange::new(AcquiredRange { first: taken.last + 1, ..range }) {
+        match AcquiredRangeRow::new(AcquiredRange { first: taken.last + 1, ..range }) {
             Some(remainder) => *row = remainder,
             None => unread.0.start += 1,
         }
@@ -175,12 +175,12 @@ mod tests {
         let ranges = [range(0, 1, 1), range(2, 3, 1), range(4, 4, 2), range(6, 6, 2)];
         let results = ranges.map(|range| table.push(&mut unread, &mut free, range));
         assert_eq!(results, [Ok(()), Ok(()), Ok(()), Err(RangeTableFull)]);
-        let free_per_socket = |table: &AcquiredRangeTable<'_>, unread: &RangeRows| {
+        let free_per_socket = |table: &AcquiredRangeTable<'_>, unread: &RangeTableSpan| {
             [0, 1].map(|socket| table.free_rows(Slot::at(socket), 2, 2, [unread].into_iter()).len())
         };
         assert_eq!(free_per_socket(&table, &unread), [0, 2]);
 
-        let taken = [0, i64::MAX, i64::MAX, i64::MAX].map(|last| table.take_through(&mut unread, last));
+        let taken = [0, i64::MAX, i64::MAX, i64::MAX].map(|last| table.take_offsets_through(&mut unread, last));
         assert_eq!(taken, [Some(range(0, 0, 1)), Some(range(1, 3, 1)), Some(range(4, 4, 2)), None]);
         assert_eq!(free_per_socket(&table, &unread), [2, 2]);
     }
@@ -189,8 +189,8 @@ mod tests {
     fn a_range_that_no_row_can_hold_is_refused() {
         let mut bytes = [0; 2 * RANGE_ROW_LEN];
         let mut table = AcquiredRangeTable::new(&mut bytes);
-        let mut unread = RangeRows::EMPTY;
-        let mut free = RangeRows(0..2);
+        let mut unread = RangeTableSpan::EMPTY;
+        let mut free = RangeTableSpan(0..2);
         let longest = range(0, u32::MAX.into(), 1);
         let ranges = [range(0, i64::MAX - 1, 1), longest, range(1 << 32, 1 << 32, 1)];
         let results = ranges.map(|range| table.push(&mut unread, &mut free, range));
@@ -202,7 +202,7 @@ mod tests {
     fn a_socket_gets_the_spare_rows_while_they_have_more_room_than_its_part() {
         let mut bytes = [0; 7 * RANGE_ROW_LEN];
         let table = AcquiredRangeTable::new(&mut bytes);
-        let free = |unread| table.free_rows(Slot::at(1), 2, 2, [RangeRows(unread)].iter()).0;
+        let free = |unread| table.free_rows(Slot::at(1), 2, 2, [RangeTableSpan(unread)].iter()).0;
         assert_eq!([free(0..0), free(2..3), free(5..6)], [4..7, 4..7, 2..4]);
     }
 }

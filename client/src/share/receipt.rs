@@ -85,7 +85,7 @@ impl Receipt {
     }
 
     /// Converts a partition's error to one that names the receipt's first offset.
-    pub(super) fn error(&self, topics: &TopicCache<'_>, error: PartitionError) -> ConsumeError {
+    pub(super) fn as_consume_error(&self, topics: &TopicCache<'_>, error: PartitionError) -> ConsumeError {
         error.as_consume_error_by_index(topics, self.topic, self.partition, self.first_offset)
     }
 }

@@ -35,7 +35,7 @@ pub(super) const MIN_REQUEST_LEN: usize =
 
 /// Sends the next request of the session on a socket, if it needs one and has none in flight. An idle poll in flight is
 /// interrupted if the consumer is closing, or has updates for the broker.
-pub(super) fn send_next<'m>(
+pub(super) fn send_next_session_request<'m>(
     brokers: &mut Brokers<'m>,
     sessions: &mut ShareSessions<'m>,
     app: &mut ApplicationState,
@@ -43,14 +43,14 @@ pub(super) fn send_next<'m>(
     socket: SocketSlot,
 ) {
     let session = &sessions.sockets[socket];
-    if session.idle_poll().is_some() && (app.is_closing() || has_updates_for_broker(brokers, sessions, socket)) {
+    if session.idle_poll_state().is_some() && (app.is_closing() || has_updates_for_broker(brokers, sessions, socket)) {
         brokers.sockets.interrupt_idle_poll(socket);
     }
     let Some(connection) = session.connection() else { return };
     if session.request().is_some() {
         return;
     }
-    let Some(kind) = next_request::choose(brokers, sessions, app, socket) else { return };
+    let Some(kind) = next_request::choose_request_kind(brokers, sessions, app, socket) else { return };
     if brokers.socket_to(connection.node, ConnectionKind::Data).is_some() {
         ShareRequestSender { brokers, sessions, app, member_id, socket }.send(kind);
     }
@@ -69,7 +69,7 @@ impl ShareRequestSender<'_, '_> {
     fn send(&mut self, mut kind: ShareRequestKind) {
         let mut selection = self.select_partitions(kind);
         if kind == ShareRequestKind::Acquire && selection.is_partial() {
-            kind = self.replacement_for_partial_fetch(&selection);
+            kind = self.kind_if_partitions_do_not_fit(&selection);
             selection = self.select_partitions(kind);
         }
         let idle_wait_ms = if kind == ShareRequestKind::Acquire { self.idle_wait_ms() } else { None };
@@ -91,14 +91,14 @@ impl ShareRequestSender<'_, '_> {
     /// The partitions that a request has to name, as far as they fit into it.
     fn select_partitions(&self, kind: ShareRequestKind) -> PartitionSelection {
         let candidates = self.sessions.partitions.active_slots();
-        let budget = self.sessions.fetcher.topics_budget();
+        let budget = self.sessions.fetcher.topics_byte_budget();
         PartitionSelection::from_candidates(&self.brokers.topics, candidates, budget, &|slot| {
-            self.partition_len(kind, slot)
+            self.partition_request_len(kind, slot)
         })
     }
 
     /// The bytes to reserve for a partition in a request, or 0 if the request does not name the partition.
-    fn partition_len(&self, kind: ShareRequestKind, slot: PartitionSlot) -> usize {
+    fn partition_request_len(&self, kind: ShareRequestKind, slot: PartitionSlot) -> usize {
         let partition = &self.sessions.partitions[slot];
         if !partition.is_attached_to(self.socket) {
             return 0;
@@ -106,7 +106,7 @@ impl ShareRequestSender<'_, '_> {
         let ack_ranges = partition.acks.queued().len();
         match kind {
             ShareRequestKind::Acquire
-                if ack_ranges > 0 || self.sessions.is_broker_session_outdated(self.brokers, slot) =>
+                if ack_ranges > 0 || self.sessions.needs_session_add_or_forget(self.brokers, slot) =>
             {
                 SHARE_FETCH_PARTITION_LEN + ACK_RANGE_LEN * ack_ranges
             }
@@ -121,7 +121,7 @@ impl ShareRequestSender<'_, '_> {
 
     /// Chooses the kind of request to send if only `selection` fits into a ShareFetch, and not all partitions that it has to
     /// name.
-    fn replacement_for_partial_fetch(&self, selection: &PartitionSelection) -> ShareRequestKind {
+    fn kind_if_partitions_do_not_fit(&self, selection: &PartitionSelection) -> ShareRequestKind {
         let mut kind = ShareRequestKind::Acquire;
         for slot in self.sessions.partitions.active_slots() {
             let partition = &self.sessions.partitions[slot];
@@ -142,7 +142,7 @@ impl ShareRequestSender<'_, '_> {
 
     /// The wait of an idle poll, if the next ShareFetch can be one.
     fn idle_wait_ms(&self) -> Option<u32> {
-        let wait_ms = idle_poll::wait_ms(self.brokers, self.sessions, self.socket)?;
+        let wait_ms = idle_poll::max_wait_ms_if_idle(self.brokers, self.sessions, self.socket)?;
         if has_updates_for_broker(self.brokers, self.sessions, self.socket) { None } else { Some(wait_ms) }
     }
 
@@ -156,18 +156,18 @@ impl ShareRequestSender<'_, '_> {
         // A broker sends a whole batch, which may be too large for a link that keeps breaking. Each failed attempt uses up a
         // delivery of the acquired records, so acquire only one.
         if self.sessions.link_sizer.is_breaking_repeatedly() {
-            return AcquisitionLimits::strict(1, self.max_buffered_bytes());
+            return AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes());
         }
         self.sessions.first_socket_to_acquire = self.socket.index() + 1;
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
-            sessions: self.sessions.open_count(),
+            open_sessions: self.sessions.open_session_count(),
             max_records: self.sessions.config().strict_record_limit(),
-            free_ranges: self.sessions.free_range_rows(self.socket).len(),
+            free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: self.sessions.fetcher.reader.buffer.capacity(),
             max_response_bytes: self.sessions.max_response_bytes(),
         };
-        self.app.sizer.next_limits(&mut self.app.job_time, &budget)
+        self.app.acquisition_sizer.next_limits(&mut self.app.job_time, &budget)
     }
 
     /// Notes that a ShareFetch adds or removes the selected partitions, and carries their acknowledgements.
@@ -190,7 +190,7 @@ impl ShareRequestSender<'_, '_> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
         let is_idle_poll = idle_wait_ms.is_some();
         let limits = if is_idle_poll {
-            AcquisitionLimits::strict(1, self.max_buffered_bytes())
+            AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes())
         } else {
             self.next_acquisition_limits()
         };
@@ -198,13 +198,13 @@ impl ShareRequestSender<'_, '_> {
         let session = &mut self.sessions.sockets[self.socket];
         session.set_share_fetch_version(sender.version);
         session.is_awaiting_whole_batches = limits.mode == ShareAcquireMode::BATCH_OPTIMIZED;
-        let share_session_epoch = session.next_epoch(self.brokers.context.now());
+        let share_session_epoch = session.take_epoch_for_request(self.brokers.context.now());
 
         // Each partition has its own topic entry, because two partitions of a recreated topic can differ in their topic ID.
         let metadata = &self.brokers.topics;
         let partitions = &self.sessions.partitions;
-        let mut partition_entries = PartitionSelection::entry_array::<FetchPartition<'_>>();
-        let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
+        let mut partition_entries = PartitionSelection::new_request_entry_array::<FetchPartition<'_>>();
+        let mut topic_entries = PartitionSelection::new_request_entry_array::<FetchTopic<'_>>();
         let topics = selection.build_topic_per_partition(
             &mut partition_entries,
             &mut topic_entries,
@@ -219,12 +219,12 @@ impl ShareRequestSender<'_, '_> {
         );
 
         let is_removed = |slot| !partitions[slot].is_in_broker_session() && selection.slots().contains(&slot);
-        let budget = self.sessions.fetcher.topics_budget();
+        let budget = self.sessions.fetcher.topics_byte_budget();
         let removed = PartitionSelection::from_candidates(metadata, partitions.active_slots(), budget, &|slot| {
             usize::from(is_removed(slot))
         });
-        let mut forgotten_indexes = PartitionSelection::entry_array::<i32>();
-        let mut forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
+        let mut forgotten_indexes = PartitionSelection::new_request_entry_array::<i32>();
+        let mut forgotten_entries = PartitionSelection::new_request_entry_array::<ForgottenTopic<'_>>();
         let forgotten_topics = removed.build_topic_per_partition(
             &mut forgotten_indexes,
             &mut forgotten_entries,
@@ -271,10 +271,10 @@ impl ShareRequestSender<'_, '_> {
                 self.sessions.sockets[self.socket].on_receipt_renewed(renewed_until);
             }
             partition.acks.mark_queue_as_sent();
-            if !partition.acks.has_sent() {
+            if !partition.acks.has_unreported_sent_acks() {
                 has_renewal = true;
                 for range in self.sessions.ranges.iter(&partition.unread) {
-                    partition.acks.add_sent_renewal(range.first..=range.last);
+                    partition.acks.add_internal_renewal(range.first..=range.last);
                 }
                 partition.locks.on_renewal_sent(renewed_until);
             }
@@ -291,11 +291,11 @@ impl ShareRequestSender<'_, '_> {
     ) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;
         let is_renew_ack = self.mark_share_acknowledge_as_sent(selection);
-        let epoch = self.sessions.sockets[self.socket].next_epoch(self.brokers.context.now());
+        let epoch = self.sessions.sockets[self.socket].take_epoch_for_request(self.brokers.context.now());
         let metadata = &self.brokers.topics;
         let partitions = &self.sessions.partitions;
-        let mut partition_entries = PartitionSelection::entry_array::<AcknowledgePartition<'_>>();
-        let mut topic_entries = PartitionSelection::entry_array::<AcknowledgeTopic<'_>>();
+        let mut partition_entries = PartitionSelection::new_request_entry_array::<AcknowledgePartition<'_>>();
+        let mut topic_entries = PartitionSelection::new_request_entry_array::<AcknowledgeTopic<'_>>();
         let topics = selection.build_topic_per_partition(
             &mut partition_entries,
             &mut topic_entries,
@@ -321,7 +321,7 @@ impl ShareRequestSender<'_, '_> {
 
     /// Fetches acquired records that did not fit into the record buffer.
     fn send_refetch(&mut self, selection: &PartitionSelection) -> Option<SentRequest> {
-        self.app.sizer.on_buffer_overflow();
+        self.app.acquisition_sizer.on_buffer_overflow();
         let limits = FetchLimits {
             max_wait_ms: self.sessions.config().max_wait_ms,
             idle_wait_ms: None,
@@ -340,6 +340,6 @@ fn has_updates_for_broker(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, s
     sessions.partitions.active_slots().any(|slot| {
         let partition = &sessions.partitions[slot];
         partition.is_attached_to(socket)
-            && (partition.acks.has_queued() || sessions.is_broker_session_outdated(brokers, slot))
+            && (partition.acks.has_queued() || sessions.needs_session_add_or_forget(brokers, slot))
     })
 }

@@ -8,7 +8,7 @@ use super::idle_poll;
 use super::receipt::{MALFORMED, SESSION_LOST, error_code_to_result};
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
-use super::share_fetch_reader::{RESPONSES_PER_LOCK, ShareFetchReader};
+use super::share_fetch_reader::{RESPONSES_PER_LOCK_DURATION, ShareFetchReader};
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::error::Error;
 use crate::fetched::WhenBufferFull;
@@ -20,7 +20,7 @@ use kafka_view::{ApiKey, ErrorCode};
 /// Reads what has arrived of the response on a socket. Once the response is complete, it ends the request. After an error or a
 /// request to close, it ends the whole session.
 #[inline(never)]
-pub(super) fn receive(
+pub(super) fn receive_session_response(
     reader: &mut ShareFetchReader,
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
@@ -43,13 +43,13 @@ pub(super) fn receive(
     let Poll::Ready(mut outcome) = polled else { return };
 
     if is_idle_poll {
-        outcome = check_idle_poll_support(reader, sessions, outcome);
+        outcome = disable_idle_polls_if_unsupported(reader, sessions, outcome);
     } else {
         let acquired_len = response_len.filter(|_| kind == ShareRequestKind::Acquire);
-        update_response_limit(sessions, socket, outcome, acquired_len, brokers.context.now());
+        adapt_response_size_limit(sessions, socket, outcome, acquired_len, brokers.context.now());
     }
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
-        BrokerError::new(ApiKey::SHARE_FETCH, code).report(brokers, socket);
+        BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);
         brokers.request_metadata_refresh(); // a topic may have been deleted
     }
     // If the response broke off in the middle of a partition, make the ranges that have arrived available.
@@ -58,7 +58,7 @@ pub(super) fn receive(
     if let Some(slot) = unfinished {
         reader.finish_partition(sessions, slot);
     }
-    sessions.fetcher.release_buffer(brokers, request);
+    sessions.fetcher.release_buffer_claim(brokers, request);
     match outcome.and_then(error_code_to_result) {
         Err(error) => sessions.end_session(&mut brokers.context, socket, error),
         Ok(()) if kind == ShareRequestKind::Close => sessions.end_session(&mut brokers.context, socket, SESSION_LOST),
@@ -67,7 +67,7 @@ pub(super) fn receive(
 }
 
 /// Disables idle polls if the broker has refused one, or has acquired records for one. Returns the outcome to act on.
-fn check_idle_poll_support(
+fn disable_idle_polls_if_unsupported(
     reader: &ShareFetchReader,
     sessions: &mut ShareSessions<'_>,
     outcome: Result<ErrorCode, Error>,
@@ -87,7 +87,7 @@ fn check_idle_poll_support(
 
 /// Adapts the size of later responses to the link's measured speed and to lost requests. `acquired_len` is the length of the
 /// response if the request was a ShareFetch that acquires records.
-fn update_response_limit(
+fn adapt_response_size_limit(
     sessions: &mut ShareSessions<'_>,
     socket: SocketSlot,
     outcome: Result<ErrorCode, Error>,
@@ -98,7 +98,7 @@ fn update_response_limit(
     match (outcome, acquired_len) {
         (Err(_), _) => sessions.link_sizer.on_request_lost(sent_at, now),
         (Ok(ErrorCode::NONE), Some(len)) => {
-            let target_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
+            let target_ms = sessions.lock_ms() / RESPONSES_PER_LOCK_DURATION;
             sessions.link_sizer.on_response(len, sent_at, now, target_ms);
         }
         _ => {}
@@ -155,7 +155,7 @@ fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, s
     // Keep the socket until all partitions have been added. If another broker took it now, each new session would start with the
     // same partitions, and the others would never be fetched.
     if session.request_kind() == Some(ShareRequestKind::Acquire) && session.has_more_partitions_to_add {
-        brokers.sockets[socket].extend_turn(brokers.context.now());
+        brokers.sockets[socket].postpone_reassignment(brokers.context.now());
     }
     session.on_request_finished();
     let mut active = sessions.partitions.active_cursor();
@@ -165,7 +165,7 @@ fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, s
             continue;
         }
         partition.on_ack_result(Err(MALFORMED)); // has an effect only if the response has left out the partition's result
-        if let Some(Err(error)) = partition.acks.result() {
+        if let Some(Err(error)) = partition.acks.unreported_result() {
             warn_if!(
                 brokers.admit_broker_warning(socket, error),
                 "{}: acknowledgements for {}: {}",

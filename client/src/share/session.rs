@@ -8,11 +8,11 @@ use crate::cluster::SentRequest;
 #[derive(Clone, Copy)]
 pub(super) struct ShareSession {
     /// The connection that the session belongs to, or `None` if the socket has no session.
-    connection: Option<SessionConnection>,
+    connection: Option<SessionConnectionId>,
     /// The epoch of the next request.
     epoch: i32,
     request: Option<(SentRequest, ShareRequestKind)>,
-    can_renew: bool,
+    can_renew_locks: bool,
     /// Whether another broker was waiting for the socket when records were last acquired.
     pub is_socket_contended: bool,
     /// Whether the request in flight asks for whole batches, and none of its response has been read.
@@ -29,7 +29,7 @@ pub(super) struct ShareSession {
 
 /// Identifies the connection of a session among all connections that its socket has had.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct SessionConnection {
+pub(super) struct SessionConnectionId {
     pub node: i32,
     pub generation: u32,
 }
@@ -64,7 +64,7 @@ impl ShareSession {
         connection: None,
         epoch: 0,
         request: None,
-        can_renew: false,
+        can_renew_locks: false,
         is_socket_contended: false,
         is_awaiting_whole_batches: false,
         has_more_partitions_to_add: false,
@@ -73,12 +73,12 @@ impl ShareSession {
         receipts_expire_at: 0,
     };
 
-    pub fn connection(&self) -> Option<SessionConnection> {
+    pub fn connection(&self) -> Option<SessionConnectionId> {
         self.connection
     }
 
     /// Starts the session, unless it is open already.
-    pub fn open(&mut self, connection: SessionConnection) {
+    pub fn open(&mut self, connection: SessionConnectionId) {
         self.connection = Some(connection);
     }
 
@@ -92,7 +92,7 @@ impl ShareSession {
     }
 
     /// Returns the epoch for a request that is sent `now`. The largest epoch is followed by 1, because 0 opens a session.
-    pub fn next_epoch(&mut self, now: u64) -> i32 {
+    pub fn take_epoch_for_request(&mut self, now: u64) -> i32 {
         let epoch = self.epoch;
         self.epoch = epoch.checked_add(1).unwrap_or(1);
         self.sent_at = now;
@@ -122,7 +122,7 @@ impl ShareSession {
     }
 
     /// The state of the request in flight, if that request is an idle poll.
-    pub fn idle_poll(&self) -> Option<IdlePollState> {
+    pub fn idle_poll_state(&self) -> Option<IdlePollState> {
         match self.request_kind() {
             Some(ShareRequestKind::IdlePoll(state)) => Some(state),
             _ => None,
@@ -134,13 +134,13 @@ impl ShareSession {
     }
 
     /// Whether the broker can renew locks.
-    pub fn can_renew(&self) -> bool {
-        self.can_renew
+    pub fn can_renew_locks(&self) -> bool {
+        self.can_renew_locks
     }
 
     /// Notes the version of ShareFetch that the session uses. Renewals (KIP-1222) need version 2.
     pub fn set_share_fetch_version(&mut self, version: i16) {
-        self.can_renew = version >= 2;
+        self.can_renew_locks = version >= 2;
     }
 
     pub fn has_inactive_partitions(&self) -> bool {
@@ -178,6 +178,6 @@ mod tests {
     #[test]
     fn the_epoch_wraps_past_the_one_that_opens_a_session() {
         let mut session = ShareSession { epoch: i32::MAX, ..ShareSession::NONE };
-        assert_eq!([(); 3].map(|()| session.next_epoch(0)), [i32::MAX, 1, 2]);
+        assert_eq!([(); 3].map(|()| session.take_epoch_for_request(0)), [i32::MAX, 1, 2]);
     }
 }

@@ -8,9 +8,9 @@ use super::application::ApplicationState;
 use super::config::ShareConfig;
 use super::partition::SharePartition;
 use super::partitions::SharePartitions;
-use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeRows};
+use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeTableSpan};
 use super::receipt::{Receipt, SESSION_LOST};
-use super::session::{SessionConnection, ShareRequestKind, ShareSession};
+use super::session::{SessionConnectionId, ShareRequestKind, ShareSession};
 use crate::cluster::{Brokers, ConnectionKind, Context, TopicCache};
 use crate::error::{Error, Resource};
 use crate::fetched::{Fetcher, LinkFetchSizer};
@@ -72,23 +72,27 @@ impl<'m> ShareSessions<'m> {
 
     /// The most bytes that the settings and the link allow for one response.
     pub fn max_response_bytes(&self) -> u32 {
-        self.config.max_bytes.min(self.link_sizer.limit(self.fetcher.reader.latest_batch_len()))
+        self.config.max_bytes.min(self.link_sizer.max_bytes(self.fetcher.reader.latest_batch_len()))
     }
 
     pub fn has_buffered_records(&mut self) -> bool {
-        self.fetcher.reader.buffer.front().is_some()
+        self.fetcher.reader.buffer.next_record_partition().is_some()
     }
 
     /// Whether the first buffered record can be handed over. That needs the acquired offsets, which follow the records.
     pub fn has_record_to_hand_over(&mut self) -> bool {
-        self.fetcher.reader.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_awaiting_response())
+        self.fetcher
+            .reader
+            .buffer
+            .next_record_partition()
+            .is_some_and(|slot| !self.fetcher.cursors[slot].is_awaiting_response())
     }
 }
 
 /// Active and inactive partitions.
 impl ShareSessions<'_> {
     /// Makes a partition active, so that each step visits it. Call this before changing a partition that may be inactive.
-    pub fn activate(&mut self, slot: PartitionSlot) {
+    pub fn activate_partition(&mut self, slot: PartitionSlot) {
         let was_inactive = self.partitions.activate(slot);
         if !was_inactive {
             return;
@@ -98,9 +102,9 @@ impl ShareSessions<'_> {
         }
     }
 
-    pub fn activate_all(&mut self) {
+    pub fn activate_all_partitions(&mut self) {
         for slot in self.partitions.all_slots() {
-            self.activate(slot);
+            self.activate_partition(slot);
         }
     }
 
@@ -143,7 +147,7 @@ impl ShareSessions<'_> {
     }
 
     pub fn revoke_all(&mut self) {
-        self.activate_all();
+        self.activate_all_partitions();
         for slot in self.partitions.all_slots() {
             self.partitions[slot].revoke();
         }
@@ -151,7 +155,11 @@ impl ShareSessions<'_> {
 
     /// Marks the partitions in `assignment` as assigned, and all others as revoked. Returns `false` if some have to wait for
     /// metadata, or for the slots of revoked partitions. Fails if the assignment exceeds the number of slots.
-    pub fn assign(&mut self, topics: &mut TopicCache<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
+    pub fn apply_assignment(
+        &mut self,
+        topics: &mut TopicCache<'_>,
+        assignment: &AssignmentView<'_>,
+    ) -> Result<bool, Error> {
         let mut count = 0;
         let mut is_complete = true;
         self.revoke_all();
@@ -165,16 +173,16 @@ impl ShareSessions<'_> {
                 }
             }
         }
-        self.activate_all(); // some partitions may be new
+        self.activate_all_partitions(); // some partitions may be new
         debug!("the group assigns {} partitions", count);
-        Resource::Partitions.check(topics.partition_capacity(), count)?;
+        Resource::Partitions.check_capacity(topics.partition_capacity(), count)?;
         Ok(is_complete)
     }
 
     /// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
     fn find_or_add_slot(&mut self, topics: &mut TopicCache<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         if let Ok(slot) = topics.add_partition(topic, index) {
-            self.partitions.set_len(topics.partition_slot_count());
+            self.partitions.set_slot_count(topics.partition_slot_count());
             return Some(slot);
         }
         if index < 0 {
@@ -207,7 +215,7 @@ impl ShareSessions<'_> {
 
     /// The socket of the session that acquired the record of a receipt, unless the partition has left that session.
     pub fn socket_for_receipt(&self, receipt: &Receipt) -> Option<SocketSlot> {
-        self.partitions.checked(receipt.slot())?.socket_for_generation(receipt.session_generation())
+        self.partitions.checked_partition(receipt.slot())?.socket_for_generation(receipt.session_generation())
     }
 
     /// Whether the partition's session is with its leader, and the topic has not been recreated.
@@ -217,7 +225,7 @@ impl ShareSessions<'_> {
 
     /// Whether the partition's session is with its leader, and the partition is not backing off.
     pub fn is_fetchable(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
-        self.fetcher.cursors[slot].backoff.until() <= brokers.context.now()
+        self.fetcher.cursors[slot].backoff.ends_at() <= brokers.context.now()
             && self.is_attached_to_leader(&brokers.topics, slot)
     }
 
@@ -228,28 +236,33 @@ impl ShareSessions<'_> {
     }
 
     /// Whether the next ShareFetch has to add the partition to the broker's side of its session, or remove it from there.
-    pub fn is_broker_session_outdated(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+    pub fn needs_session_add_or_forget(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
         self.partitions[slot].is_in_broker_session() != self.should_be_in_broker_session(brokers, slot)
     }
 
     /// Detaches a partition from a session that it no longer needs, or attaches it to its leader's session. Before a partition is
     /// attached, the acknowledgements that are left from its previous session are failed.
-    pub fn update_attachment(&mut self, brokers: &mut Brokers<'_>, app: &ApplicationState, slot: PartitionSlot) {
+    pub fn attach_or_detach_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        app: &ApplicationState,
+        slot: PartitionSlot,
+    ) {
         let partition = &mut self.partitions[slot];
         // One broker's metadata may lag, so a topic counts as deleted only if the coordinator has also revoked the partition.
         let is_topic_deleted = !partition.is_assigned() && brokers.topics.is_missing(brokers.topics[slot].topic);
         if is_topic_deleted && partition.locks.is_given_up() {
-            partition.unread = RangeRows::EMPTY;
+            partition.unread = RangeTableSpan::EMPTY;
         }
         if let Some(socket) = partition.socket() {
             self.detach_if_unneeded(brokers, slot, socket);
         } else if !partition.acks.is_flushed() {
             // The queued acknowledgements belong to a session that has ended.
-            if !partition.acks.has_sent() {
+            if !partition.acks.has_unreported_sent_acks() {
                 partition.acks.mark_queue_as_sent();
                 partition.on_ack_result(Err(SESSION_LOST));
             }
-        } else if partition.is_in_use() && app.wants_records() && !app.is_closing() {
+        } else if partition.is_assigned_or_has_unread() && app.wants_records() && !app.is_closing() {
             self.attach_to_leader(brokers, slot);
         }
     }
@@ -258,28 +271,29 @@ impl ShareSessions<'_> {
         let is_attached_to_leader = self.is_attached_to_leader(&brokers.topics, slot);
         let partition = &mut self.partitions[slot];
         let session = &self.sockets[socket];
-        if partition.has_open_receipts() && brokers.context.poll_timer(session.receipts_expire_at()).is_ready() {
+        if partition.has_unacked_receipts() && brokers.context.poll_timer(session.receipts_expire_at()).is_ready() {
             partition.on_receipts_expired();
         }
-        let is_needed = is_attached_to_leader && (partition.is_in_use() || partition.has_open_receipts());
+        let is_needed =
+            is_attached_to_leader && (partition.is_assigned_or_has_unread() || partition.has_unacked_receipts());
         let can_detach =
             !partition.is_in_broker_session() && partition.acks.is_flushed() && session.request().is_none();
         if !is_needed && can_detach {
-            partition.detach();
+            partition.detach_from_session();
             brokers.context.wake_now();
         }
     }
 
     /// Attaches a partition to its leader's session, once its backoff has ended and the leader has a socket.
     fn attach_to_leader(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
-        if brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.until()).is_pending() {
+        if brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.ends_at()).is_pending() {
             return;
         }
         let metadata = brokers.topics[slot];
         let Some(socket) = brokers.socket_to(metadata.leader, ConnectionKind::Data) else { return };
         let generation = brokers.sockets[socket].connection.generation();
-        self.sockets[socket].open(SessionConnection { node: metadata.leader, generation });
-        self.partitions[slot].attach(socket, brokers.topics.id(metadata.topic));
+        self.sockets[socket].open(SessionConnectionId { node: metadata.leader, generation });
+        self.partitions[slot].attach_to_session(socket, brokers.topics.id(metadata.topic));
     }
 }
 
@@ -290,7 +304,7 @@ impl ShareSessions<'_> {
     }
 
     /// The rows of the range table that a response on the socket can fill.
-    pub fn free_range_rows(&self, socket: SocketSlot) -> RangeRows {
+    pub fn free_range_rows(&self, socket: SocketSlot) -> RangeTableSpan {
         let unread = self.partitions.active().map(|partition| &partition.unread);
         self.ranges.free_rows(socket, self.sockets.capacity(), self.config.ranges_per_session(), unread)
     }
@@ -305,7 +319,7 @@ impl ShareSessions<'_> {
 
     /// Schedules a renewal for the locks on a partition's unread records, or gives the locks up. This happens if the locks would
     /// expire during the next job or, while the application is busy, once an eighth of their duration is left.
-    pub fn check_lock_expiry(&mut self, context: &mut Context<'_>, app: &ApplicationState, slot: PartitionSlot) {
+    pub fn renew_or_give_up_locks(&mut self, context: &mut Context<'_>, app: &ApplicationState, slot: PartitionSlot) {
         let partition = &self.partitions[slot];
         let Some(range) = self.first_unread_range(slot) else { return };
         let Some(socket) = partition.socket() else { return };
@@ -322,8 +336,9 @@ impl ShareSessions<'_> {
             return;
         }
         let has_expired = context.poll_timer(expires_at).is_ready();
-        let can_renew = !has_expired && self.sockets[socket].can_renew() && partition.unread.len() <= MAX_ACK_RANGES;
-        if can_renew && self.should_keep_range(app, range) {
+        let can_renew =
+            !has_expired && self.sockets[socket].can_renew_locks() && partition.unread.len() <= MAX_ACK_RANGES;
+        if can_renew && self.should_renew_range(app, range) {
             self.partitions[slot].locks.schedule_renewal();
         } else {
             self.partitions[slot].locks.give_up();
@@ -332,15 +347,15 @@ impl ShareSessions<'_> {
 
     /// Whether to renew the locks of a range. Records on their first delivery are left to other members if their jobs would
     /// outlast a lock. Nothing is renewed if the application is neither waiting for a record nor working on one.
-    fn should_keep_range(&self, app: &ApplicationState, range: AcquiredRange) -> bool {
-        let is_working = app.wants_records() || self.partitions.active().any(SharePartition::has_open_receipts);
+    fn should_renew_range(&self, app: &ApplicationState, range: AcquiredRange) -> bool {
+        let is_working = app.wants_records() || self.partitions.active().any(SharePartition::has_unacked_receipts);
         let jobs_before_last = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
         is_working && (range.is_redelivered() || !app.job_time.would_outlast_lock(jobs_before_last, self.lock_ms))
     }
 
     /// Stores the result that a response has for a partition's acknowledgements.
     pub fn on_ack_result(&mut self, slot: PartitionSlot, result: Result<(), Error>) {
-        self.activate(slot);
+        self.activate_partition(slot);
         self.partitions[slot].on_ack_result(result);
     }
 
@@ -354,12 +369,12 @@ impl ShareSessions<'_> {
 /// The sessions themselves.
 impl ShareSessions<'_> {
     #[inline(never)]
-    pub fn open_count(&self) -> u32 {
+    pub fn open_session_count(&self) -> u32 {
         self.sockets.iter().map(|session| u32::from(session.is_open())).sum()
     }
 
     /// Whether any session has a request of this kind in flight.
-    pub fn has_request(&self, kind: ShareRequestKind) -> bool {
+    pub fn has_request_in_flight(&self, kind: ShareRequestKind) -> bool {
         self.sockets.iter().any(|session| session.request_kind() == Some(kind))
     }
 
@@ -368,7 +383,7 @@ impl ShareSessions<'_> {
     /// The consumer interrupts an idle poll by closing its connection. With ShareFetch 1, a broker that notices the disconnect
     /// late could close the member's next session.
     pub fn supports_idle_polls(&self, socket: SocketSlot) -> bool {
-        self.sockets[socket].can_renew() && !self.are_idle_polls_disabled
+        self.sockets[socket].can_renew_locks() && !self.are_idle_polls_disabled
     }
 
     pub fn disable_idle_polls(&mut self) {
@@ -395,13 +410,13 @@ impl ShareSessions<'_> {
     /// Ends a session, and fails its acknowledgements in flight. The broker releases the session's records.
     pub fn end_session(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
         debug!("the share session on socket {:?} ends: {}", socket, cause);
-        self.activate_all();
+        self.activate_all_partitions();
         self.sockets[socket] = ShareSession::NONE;
         for slot in self.partitions.all_slots() {
             let partition = &mut self.partitions[slot];
             if partition.is_attached_to(socket) {
                 partition.on_ack_result(Err(cause));
-                partition.detach();
+                partition.detach_from_session();
                 context.back_off(&mut self.fetcher.cursors[slot].backoff);
                 context.wake_now();
             }
@@ -433,7 +448,7 @@ impl ShareSessions<'_> {
             }
             has_unsent |= partition.acks.has_queued();
         }
-        has_unsent && app.job_time.is_slow()
+        has_unsent && app.job_time.are_jobs_slow()
     }
 }
 
@@ -465,15 +480,15 @@ mod tests {
         let config = ShareConfig::new("bootstrap", "group", &["t"]);
         let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(2, 1000)]);
         let (mut cluster, mut sessions) = memory.divide(&config, [0; 32]).unwrap();
-        let topic = cluster.brokers.topics.add("t", PartitionScope::Selected).unwrap();
+        let topic = cluster.brokers.topics.find_or_add_topic("t", PartitionScope::Selected).unwrap();
         let slot = sessions.find_or_add_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
-        sessions.activate(slot);
+        sessions.activate_partition(slot);
         sessions.set_lock_ms(1000);
-        sessions.sockets[SOCKET].open(SessionConnection { node: 1, generation: 1 });
+        sessions.sockets[SOCKET].open(SessionConnectionId { node: 1, generation: 1 });
         sessions.sockets[SOCKET].set_share_fetch_version(version);
         let mut free_rows = sessions.free_range_rows(SOCKET);
         let partition = &mut sessions.partitions[slot];
-        partition.attach(SOCKET, Uuid::ZERO);
+        partition.attach_to_session(SOCKET, Uuid::ZERO);
         partition.locks = AcquisitionLocks::held_until(1000);
         let range = AcquiredRange { first: 5, last: 5, delivery_count: 2 };
         sessions.ranges.push(&mut partition.unread, &mut free_rows, range).unwrap();
@@ -485,15 +500,15 @@ mod tests {
         for (version, wants_records, now, state) in [
             (2, true, 900, LockState::Held),
             (2, true, 950, LockState::RenewalDue),
-            (2, true, 1000, LockState::Expiring),
-            (1, true, 950, LockState::Expiring),
-            (2, false, 950, LockState::Expiring),
+            (2, true, 1000, LockState::LeftToExpire),
+            (1, true, 950, LockState::LeftToExpire),
+            (2, false, 950, LockState::LeftToExpire),
         ] {
             with_record(version, |sessions, slot| {
                 let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
                 app.on_job_started(0);
                 app.set_wants_records(wants_records);
-                sessions.check_lock_expiry(&mut Context::at(now), &app, slot);
+                sessions.renew_or_give_up_locks(&mut Context::at(now), &app, slot);
                 assert_eq!(sessions.partitions[slot].locks.state(), state, "at {now}");
             });
         }
@@ -507,8 +522,8 @@ mod tests {
             acks.mark_queue_as_sent();
             assert!(sessions.has_locked_records(SOCKET, 0));
             sessions.end_session(&mut Context::at(0), SOCKET, Error::TimedOut);
-            assert_eq!(sessions.partitions[slot].acks.result(), Some(Err(Error::TimedOut)));
-            assert_eq!(sessions.open_count(), 0);
+            assert_eq!(sessions.partitions[slot].acks.unreported_result(), Some(Err(Error::TimedOut)));
+            assert_eq!(sessions.open_session_count(), 0);
             assert!(!sessions.has_locked_records(SOCKET, 0));
             assert!(sessions.first_unread_range(slot).is_some());
         });

@@ -7,12 +7,12 @@
 use super::application::ApplicationState;
 use super::idle_poll;
 use super::locks::AcquisitionLocks;
-use super::ranges::{AcquiredRange, RangeRows};
+use super::ranges::{AcquiredRange, RangeTableSpan};
 use super::receipt::{MALFORMED, error_code_to_result};
 use super::sessions::ShareSessions;
 use super::slow_response::SlowResponseDetector;
 use crate::cluster::{ArrivingResponse, Backoff, BrokerError, Brokers, SentRequest};
-use crate::connection::response_events;
+use crate::connection::chunked_response_decoder;
 use crate::error::{Error, Resource};
 use crate::fetched::{FetchPosition, INITIAL_FETCH_LEN, WhenBufferFull};
 use crate::slot::{PartitionSlot, SocketSlot};
@@ -24,15 +24,15 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 const API: ApiKey = ApiKey::SHARE_FETCH;
 
 /// Transferring a response may take this fraction of the lock duration (a quarter), because the jobs need half of the duration.
-pub(super) const RESPONSES_PER_LOCK: u32 = 4;
+pub(super) const RESPONSES_PER_LOCK_DURATION: u32 = 4;
 
 /// Reads ShareFetch responses. It reads one at a time, because a response has to claim the record buffer first.
 pub(super) struct ShareFetchReader {
     summary: ShareFetchSummary,
     /// The rows of the range table that the response can still fill.
-    free_rows: RangeRows,
+    free_rows: RangeTableSpan,
     /// The last acquired offset of the current partition, or -1.
-    last_offset: i64,
+    last_acquired_offset: i64,
     /// When the locks on the response's records expire.
     locked_until: u64,
     slow_response: SlowResponseDetector,
@@ -62,8 +62,8 @@ impl ShareFetchReader {
     pub const fn new() -> Self {
         ShareFetchReader {
             summary: ShareFetchSummary::EMPTY,
-            free_rows: RangeRows::EMPTY,
-            last_offset: -1,
+            free_rows: RangeTableSpan::EMPTY,
+            last_acquired_offset: -1,
             locked_until: 0,
             slow_response: SlowResponseDetector::new(0, 0),
             topic_id: Uuid::ZERO,
@@ -93,7 +93,7 @@ impl ShareFetchReader {
             }
             let result = self.read_events(brokers, sessions, request);
             if result.is_pending() {
-                self.check_transfer_rate(brokers, sessions, app, socket, arriving)?;
+                self.fail_if_transfer_too_slow(brokers, sessions, app, socket, arriving)?;
             }
             result
         })
@@ -110,12 +110,12 @@ impl ShareFetchReader {
         self.summary = ShareFetchSummary::EMPTY;
         self.free_rows = sessions.free_range_rows(socket);
         self.slow_response = SlowResponseDetector::new(arriving.len, brokers.context.now());
-        self.events = response_events(arriving.len, arriving.version);
+        self.events = chunked_response_decoder(arriving.len, arriving.version);
     }
 
     /// Fails a response whose locks would expire before it has arrived. Failing helps only if a retry can be much smaller, so a
     /// response of up to twice the smallest size is never failed.
-    fn check_transfer_rate(
+    fn fail_if_transfer_too_slow(
         &mut self,
         brokers: &Brokers<'_>,
         sessions: &ShareSessions<'_>,
@@ -123,7 +123,7 @@ impl ShareFetchReader {
         socket: SocketSlot,
         arriving: ArrivingResponse,
     ) -> Result<(), Error> {
-        let period_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
+        let period_ms = sessions.lock_ms() / RESPONSES_PER_LOCK_DURATION;
         let smallest_response_len = sessions.fetcher.reader.latest_batch_len().max(INITIAL_FETCH_LEN) as usize;
         if arriving.len / 2 <= smallest_response_len || period_ms == 0 {
             return Ok(());
@@ -131,7 +131,7 @@ impl ShareFetchReader {
         let unread_len = brokers.sockets[socket].connection.unread_response_len();
         let now = brokers.context.now();
         let is_too_slow =
-            self.slow_response.check_too_slow(&app.job_time, unread_len, now, period_ms, self.locked_until);
+            self.slow_response.check_outlasts_locks(&app.job_time, unread_len, now, period_ms, self.locked_until);
         if is_too_slow { Err(Error::TimedOut) } else { Ok(()) }
     }
 
@@ -151,7 +151,7 @@ impl ShareFetchReader {
                 Ok(_) => return Poll::Pending,
                 Err(error) => return Poll::Ready(Err(Error::from_read_error(API, error))),
             };
-            sessions.fetcher.reader.start_field(records_len);
+            sessions.fetcher.reader.start_records_field(records_len);
             match event {
                 Event::ShareFetchResponse(part) if part.is_start() => {
                     let code = part.error_code().unwrap_or_default();
@@ -192,7 +192,7 @@ impl ShareFetchReader {
                             last: acquired.last_offset,
                             delivery_count: acquired.delivery_count,
                         };
-                        self.add_range(brokers, sessions, slot, range)?;
+                        self.store_acquired_range(brokers, sessions, slot, range)?;
                     }
                 }
                 _ => {}
@@ -217,26 +217,26 @@ impl ShareFetchReader {
             let broker_error = BrokerError::new(API, code);
             broker_error.log_for_partition(brokers, socket, slot);
             cursor.on_error_code(brokers, broker_error);
-        } else if !partition.has_unread() {
+        } else if !partition.has_unread_records() {
             partition.unread = self.free_rows.empty_at_start();
             partition.locks = AcquisitionLocks::held_until(self.locked_until);
-            cursor.seek(FetchPosition::at(partition.predicted_offset()));
+            cursor.seek(FetchPosition::at(partition.predicted_acquire_offset()));
             cursor.await_response_on(socket);
             cursor.backoff = Backoff::NONE;
-            self.last_offset = -1;
+            self.last_acquired_offset = -1;
             sessions.fetcher.set_current_partition(Some(slot));
         }
     }
 
-    fn add_range(
+    fn store_acquired_range(
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
         slot: PartitionSlot,
         range: AcquiredRange,
     ) -> Result<(), Error> {
-        let is_valid = self.last_offset < range.first && range.first <= range.last && range.last < i64::MAX;
-        self.last_offset = range.last;
+        let is_valid = self.last_acquired_offset < range.first && range.first <= range.last && range.last < i64::MAX;
+        self.last_acquired_offset = range.last;
         if !is_valid {
             return Err(MALFORMED);
         }
@@ -244,7 +244,7 @@ impl ShareFetchReader {
         let stored = sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.free_rows, range);
         // Only a broker that exceeds `max_records` fills the table. The locks on the excess records are left to expire.
         if stored.is_err() {
-            let error = Resource::MaxRecords.needs(sessions.config().ranges_per_session() + 1);
+            let error = Resource::MaxRecords.too_small_error(sessions.config().ranges_per_session() + 1);
             warn_if!(
                 brokers.admit_topic_warning(brokers.topics[slot].topic, error),
                 "{}: offsets {} to {} are dropped: {}",
@@ -261,11 +261,11 @@ impl ShareFetchReader {
     /// Makes a partition's records available. If its first acquired records were dropped, they are fetched again.
     pub fn finish_partition(&self, sessions: &mut ShareSessions<'_>, slot: PartitionSlot) {
         let cursor = &mut sessions.fetcher.cursors[slot];
-        cursor.ignore_response();
+        cursor.stop_awaiting_response();
         let stored_until = cursor.position().offset;
         let Some(range) = sessions.first_unread_range(slot) else { return };
         let has_dropped_records =
-            sessions.partitions[slot].update_prediction(range.first, self.last_offset, stored_until);
+            sessions.partitions[slot].update_offset_prediction(range.first, self.last_acquired_offset, stored_until);
         if has_dropped_records {
             sessions.fetcher.seek(slot, FetchPosition::at(range.first));
         }
@@ -300,8 +300,8 @@ impl ShareFetchReader {
 /// Estimates when the locks expire on the records of the response that is starting to arrive on a socket.
 fn estimate_lock_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
     let session = &sessions.sockets[socket];
-    let wait_ends_at = match session.idle_poll() {
-        Some(_) => idle_poll::earliest_expiry(brokers, sessions, socket),
+    let wait_ends_at = match session.idle_poll_state() {
+        Some(_) => idle_poll::earliest_wait_expiry(brokers, sessions, socket),
         None => session.sent_at() + u64::from(sessions.config().max_wait_ms),
     };
     // The response may have waited in the socket while the application was busy.
@@ -325,7 +325,7 @@ fn poll_room_for_whole_batches(
     }
     // Waiting would block both sides: a slow job starts only after the session has sent its acknowledgements, and the session can
     // send them only after it has read this response.
-    if app.job_time.is_slow() && sessions.has_locked_records(socket, brokers.context.now()) {
+    if app.job_time.are_jobs_slow() && sessions.has_locked_records(socket, brokers.context.now()) {
         return Poll::Ready(());
     }
     brokers.context.poll_timer(sessions.sockets[socket].sent_at() + u64::from(sessions.lock_ms() / 4))

@@ -25,7 +25,7 @@ impl SlowResponseDetector {
     /// them would arrive after `locked_until`.
     ///
     /// It measures the rate over `period_ms`, and returns `false` until such a period is complete.
-    pub fn check_too_slow(
+    pub fn check_outlasts_locks(
         &mut self,
         job_time: &JobTimeEstimator,
         unread_len: usize,
@@ -33,7 +33,7 @@ impl SlowResponseDetector {
         period_ms: u32,
         locked_until: u64,
     ) -> bool {
-        if !job_time.has_waited_since(self.latest_step_at) {
+        if !job_time.is_app_waiting_since(self.latest_step_at) {
             *self = SlowResponseDetector::new(unread_len, now);
         }
         self.waited_ms += now.saturating_sub(self.latest_step_at).min(MAX_PAUSE_MS) as u32;
@@ -71,7 +71,7 @@ mod tests {
                 job_time.on_job_started(now - step_ms);
             }
             job_time.on_step(now, true, || false);
-            if detector.check_too_slow(&job_time, 100_000 - step * bytes_per_step, now, 7500, 30_000) {
+            if detector.check_outlasts_locks(&job_time, 100_000 - step * bytes_per_step, now, 7500, 30_000) {
                 return Some(now);
             }
         }

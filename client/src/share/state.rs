@@ -19,7 +19,7 @@ use crate::coordination::{MAX_TOPICS, Membership, MembershipIntent};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};
-use crate::slot::slots_from;
+use crate::slot::slots_wrapping_from;
 use crate::time::Time;
 use core::fmt;
 use core::task::Poll;
@@ -69,10 +69,10 @@ impl<'m> ShareConsumer<'m> {
             return Err(Invalid::MaxRecords.into());
         }
         let needed = MIN_REQUEST_LEN + config.client.client_id.len() + config.group.len();
-        Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
+        Resource::RequestBuffer.check_capacity(config.client.request_buffer_len, needed)?;
         let (mut cluster, sessions) = memory.divide(config, entropy)?;
         for topic in config.topics {
-            cluster.brokers.topics.add(topic, PartitionScope::Selected)?;
+            cluster.brokers.topics.find_or_add_topic(topic, PartitionScope::Selected)?;
         }
         let job_time = if config.allows_whole_batches() {
             JobTimeEstimator::with_history()
@@ -179,13 +179,13 @@ impl ShareConsumer<'_> {
     /// Whether [`close`](Self::close) has finished, and all results have been taken.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.is_closing() && self.sessions.open_count() == 0 && !self.member.has_joined() && self.is_flushed()
+        self.is_closing() && self.sessions.open_session_count() == 0 && !self.member.has_joined() && self.is_flushed()
     }
 
-    fn intent(&self) -> MembershipIntent {
+    fn membership_intent(&self) -> MembershipIntent {
         if !self.is_closing() {
             MembershipIntent::Stay
-        } else if self.sessions.open_count() > 0 && !self.is_abandoned {
+        } else if self.sessions.open_session_count() > 0 && !self.is_abandoned {
             MembershipIntent::FinishBeforeLeaving
         } else {
             MembershipIntent::Leave
@@ -240,7 +240,7 @@ impl ShareConsumer<'_> {
     /// that can read them.
     /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
     pub fn unreadable(&mut self) -> Option<Receipt> {
-        self.collector.take_unreadable()
+        self.collector.take_unreadable_receipt()
     }
 
     /// Queues an acknowledgement. It is sent before the next record is handed over. If recent records took you under a
@@ -284,14 +284,14 @@ impl<'m> ShareConsumer<'m> {
     /// `PieceReader` can send and receive its own Fetch.
     pub(super) fn step(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>)) -> u64 {
         self.cluster.begin_step(now);
-        self.follow_metadata();
+        self.track_metadata_and_backoffs();
         first(&mut self.cluster.brokers, &mut self.sessions);
         self.receive_responses();
-        let intent = self.intent();
-        heartbeat::advance(&mut self.member, &mut self.cluster.brokers, &mut self.sessions, intent);
-        self.check_lock_expiry();
+        let intent = self.membership_intent();
+        heartbeat::advance_heartbeats(&mut self.member, &mut self.cluster.brokers, &mut self.sessions, intent);
+        self.renew_or_give_up_locks();
         self.queue_gaps_and_releases();
-        self.update_attachments();
+        self.attach_or_detach_partitions();
         self.send_requests();
         if self.collector.has_ack_result(&self.sessions) {
             self.context().wake_now(); // work continues once the application has taken the results
@@ -310,15 +310,15 @@ impl<'m> ShareConsumer<'m> {
     }
 
     /// Activates all partitions if their leaders may have moved, and asks for a step at the end of each backoff.
-    fn follow_metadata(&mut self) {
+    fn track_metadata_and_backoffs(&mut self) {
         let brokers = &mut self.cluster.brokers;
         if self.topics_revision != Some(brokers.topics.revision()) {
-            self.sessions.activate_all();
+            self.sessions.activate_all_partitions();
         }
-        self.sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
+        self.sessions.fetcher.next_error.report_missing_topics(brokers, AssignedBy::Coordinator);
         self.topics_revision = Some(brokers.topics.revision());
         for slot in self.sessions.partitions.active_slots() {
-            let _ = brokers.context.poll_timer(self.sessions.fetcher.cursors[slot].backoff.until());
+            let _ = brokers.context.poll_timer(self.sessions.fetcher.cursors[slot].backoff.ends_at());
         }
     }
 
@@ -327,15 +327,15 @@ impl<'m> ShareConsumer<'m> {
         let is_waiting = self.app.wants_records();
         self.app.job_time.on_step(brokers.context.now(), is_waiting, || self.sessions.has_record_to_hand_over());
         for socket in self.sessions.sockets.slots() {
-            response::receive(&mut self.fetch_reader, brokers, &mut self.sessions, &self.app, socket);
+            response::receive_session_response(&mut self.fetch_reader, brokers, &mut self.sessions, &self.app, socket);
             self.sessions.end_session_if_obsolete(brokers, &self.app, socket);
         }
     }
 
-    fn check_lock_expiry(&mut self) {
+    fn renew_or_give_up_locks(&mut self) {
         let mut active = self.sessions.partitions.active_cursor();
         while let Some(slot) = active.next(&self.sessions.partitions) {
-            self.sessions.check_lock_expiry(&mut self.cluster.brokers.context, &self.app, slot);
+            self.sessions.renew_or_give_up_locks(&mut self.cluster.brokers.context, &self.app, slot);
         }
     }
 
@@ -352,18 +352,18 @@ impl<'m> ShareConsumer<'m> {
         }
     }
 
-    fn update_attachments(&mut self) {
+    fn attach_or_detach_partitions(&mut self) {
         let mut active = self.sessions.partitions.active_cursor();
         while let Some(slot) = active.next(&self.sessions.partitions) {
-            self.sessions.update_attachment(&mut self.cluster.brokers, &self.app, slot);
+            self.sessions.attach_or_detach_partition(&mut self.cluster.brokers, &self.app, slot);
         }
     }
 
     fn send_requests(&mut self) {
         let brokers = &mut self.cluster.brokers;
         self.is_next_job_delayed = false;
-        for socket in slots_from(self.sessions.first_socket_to_acquire, self.sessions.sockets.len()) {
-            request::send_next(brokers, &mut self.sessions, &mut self.app, self.member.id(), socket);
+        for socket in slots_wrapping_from(self.sessions.first_socket_to_acquire, self.sessions.sockets.len()) {
+            request::send_next_session_request(brokers, &mut self.sessions, &mut self.app, self.member.id(), socket);
             self.sessions.keep_connection_while_locked(brokers, socket);
             self.is_next_job_delayed |= self.sessions.should_delay_next_job(brokers, &self.app, socket);
         }

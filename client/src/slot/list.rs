@@ -1,6 +1,6 @@
 //! A bounded vector in a `Memory`.
 
-use super::Reserved;
+use super::FixedCapacityVec;
 use crate::platform::HostOnly;
 use core::ops::{Deref, DerefMut};
 use heapless::VecView;
@@ -8,7 +8,7 @@ use heapless::VecView;
 /// The storage for a [`List`]. It holds `N` rows, or more after [`reserve`](Self::reserve).
 pub(crate) struct ListStorage<T, const N: usize> {
     fixed: heapless::Vec<T, N>,
-    heap: HostOnly<Reserved<T>>,
+    heap: HostOnly<FixedCapacityVec<T>>,
 }
 
 impl<T, const N: usize> ListStorage<T, N> {
@@ -19,7 +19,7 @@ impl<T, const N: usize> ListStorage<T, N> {
     /// On a host, replaces the fixed rows with room on the heap for `capacity` rows.
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self, capacity: usize) {
-        self.heap = HostOnly::new(|| Reserved::new(capacity));
+        self.heap = HostOnly::new(|| FixedCapacityVec::new(capacity));
     }
 
     pub fn list(&mut self) -> List<'_, T> {
@@ -36,7 +36,7 @@ impl<T, const N: usize> ListStorage<T, N> {
 pub(crate) struct List<'m, T> {
     fixed: &'m mut VecView<T>,
     /// The rows on the heap. If this is present, it holds all rows, and `fixed` is unused.
-    heap: HostOnly<&'m mut Reserved<T>>,
+    heap: HostOnly<&'m mut FixedCapacityVec<T>>,
 }
 
 impl<T> List<'_, T> {

@@ -3,14 +3,14 @@
 use super::{PartitionSlot, Table};
 
 /// A set of partitions, in the order of their insertion. Inserting and popping take constant time.
-pub(crate) struct ReadySet<'m> {
-    links: ReadyLinks<'m>,
-    queue: ReadyQueue,
+pub(crate) struct ReadyPartitionSet<'m> {
+    links: PartitionQueueLinks<'m>,
+    queue: PartitionQueue,
 }
 
-impl<'m> ReadySet<'m> {
-    pub fn new(links: ReadyLinks<'m>) -> Self {
-        ReadySet { links, queue: ReadyQueue::EMPTY }
+impl<'m> ReadyPartitionSet<'m> {
+    pub fn new(links: PartitionQueueLinks<'m>) -> Self {
+        ReadyPartitionSet { links, queue: PartitionQueue::EMPTY }
     }
 
     pub fn contains(&self, slot: PartitionSlot) -> bool {
@@ -49,47 +49,47 @@ impl<'m> ReadySet<'m> {
 
 /// A partition's successor in its queue. The last partition is its own successor.
 #[derive(Clone, Copy)]
-pub(crate) struct ReadyLink(Option<PartitionSlot>);
+pub(crate) struct PartitionQueueLink(Option<PartitionSlot>);
 
-impl ReadyLink {
-    pub const NONE: Self = ReadyLink(None);
+impl PartitionQueueLink {
+    pub const NONE: Self = PartitionQueueLink(None);
 
     pub fn is_queued(self) -> bool {
         self.0.is_some()
     }
 }
 
-type ReadyLinks<'m> = Table<'m, PartitionSlot, ReadyLink>;
+type PartitionQueueLinks<'m> = Table<'m, PartitionSlot, PartitionQueueLink>;
 
-/// A FIFO queue of partitions, which a [`ReadySet`] is built on. The queue stores only its first and last partition, and the
+/// A FIFO queue of partitions, which a [`ReadyPartitionSet`] is built on. The queue stores only its first and last partition, and the
 /// links are in a separate table. Several queues can share one table of links, and a partition is then in at most one of them.
 #[derive(Clone, Copy)]
-pub(crate) struct ReadyQueue {
+pub(crate) struct PartitionQueue {
     first: Option<PartitionSlot>,
     last: Option<PartitionSlot>,
 }
 
-impl ReadyQueue {
-    pub const EMPTY: Self = ReadyQueue { first: None, last: None };
+impl PartitionQueue {
+    pub const EMPTY: Self = PartitionQueue { first: None, last: None };
 
     pub fn first(&self) -> Option<PartitionSlot> {
         self.first
     }
 
     /// Appends a partition unless it is in a queue. Returns whether it is new.
-    pub fn push(&mut self, links: &mut ReadyLinks<'_>, slot: PartitionSlot) -> bool {
+    pub fn push(&mut self, links: &mut PartitionQueueLinks<'_>, slot: PartitionSlot) -> bool {
         if links[slot].is_queued() {
             return false;
         }
-        links[slot] = ReadyLink(Some(slot));
+        links[slot] = PartitionQueueLink(Some(slot));
         match self.last.replace(slot) {
-            Some(last) => links[last] = ReadyLink(Some(slot)),
+            Some(last) => links[last] = PartitionQueueLink(Some(slot)),
             None => self.first = Some(slot),
         }
         true
     }
 
-    pub fn pop(&mut self, links: &mut ReadyLinks<'_>) -> Option<PartitionSlot> {
+    pub fn pop(&mut self, links: &mut PartitionQueueLinks<'_>) -> Option<PartitionSlot> {
         let slot = self.first?;
         self.first = links[slot].0.take().filter(|next| *next != slot);
         if self.first.is_none() {
@@ -98,7 +98,7 @@ impl ReadyQueue {
         Some(slot)
     }
 
-    pub fn retain(&mut self, links: &mut ReadyLinks<'_>, mut keep: impl FnMut(PartitionSlot) -> bool) {
+    pub fn retain(&mut self, links: &mut PartitionQueueLinks<'_>, mut keep: impl FnMut(PartitionSlot) -> bool) {
         let mut unvisited = core::mem::replace(self, Self::EMPTY);
         while let Some(slot) = unvisited.pop(links) {
             if keep(slot) {
@@ -116,8 +116,8 @@ mod tests {
 
     #[test]
     fn it_agrees_with_a_vector() {
-        let mut links = [ReadyLink::NONE; 7];
-        let mut set = ReadySet::new(Table::new(&mut links).unwrap());
+        let mut links = [PartitionQueueLink::NONE; 7];
+        let mut set = ReadyPartitionSet::new(Table::new(&mut links).unwrap());
         let mut model = Vec::new();
         let mut random = oorandom::Rand32::new(1);
         for _ in 0..2000 {

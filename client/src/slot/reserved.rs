@@ -4,12 +4,12 @@ use core::ops::{Deref, DerefMut};
 
 /// A vector on the heap whose capacity is allocated once, and never grows.
 #[cfg(feature = "alloc")]
-pub(crate) struct Reserved<T>(alloc::vec::Vec<T>);
+pub(crate) struct FixedCapacityVec<T>(alloc::vec::Vec<T>);
 
 #[cfg(feature = "alloc")]
-impl<T> Reserved<T> {
+impl<T> FixedCapacityVec<T> {
     pub fn new(capacity: usize) -> Self {
-        Reserved(alloc::vec::Vec::with_capacity(capacity))
+        FixedCapacityVec(alloc::vec::Vec::with_capacity(capacity))
     }
 
     pub fn capacity(&self) -> usize {
@@ -30,16 +30,16 @@ impl<T> Reserved<T> {
 }
 
 #[cfg(feature = "alloc")]
-impl Reserved<u8> {
+impl FixedCapacityVec<u8> {
     /// Allocates `len` zero bytes, which do not become resident until they are written. Returns `None` if the allocation fails.
     pub fn zeroed(len: usize) -> Option<Self> {
-        <u8 as zerocopy::FromZeros>::new_vec_zeroed(len).ok().map(Reserved)
+        <u8 as zerocopy::FromZeros>::new_vec_zeroed(len).ok().map(FixedCapacityVec)
     }
 }
 
 /// The stand-in for builds without a heap. Its capacity is always 0.
 #[cfg(not(feature = "alloc"))]
-pub(crate) struct Reserved<T>([T; 0]);
+pub(crate) struct FixedCapacityVec<T>([T; 0]);
 
 #[cfg(not(feature = "alloc"))]
 impl<T> Reserved<T> {
@@ -61,7 +61,7 @@ impl Reserved<u8> {
     }
 }
 
-impl<T> Deref for Reserved<T> {
+impl<T> Deref for FixedCapacityVec<T> {
     type Target = [T];
 
     fn deref(&self) -> &[T] {
@@ -69,7 +69,7 @@ impl<T> Deref for Reserved<T> {
     }
 }
 
-impl<T> DerefMut for Reserved<T> {
+impl<T> DerefMut for FixedCapacityVec<T> {
     fn deref_mut(&mut self) -> &mut [T] {
         &mut self.0
     }

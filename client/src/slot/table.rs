@@ -1,6 +1,6 @@
 //! A table with one row for each slot.
 
-use super::{Reserved, Slot, slots};
+use super::{FixedCapacityVec, Slot, slots};
 use crate::error::{Error, Resource};
 use crate::platform::HostOnly;
 use core::marker::PhantomData;
@@ -30,7 +30,7 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
     }
 
     fn with_flag(rows: &'m mut [T], invalid_slot: &'m InvalidSlotFlag) -> Result<Self, Error> {
-        let (first, rest) = rows.split_first_mut().ok_or(Resource::Memory.needs(1))?;
+        let (first, rest) = rows.split_first_mut().ok_or(Resource::Memory.too_small_error(1))?;
         Ok(Table { first, rest, heap: HostOnly::NONE, invalid_slot, slot: PhantomData })
     }
 
@@ -55,7 +55,7 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
         (index < self.len()).then(|| S::at(index))
     }
 
-    pub fn checked(&self, slot: S) -> Option<&T> {
+    pub fn row_if_valid(&self, slot: S) -> Option<&T> {
         (slot.index() < self.len()).then(|| &self[slot])
     }
 
@@ -152,19 +152,20 @@ pub(crate) struct TableStorage<T, const N: usize> {
 enum FixedRows<T, const N: usize> {
     Array([T; N]),
     /// The only row when `N` is 0. A table always needs a first row, even if no slot refers to it.
-    Spare(T),
+    Placeholder(T),
 }
 
 impl<T: Copy, const N: usize> TableStorage<T, N> {
     pub const fn filled(row: T) -> Self {
-        let fixed = if N > 0 { FixedRows::Array([row; N]) } else { FixedRows::Spare(row) };
+        let fixed = if N > 0 { FixedRows::Array([row; N]) } else { FixedRows::Placeholder(row) };
         TableStorage { fixed, heap: HostOnly::NONE }
     }
 }
 
 impl<T, const N: usize> TableStorage<T, N> {
     pub fn from_fn(row: impl Fn() -> T) -> Self {
-        let fixed = if N > 0 { FixedRows::Array(core::array::from_fn(|_| row())) } else { FixedRows::Spare(row()) };
+        let fixed =
+            if N > 0 { FixedRows::Array(core::array::from_fn(|_| row())) } else { FixedRows::Placeholder(row()) };
         TableStorage { fixed, heap: HostOnly::NONE }
     }
 
@@ -172,13 +173,14 @@ impl<T, const N: usize> TableStorage<T, N> {
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self, capacity: usize, new_blank: fn() -> T) {
         let heap_len = capacity.saturating_sub(N.max(1));
-        self.heap = HostOnly::new(|| HeapRows { written: Reserved::new(heap_len), blank: new_blank(), new_blank });
+        self.heap =
+            HostOnly::new(|| HeapRows { written: FixedCapacityVec::new(heap_len), blank: new_blank(), new_blank });
     }
 
     pub fn table<'m, S: Slot>(&'m mut self, invalid_slot: &'m InvalidSlotFlag) -> Result<Table<'m, S, T>, Error> {
         let fixed = match &mut self.fixed {
             FixedRows::Array(rows) => rows,
-            FixedRows::Spare(row) => core::slice::from_mut(row),
+            FixedRows::Placeholder(row) => core::slice::from_mut(row),
         };
         Ok(Table { heap: self.heap.as_mut(), ..Table::with_flag(fixed, invalid_slot)? })
     }
@@ -187,7 +189,7 @@ impl<T, const N: usize> TableStorage<T, N> {
 /// The rows of a [`Table`] after the fixed ones.
 struct HeapRows<T> {
     /// The rows up to the last one that has been written.
-    written: Reserved<T>,
+    written: FixedCapacityVec<T>,
     /// The value that is returned for a row that has not been written.
     blank: T,
     new_blank: fn() -> T,
@@ -225,7 +227,7 @@ mod tests {
             table[slot] += 10 * slot.index();
         }
         assert_eq!(table.iter().copied().collect::<Vec<_>>(), [10, 21, 32]);
-        assert_eq!((table.slot(3), table.checked(TopicSlot::at(3))), (None, None));
+        assert_eq!((table.slot(3), table.row_if_valid(TopicSlot::at(3))), (None, None));
         assert!(!table.invalid_slot.is_raised());
     }
 

@@ -11,17 +11,17 @@ impl Brokers<'_> {
     /// Returns whether to log a warning about `error` from a socket's broker. If so, the same warning is then suppressed for a
     /// while.
     pub fn admit_broker_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
-        self.warnings.admit(WarningSubject::Peer(self.sockets[socket].peer()), error, self.context.now())
+        self.warnings.admit_warning(WarningSubject::Peer(self.sockets[socket].peer()), error, self.context.now())
     }
 
     /// Returns whether to log a warning about a topic's `error`. If so, the same warning is then suppressed for a while.
     pub fn admit_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
-        self.warnings.admit(WarningSubject::Topic(topic), error, self.context.now())
+        self.warnings.admit_warning(WarningSubject::Topic(topic), error, self.context.now())
     }
 
     /// The name of a socket's broker, for logs.
     pub fn peer_name(&self, socket: SocketSlot) -> PeerName<'_> {
-        self.nodes.describe(self.sockets[socket].peer(), self.context.config())
+        self.nodes.peer_name(self.sockets[socket].peer(), self.context.config())
     }
 
     /// Logs a failed connection, or the first answer after an outage.

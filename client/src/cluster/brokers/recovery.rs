@@ -14,7 +14,7 @@ use super::{Brokers, ClusterIdState};
 use crate::cluster::backoff::Backoff;
 use crate::cluster::connect_queue::ConnectionKind;
 use crate::cluster::pooled_socket::PooledSocket;
-use crate::cluster::refresh::RefreshFollowUp;
+use crate::cluster::refresh::RefreshEscalation;
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use kafka_view::ErrorCode;
@@ -24,17 +24,17 @@ impl Brokers<'_> {
     /// if the broker keeps denying that it is the leader. `backoff` is the partition's backoff, which has not counted this
     /// failure yet.
     pub fn on_leader_error(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
-        self.start_refresh();
+        self.start_metadata_refresh();
         self.refresh_schedule.on_request_failed();
         let is_wrong_broker = matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        if is_wrong_broker && backoff.is_stuck() {
-            self.sockets.reconnect(socket);
+        if is_wrong_broker && backoff.has_failed_repeatedly() {
+            self.sockets.reconnect_unless_pinned(socket);
         }
     }
 
     /// Backs off after the failure of a request that any broker can answer. After a few failures, changes the broker instead.
     pub(in crate::cluster) fn back_off_or_change_broker(&mut self, backoff: &mut Backoff) {
-        let is_stuck = backoff.is_stuck();
+        let is_stuck = backoff.has_failed_repeatedly();
         self.context.back_off(backoff);
         if !is_stuck {
             return;
@@ -42,16 +42,16 @@ impl Brokers<'_> {
         // The retry does not wait, because the new broker might lose its socket again during a backoff.
         backoff.pause_until(self.context.now());
         self.context.wake_now();
-        self.reconnect_random_suspect();
-        self.change_broker();
+        self.reconnect_random_suspect_socket();
+        self.switch_to_another_broker();
         // The client may not know another broker yet.
-        self.start_refresh();
+        self.start_metadata_refresh();
     }
 
     /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, or neither.
     ///
     /// Either connection may lead to the wrong broker. A fixed order could repeat the same unhelpful choices forever.
-    fn reconnect_random_suspect(&mut self) {
+    fn reconnect_random_suspect_socket(&mut self) {
         let choice = self.context.random() % 4;
         let last_used_peer = self.any_broker.last_used_peer();
         let is_chosen = |pooled: &PooledSocket<'_>| match choice {
@@ -60,11 +60,11 @@ impl Brokers<'_> {
             _ => false,
         };
         let socket = self.sockets.find(|pooled| pooled.is_established() && is_chosen(pooled));
-        self.sockets.reconnect(socket);
+        self.sockets.reconnect_unless_pinned(socket);
     }
 
     /// Switches to a different broker for the requests that any broker can answer.
-    pub(in crate::cluster) fn change_broker(&mut self) {
+    pub(in crate::cluster) fn switch_to_another_broker(&mut self) {
         self.any_broker.change_broker(&mut self.sockets, &self.connect_queue);
     }
 
@@ -73,20 +73,20 @@ impl Brokers<'_> {
     /// Call it when the first request of a refresh has succeeded, or any of its requests has failed.
     pub(in crate::cluster) fn on_refresh_attempt_ended(&mut self, backoff: &mut Backoff) {
         let quiet_ms = 2 * u64::from(self.context.config().request_timeout_ms);
-        backoff.reset_failures_after(quiet_ms, self.context.now());
+        backoff.reset_failures_if_quiet(quiet_ms, self.context.now());
         self.context.extend_backoff(backoff);
         let has_missing_topic = self.topics.slots().any(|topic| self.topics.is_missing(topic));
-        match self.refresh_schedule.count_attempt(has_missing_topic) {
-            RefreshFollowUp::KeepBackoff => backoff.uncount_failure(),
-            RefreshFollowUp::IncreaseBackoff => {}
-            RefreshFollowUp::ChangeBroker => self.change_broker(),
-            RefreshFollowUp::ChangeBrokerAndReconnect => {
-                self.change_broker();
+        match self.refresh_schedule.count_attempt_and_escalate(has_missing_topic) {
+            RefreshEscalation::KeepBackoff => backoff.uncount_failure(),
+            RefreshEscalation::IncreaseBackoff => {}
+            RefreshEscalation::ChangeBroker => self.switch_to_another_broker(),
+            RefreshEscalation::ChangeBrokerAndReconnect => {
+                self.switch_to_another_broker();
                 // The client does not see the errors in the responses to the application's own requests. Their connection may
                 // be the one that leads to the wrong broker, so it is replaced too.
                 let routed_socket =
                     self.last_routed_node.and_then(|node| self.sockets.find_open_to_node(node, ConnectionKind::Data));
-                self.sockets.reconnect(routed_socket);
+                self.sockets.reconnect_unless_pinned(routed_socket);
             }
         }
     }

@@ -3,7 +3,7 @@
 //! The map stores only the hashes of the keys. The rows with one hash form a bucket, which is a circular doubly linked
 //! list in the order of insertion.
 
-use crate::slot::Reserved;
+use crate::slot::FixedCapacityVec;
 use core::hash::{BuildHasher, Hash};
 use hashbrown::HashMap;
 
@@ -14,7 +14,7 @@ type RowNumber = u16;
 pub(super) struct HashIndex {
     buckets: HashMap<u32, HashBucket>,
     /// One entry for each row of the table. A row without a key has `None`.
-    rows: Reserved<Option<IndexedRow>>,
+    rows: FixedCapacityVec<Option<IndexedRow>>,
 }
 
 /// The rows whose keys have the same hash.
@@ -35,7 +35,7 @@ impl HashIndex {
     /// An index for a table of `rows` rows, which have at most `keys` different keys.
     pub fn new(rows: usize, keys: usize) -> Self {
         debug_assert!(RowNumber::try_from(rows).is_ok(), "the table has too many rows");
-        HashIndex { buckets: HashMap::with_capacity(keys), rows: Reserved::new(rows) }
+        HashIndex { buckets: HashMap::with_capacity(keys), rows: FixedCapacityVec::new(rows) }
     }
 
     /// Hashes a key. Two keys can have the same hash, and then share a bucket.
@@ -69,14 +69,14 @@ impl HashIndex {
         bucket.len += 1;
         let first = bucket.first;
         let last = self.row(first.into()).map_or(first, |indexed| indexed.previous);
-        self.connect(last, row);
-        self.connect(row, first);
+        self.link_rows(last, row);
+        self.link_rows(row, first);
     }
 
     /// Removes a row from its bucket, if it is in one.
     pub fn remove(&mut self, row: usize) {
         let Some(removed) = self.rows.get_mut(row).and_then(Option::take) else { return };
-        self.connect(removed.previous, removed.next);
+        self.link_rows(removed.previous, removed.next);
         match self.buckets.get_mut(&removed.hash) {
             Some(bucket) if bucket.len > 1 => {
                 bucket.len -= 1;
@@ -103,7 +103,7 @@ impl HashIndex {
     }
 
     /// Makes two rows neighbors.
-    fn connect(&mut self, previous: RowNumber, next: RowNumber) {
+    fn link_rows(&mut self, previous: RowNumber, next: RowNumber) {
         if let Some(Some(indexed)) = self.rows.get_mut(usize::from(previous)) {
             indexed.next = next;
         }

@@ -54,9 +54,13 @@ impl TopicCache<'_> {
     }
 
     /// Finds or adds a topic. If the table is full, evicts the least recently used idle topic.
-    pub fn add_evicting(&mut self, name: &str, state: &mut dyn ClientTopicState) -> Result<TopicSlot, Error> {
+    pub fn add_topic_evicting_idle(
+        &mut self,
+        name: &str,
+        state: &mut dyn ClientTopicState,
+    ) -> Result<TopicSlot, Error> {
         loop {
-            match self.add(name, PartitionScope::All) {
+            match self.find_or_add_topic(name, PartitionScope::All) {
                 Err(error @ Error::TooSmall { .. }) => {
                     let oldest = self.least_recently_used(&|slot| state.is_idle(self, slot)).ok_or(error)?;
                     self.evict(oldest, state);
@@ -67,7 +71,7 @@ impl TopicCache<'_> {
     }
 
     /// Finds or adds a partition. If the table is full, evicts the least recently used idle topic.
-    pub fn add_partition_evicting(
+    pub fn add_partition_evicting_idle(
         &mut self,
         topic: TopicSlot,
         index: i32,

@@ -3,7 +3,7 @@
 //! The partitions of all topics share one list. A removed partition leaves a vacant slot, which the next new partition reuses.
 
 use super::{NO_LEADER, NO_LEADER_EPOCH, PartitionInfo, PartitionScope, TopicCache};
-use crate::cluster::lookup::Lookup;
+use crate::cluster::lookup::RowLookup;
 use crate::error::{Error, Invalid, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot, slots};
 use core::fmt;
@@ -49,11 +49,11 @@ impl<'m> TopicCache<'m> {
 
     fn partitions_with_key<'a, K: Hash>(
         &'a self,
-        lookup: &'a Lookup<'m, K>,
+        lookup: &'a RowLookup<'m, K>,
         key: K,
         has_key: impl Fn(&PartitionInfo) -> bool,
     ) -> impl Iterator<Item = (PartitionSlot, &'a PartitionInfo)> {
-        lookup.candidates(&key, self.partition_slot_count()).filter_map(move |row| {
+        lookup.candidate_rows(&key, self.partition_slot_count()).filter_map(move |row| {
             let slot = Slot::at(row);
             let partition = self.partition(slot)?;
             has_key(partition).then_some((slot, partition))
@@ -71,7 +71,7 @@ impl<'m> TopicCache<'m> {
     }
 
     /// Whether a broker leads any of the partitions.
-    pub(in crate::cluster) fn is_leader(&self, node: i32) -> bool {
+    pub(in crate::cluster) fn leads_any_partition(&self, node: i32) -> bool {
         self.partitions_led_by(node).next().is_some()
     }
 
@@ -85,7 +85,7 @@ impl<'m> TopicCache<'m> {
     pub fn find_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         // The partitions of a topic usually have consecutive slots.
         let likely_slot = Slot::at(self.topic(topic)?.first_partition_row.wrapping_add(index as usize));
-        if self.partition(likely_slot).is_some_and(|partition| partition.is(topic, index)) {
+        if self.partition(likely_slot).is_some_and(|partition| partition.has_topic_and_index(topic, index)) {
             Some(likely_slot)
         } else {
             self.look_up_partition(topic, index)
@@ -94,8 +94,9 @@ impl<'m> TopicCache<'m> {
 
     #[cfg_attr(not(target_os = "none"), inline(never))]
     fn look_up_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
-        let has_key = |row: &Option<PartitionInfo>| row.is_some_and(|partition| partition.is(topic, index));
-        self.partitions_by_index.position(&(topic, index), &self.partitions, has_key).map(Slot::at)
+        let has_key =
+            |row: &Option<PartitionInfo>| row.is_some_and(|partition| partition.has_topic_and_index(topic, index));
+        self.partitions_by_index.find_row(&(topic, index), &self.partitions, has_key).map(Slot::at)
     }
 
     /// Finds or adds a partition.
@@ -112,10 +113,10 @@ impl<'m> TopicCache<'m> {
         if index < 0 {
             return Err(Invalid::Partition.into());
         }
-        let vacant_row = self.partitions_by_topic.position(&None, &self.partitions, Option::is_none);
+        let vacant_row = self.partitions_by_topic.find_row(&None, &self.partitions, Option::is_none);
         let row = vacant_row.unwrap_or(self.partition_slot_count());
         if vacant_row.is_none() {
-            self.partitions.push(None).map_err(|_| Resource::Partitions.needs(row + 1))?;
+            self.partitions.push(None).map_err(|_| Resource::Partitions.too_small_error(row + 1))?;
         }
         self.replace_partition(Slot::at(row), topic, index);
         if index == 0 {
@@ -136,9 +137,9 @@ impl<'m> TopicCache<'m> {
         }
         *entry = Some(PartitionInfo::new(topic, index));
         self.bump_revision();
-        self.partitions_by_index.set(row, &(topic, index));
-        self.partitions_by_topic.set(row, &Some(topic));
-        self.partitions_by_leader.set(row, &NO_LEADER);
+        self.partitions_by_index.set_key(row, &(topic, index));
+        self.partitions_by_topic.set_key(row, &Some(topic));
+        self.partitions_by_leader.set_key(row, &NO_LEADER);
     }
 
     /// Frees the slot of a partition, and switches its topic to `PartitionScope::Selected`, so that later metadata does not add
@@ -150,9 +151,9 @@ impl<'m> TopicCache<'m> {
         if let Some(topic) = self.edit_topic(removed.topic) {
             topic.scope = PartitionScope::Selected;
         }
-        self.partitions_by_index.remove(row);
-        self.partitions_by_topic.set(row, &None);
-        self.partitions_by_leader.remove(row);
+        self.partitions_by_index.remove_key(row);
+        self.partitions_by_topic.set_key(row, &None);
+        self.partitions_by_leader.remove_key(row);
     }
 }
 
@@ -173,7 +174,7 @@ impl PartitionInfo {
         PartitionInfo { topic, index, leader: NO_LEADER, leader_epoch: NO_LEADER_EPOCH }
     }
 
-    fn is(&self, topic: TopicSlot, index: i32) -> bool {
+    fn has_topic_and_index(&self, topic: TopicSlot, index: i32) -> bool {
         self.topic == topic && self.index == index
     }
 }

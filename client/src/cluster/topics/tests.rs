@@ -12,19 +12,19 @@ fn with_topics(test: impl FnOnce(&mut TopicCache<'_>)) {
 #[test]
 fn a_whole_topic_gets_all_of_its_slots_or_none() {
     with_topics(|topics| {
-        let topic = topics.add("a", PartitionScope::All).unwrap();
+        let topic = topics.find_or_add_topic("a", PartitionScope::All).unwrap();
         topics.update_topic(topic, ErrorCode::NONE, ID, 2);
         assert_eq!((topics.partition_slot_count(), topics.partition_count(topic)), (2, 2));
         topics.update_topic(topic, ErrorCode::NONE, ID, 4);
         assert_eq!((topics.partition_slot_count(), topics.partition_count(topic)), (2, 0));
-        assert_eq!(topics.error(topic), Some(Resource::Partitions.needs(4)));
+        assert_eq!(topics.error(topic), Some(Resource::Partitions.too_small_error(4)));
     });
 }
 
 #[test]
 fn a_leader_epoch_lasts_as_long_as_the_topic_id() {
     with_topics(|topics| {
-        let topic = topics.add("a", PartitionScope::All).unwrap();
+        let topic = topics.find_or_add_topic("a", PartitionScope::All).unwrap();
         let epochs = [ID, ID, Uuid([2; 16]), Uuid::ZERO, Uuid::ZERO].map(|id| {
             topics.update_topic(topic, ErrorCode::NONE, id, 1);
             let slot = topics.find_partition(topic, 0).unwrap();
@@ -47,7 +47,7 @@ fn the_lookups_agree_with_a_search_after_any_change() {
     for _ in 0..5000 {
         let name = [b'a' + below(12)];
         let scope = [PartitionScope::All, PartitionScope::Selected][usize::from(below(2))];
-        let Ok(topic) = topics.add(core::str::from_utf8(&name).unwrap(), scope) else { continue };
+        let Ok(topic) = topics.find_or_add_topic(core::str::from_utf8(&name).unwrap(), scope) else { continue };
         let index = below(8).into();
         let slot = PartitionSlot::at(below(45).into());
         match (below(20), topics.partition(slot).is_some()) {
@@ -84,13 +84,13 @@ fn the_lookups_agree_with_a_search_after_any_change() {
 #[test]
 fn slots_that_are_given_back_are_used_again() {
     with_topics(|topics| {
-        let [a, b] = ["a", "b"].map(|name| topics.add(name, PartitionScope::Selected).unwrap());
+        let [a, b] = ["a", "b"].map(|name| topics.find_or_add_topic(name, PartitionScope::Selected).unwrap());
         let slot = topics.add_partition(a, 5).unwrap();
         topics.retire_if_unused(a, PartitionScope::Selected);
-        assert_eq!(topics.add("c", PartitionScope::Selected), Err(Resource::Topics.needs(3)));
+        assert_eq!(topics.find_or_add_topic("c", PartitionScope::Selected), Err(Resource::Topics.too_small_error(3)));
         topics.remove_partition(slot);
         topics.retire_if_unused(a, PartitionScope::Selected);
-        assert_eq!(topics.add("c", PartitionScope::Selected), Ok(a));
+        assert_eq!(topics.find_or_add_topic("c", PartitionScope::Selected), Ok(a));
         assert_eq!(topics.add_partition(b, 0), Ok(slot));
     });
 }

@@ -28,9 +28,9 @@ impl TopicCache<'_> {
         topic.partition_count = if result.is_ok() { count } else { 0 };
         topic.id = id;
         if id == Uuid::ZERO {
-            self.topics_by_id.remove(slot.index());
+            self.topics_by_id.remove_key(slot.index());
         } else {
-            self.topics_by_id.set(slot.index(), &id);
+            self.topics_by_id.set_key(slot.index(), &id);
         }
     }
 
@@ -42,7 +42,7 @@ impl TopicCache<'_> {
         }
         let slots_of_other_topics = self.occupied_partition_slots - self.partitions_of(slot).count();
         let needed = slots_of_other_topics.saturating_add(count);
-        if let Err(error) = Resource::Partitions.check(self.partition_capacity(), needed) {
+        if let Err(error) = Resource::Partitions.check_capacity(self.partition_capacity(), needed) {
             if !self.allows_partial_topics {
                 return Err(error);
             }
@@ -62,14 +62,14 @@ impl TopicCache<'_> {
         let is_count_valid = matches!(code, ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         // A recreated topic starts at leader epoch 0, and only an unchanged ID shows that the topic is the same.
         let may_be_recreated = code.is_ok() && (self.id(slot) != id || id == Uuid::ZERO);
-        for row in self.partitions_by_topic.candidates(&Some(slot), self.partitions.len()) {
+        for row in self.partitions_by_topic.candidate_rows(&Some(slot), self.partitions.len()) {
             let Some(Some(partition)) = self.partitions.get_mut(row) else { continue };
             if partition.topic != slot {
                 continue;
             }
             if is_count_valid && partition.index as usize >= count {
                 partition.leader = NO_LEADER;
-                self.partitions_by_leader.set(row, &NO_LEADER);
+                self.partitions_by_leader.set_key(row, &NO_LEADER);
             }
             if may_be_recreated {
                 partition.leader_epoch = NO_LEADER_EPOCH;
@@ -85,7 +85,7 @@ impl TopicCache<'_> {
         if let Some(Some(partition)) = self.partitions.get_mut(slot.index()) {
             partition.leader = leader;
             partition.leader_epoch = epoch;
-            self.partitions_by_leader.set(slot.index(), &leader);
+            self.partitions_by_leader.set_key(slot.index(), &leader);
         }
     }
 
@@ -102,7 +102,7 @@ impl TopicCache<'_> {
             if let Some(partition) = partition {
                 partition.leader = NO_LEADER;
                 partition.leader_epoch = NO_LEADER_EPOCH;
-                self.partitions_by_leader.set(row, &NO_LEADER);
+                self.partitions_by_leader.set_key(row, &NO_LEADER);
             }
         }
     }

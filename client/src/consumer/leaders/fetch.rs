@@ -4,7 +4,7 @@
 //! session, and lists only the partitions that have changed.
 
 use super::{LeaderApi, LeaderRequest, LeaderRequests};
-use crate::cluster::{Brokers, ConnectionKind, DEFAULT_WAIT_MS};
+use crate::cluster::{Brokers, ConnectionKind, DEFAULT_MAX_WAIT_MS};
 use crate::consumer::positions::Positions;
 use crate::fetched::{FetchEvent, FetchLimits, FetchSessionFields, PartitionSelection, WhenBufferFull};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
@@ -26,7 +26,7 @@ impl LeaderRequests<'_> {
         leader: i32,
         selection: &PartitionSelection,
     ) -> Option<LeaderRequest> {
-        self.use_turns(positions, selection);
+        self.record_fetch_turns(positions, selection);
         let mut limits = self.fetch_limits(positions);
         if selection.is_partial() {
             limits.max_wait_ms = limits.max_wait_ms.min(SHARED_SOCKET_WAIT_MS);
@@ -41,7 +41,7 @@ impl LeaderRequests<'_> {
     ///
     /// The first partition with a backlog has had its turn. So has each partition without a backlog, which lets the partitions
     /// that did not fit into this request come first in the next one.
-    fn use_turns(&mut self, positions: &mut Positions<'_>, selection: &PartitionSelection) {
+    fn record_fetch_turns(&mut self, positions: &mut Positions<'_>, selection: &PartitionSelection) {
         self.fetch_turn = self.fetch_turn.wrapping_add(1);
         let mut has_seen_backlog = false;
         let mut previous_index = 0;
@@ -66,8 +66,8 @@ impl LeaderRequests<'_> {
             return;
         }
         for socket in brokers.sockets.slots() {
-            let Some(session) = self.session(socket).filter(|_| !self.is_busy(socket)) else { continue };
-            if brokers.socket_to(session.node(), ConnectionKind::Data) == Some(socket) {
+            let Some(session) = self.session(socket).filter(|_| !self.has_request_in_flight(socket)) else { continue };
+            if brokers.socket_to(session.leader_id(), ConnectionKind::Data) == Some(socket) {
                 self.send_incremental_fetch(brokers, positions, socket);
             }
         }
@@ -89,22 +89,22 @@ impl LeaderRequests<'_> {
         };
         let topics = &brokers.topics;
         let now = brokers.context.now();
-        let budget = positions.fetcher.topics_budget();
+        let budget = positions.fetcher.topics_byte_budget();
 
         let forgotten = PartitionSelection::from_candidates(topics, positions.due.iter(), budget / 2, &|slot| {
-            if self.should_forget(positions, slot, socket, now) { FORGOTTEN_PARTITION_LEN } else { 0 }
+            if self.should_remove_from_session(positions, slot, socket, now) { FORGOTTEN_PARTITION_LEN } else { 0 }
         });
         let has_forgotten = !forgotten.slots().is_empty();
         let budget = if has_forgotten { budget / 2 } else { budget };
         let partition_len: &dyn Fn(_) -> _ =
-            &|slot| self.len_in_request(topics, positions, slot, session.node(), LeaderApi::Fetch, now);
-        let first = self.longest_waiting(positions, partition_len);
+            &|slot| self.partition_len_in_request(topics, positions, slot, session.leader_id(), LeaderApi::Fetch, now);
+        let first = self.longest_waiting_partition(positions, partition_len);
         let changed =
             PartitionSelection::from_candidates(topics, positions.due.iter_from(first), budget, partition_len);
 
         if !session.can_identify_topics(&changed) || !session.can_identify_topics(&forgotten) {
             if let Some(sessions) = self.sessions.get_mut() {
-                sessions.suspend(&brokers.context);
+                sessions.suspend_new_sessions(&brokers.context);
                 sessions.close(brokers, &mut positions.due, socket);
             }
             return;
@@ -129,9 +129,15 @@ impl LeaderRequests<'_> {
 
     /// Whether to remove a partition from the socket's session: the session would fetch records that the partition cannot use,
     /// and the partition is not ready to be fetched from another position.
-    fn should_forget(&self, positions: &Positions<'_>, slot: PartitionSlot, socket: SocketSlot, now: u64) -> bool {
+    fn should_remove_from_session(
+        &self,
+        positions: &Positions<'_>,
+        slot: PartitionSlot,
+        socket: SocketSlot,
+        now: u64,
+    ) -> bool {
         self.outdated_session_socket(positions, slot, now) == Some(socket)
-            && self.next_request(positions, slot, now) != Some(LeaderApi::Fetch)
+            && self.next_request_api(positions, slot, now) != Some(LeaderApi::Fetch)
     }
 
     fn send_fetch(
@@ -158,8 +164,8 @@ impl LeaderRequests<'_> {
     fn fetch_limits(&self, positions: &Positions<'_>) -> FetchLimits {
         let config = positions.config();
         let link_limit = match self.link_sizer.get() {
-            Some(sizer) if sizer.has_broken() => {
-                sizer.limit(positions.fetcher.reader.latest_batch_len()).max(config.min_bytes)
+            Some(sizer) if sizer.has_link_ever_broken() => {
+                sizer.max_bytes(positions.fetcher.reader.latest_batch_len()).max(config.min_bytes)
             }
             _ => u32::MAX,
         };
@@ -184,7 +190,7 @@ impl LeaderRequests<'_> {
         let sent_request = request.sent_request;
         let socket = sent_request.socket();
         let now = brokers.context.now();
-        let aborted = positions.config().read_committed.then_some(&mut self.aborted);
+        let aborted = positions.config().read_committed.then_some(&mut self.aborted_transactions);
         // Only the sizer needs the length, which is gone once the response has been read. A lost request has none.
         let response_len = self.link_sizer.get().and_then(|_| sent_request.response_len(&brokers.sockets));
 
@@ -222,9 +228,9 @@ fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: Socket
     let config = positions.config();
     let now = brokers.context.now();
     let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, config.group)?;
-    let has_default_limits = config.max_wait_ms == DEFAULT_WAIT_MS && config.min_bytes == 1;
+    let has_default_limits = config.max_wait_ms == DEFAULT_MAX_WAIT_MS && config.min_bytes == 1;
     let needs_only_fetch =
-        |slot| positions.needs_only_leader(slot, now) && positions.partitions[slot].next_offset_lookup().is_none();
-    let is_idle = has_default_limits && !positions.has_query() && positions.due.iter().all(needs_only_fetch);
+        |slot| positions.waits_only_for_leader(slot, now) && positions.partitions[slot].next_offset_lookup().is_none();
+    let is_idle = has_default_limits && !positions.has_offsets_query() && positions.due.iter().all(needs_only_fetch);
     is_idle.then_some(wait_ms)
 }

@@ -18,9 +18,9 @@ pub(super) fn send(
     selection: &PartitionSelection,
 ) -> Option<SentRequest> {
     let sender = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
-    let mut partition_entries = PartitionSelection::entry_array::<ListOffsetsPartition<'_>>();
-    let mut topic_entries = PartitionSelection::entry_array::<ListOffsetsTopic<'_>>();
-    let topics = selection.build_topics(
+    let mut partition_entries = PartitionSelection::new_request_entry_array::<ListOffsetsPartition<'_>>();
+    let mut topic_entries = PartitionSelection::new_request_entry_array::<ListOffsetsTopic<'_>>();
+    let topics = selection.build_request_topics(
         &brokers.topics,
         &mut partition_entries,
         &mut topic_entries,
@@ -38,7 +38,7 @@ pub(super) fn send(
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
     let sent_request = sender.send(&mut brokers.sockets, &request, 0)?;
     brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
-    positions.fetcher.expect_response(socket, selection);
+    positions.fetcher.mark_awaiting_response(socket, selection);
     Some(sent_request)
 }
 
@@ -76,7 +76,7 @@ pub(super) fn poll_response(
         broker_error.log_for_partition(brokers, socket, result.slot);
         let is_reported = cursor.on_error_code(brokers, broker_error);
         if is_reported {
-            positions.on_list_offsets_failed(result.slot, broker_error.error());
+            positions.fail_query_for_end_offset(result.slot, broker_error.error());
             on_failed(result.slot, broker_error.error());
         }
     }

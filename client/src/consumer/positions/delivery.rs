@@ -6,7 +6,7 @@
 use super::{Fetched, Positions};
 use crate::cluster::Brokers;
 use crate::consumer::config::Reset;
-use crate::consumer::due::DueIter;
+use crate::consumer::due::DuePartitionIter;
 use crate::fetched::{ConsumeError, FetchPosition, PartitionError, ResetCause};
 use crate::slot::PartitionSlot;
 use core::task::Poll;
@@ -15,7 +15,7 @@ impl Positions<'_> {
     /// Finds the next record in the buffer, and returns its partition.
     #[inline]
     pub fn next_record_slot(&mut self) -> Option<PartitionSlot> {
-        self.fetcher.reader.buffer.front()
+        self.fetcher.reader.buffer.next_record_partition()
     }
 
     /// Whether no Fetch may be sent until the buffer is empty.
@@ -31,7 +31,7 @@ impl Positions<'_> {
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn deliver_next<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
         let fetcher = &mut self.fetcher;
-        let Some(slot) = fetcher.reader.buffer.front().filter(|_| fetcher.next_error.is_empty()) else {
+        let Some(slot) = fetcher.reader.buffer.next_record_partition().filter(|_| fetcher.next_error.is_empty()) else {
             return Err(fetcher.next_error.take(&brokers.context));
         };
         let partition = &mut self.partitions[slot];
@@ -39,7 +39,7 @@ impl Positions<'_> {
         debug_assert!(partition.position().is_some(), "a seek should have discarded the records");
         let position = partition.position().unwrap_or(FetchPosition::at(0));
         let provisional_digest = fetcher.reader.provisional_digest();
-        match fetcher.reader.buffer.pop(position.offset) {
+        match fetcher.reader.buffer.pop_record(position.offset) {
             Ok((record, leader_epoch)) => {
                 let new_position = match provisional_digest {
                     None => FetchPosition { offset: record.offset + 1, leader_epoch },
@@ -66,7 +66,7 @@ impl Positions<'_> {
     #[inline(never)] // keeps the path of a record short
     pub fn poll_error(&mut self, brokers: &mut Brokers<'_>) -> Poll<()> {
         self.catch_up_with_cursors();
-        let mut due = DueIter::new();
+        let mut due = DuePartitionIter::new();
         while let Some(slot) = due.next(&self.due) {
             if self.fetcher.next_error.is_empty() {
                 self.handle_partition_error(brokers, slot);
@@ -87,9 +87,9 @@ impl Positions<'_> {
             return;
         }
         let Some(error) = cursor.take_error() else { return };
-        cursor.ignore_response();
+        cursor.stop_awaiting_response();
         brokers.context.back_off(&mut cursor.backoff);
-        let cause = match (error, self.config.reset.start()) {
+        let cause = match (error, self.config.reset.start_after_reset()) {
             // The log diverges at or after the position, so no delivered record is lost. The leader only never had the position's
             // epoch, so the next Fetch tries the earlier epoch that the leader has returned.
             (PartitionError::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {

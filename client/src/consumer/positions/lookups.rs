@@ -6,7 +6,7 @@
 use super::Positions;
 use crate::cluster::{BrokerError, Brokers, Context};
 use crate::consumer::config::Start;
-use crate::consumer::partition::{AssignedPartition, LookupTarget, PositionState};
+use crate::consumer::partition::{AssignedPartition, ListOffsetsTarget, PositionState};
 use crate::coordination::CommittedOffsetLookup;
 use crate::error::Error;
 use crate::fetched::{FetchPosition, PartitionError};
@@ -15,35 +15,35 @@ use kafka_view::{ApiKey, ErrorCode};
 
 /// While the metadata lags behind the leader epoch of a committed offset, the application gets an error once per this many failed
 /// checks. Each check refreshes the metadata, and this many refreshes include asking the bootstrap servers.
-const REFRESHES_PER_REPORT: u32 = 32;
+const STALE_EPOCH_CHECKS_PER_ERROR: u32 = 32;
 
 impl Positions<'_> {
     // The application's query
 
     /// Starts to look up the end offset of each partition, and its committed offset if there is a group.
-    pub fn start_query(&mut self) {
-        self.query = Some(Ok(()));
+    pub fn start_offsets_query(&mut self) {
+        self.offsets_query = Some(Ok(()));
         for slot in self.partitions.slots() {
-            self.add_to_query(slot);
+            self.add_to_offsets_query(slot);
         }
     }
 
     /// Adds a partition to the application's query, if one is in progress.
-    pub fn add_to_query(&mut self, slot: PartitionSlot) {
-        if self.has_query() {
+    pub fn add_to_offsets_query(&mut self, slot: PartitionSlot) {
+        if self.has_offsets_query() {
             let has_group = self.config.group.is_some();
-            self.partitions[slot].start_query(has_group);
+            self.partitions[slot].join_offsets_query(has_group);
             self.due.insert(slot);
         }
     }
 
-    pub fn has_query(&self) -> bool {
-        self.query.is_some()
+    pub fn has_offsets_query(&self) -> bool {
+        self.offsets_query.is_some()
     }
 
     /// Makes the query end with `error`, if one is in progress.
-    pub fn fail_query(&mut self, error: Error) {
-        if let Some(result) = &mut self.query {
+    pub fn fail_offsets_query(&mut self, error: Error) {
+        if let Some(result) = &mut self.offsets_query {
             *result = Err(error);
         }
     }
@@ -54,7 +54,7 @@ impl Positions<'_> {
     /// missing.
     pub fn take_query_result(&mut self, is_awaiting_partitions: bool) -> Option<Result<(), Error>> {
         let is_pending = is_awaiting_partitions || self.partitions.iter().any(AssignedPartition::is_query_pending);
-        self.query.take_if(|result| !is_pending || result.is_err())
+        self.offsets_query.take_if(|result| !is_pending || result.is_err())
     }
 
     // Committed offsets
@@ -67,7 +67,7 @@ impl Positions<'_> {
     /// Whether to look up the partition's committed offset now, either for the query or to start reading there.
     pub fn needs_committed_offset(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
-        partition.is_committed_queried()
+        partition.query_needs_committed_offset()
             || (partition.is_awaiting_committed_start() && self.fetcher.cursors[slot].can_fetch(now))
     }
 
@@ -82,14 +82,14 @@ impl Positions<'_> {
     ) {
         self.due.insert(slot);
         let partition = &mut self.partitions[slot];
-        let query_was_waiting = partition.finish_committed_query();
+        let query_was_waiting = partition.finish_committed_offset_query();
         match result {
             Ok(committed) => {
-                if !committed.is_stale && partition.is_awaiting_committed_start() {
+                if !committed.has_pending_commit && partition.is_awaiting_committed_start() {
                     self.start_at_committed(slot, committed.position);
                 }
             }
-            Err(error) if query_was_waiting => self.fail_query(error),
+            Err(error) if query_was_waiting => self.fail_offsets_query(error),
             Err(error) => context.report_error(error),
         }
     }
@@ -99,7 +99,7 @@ impl Positions<'_> {
         self.partitions[slot].require_leader_epoch(committed.leader_epoch);
         if committed.offset >= 0 {
             self.seek(slot, committed);
-        } else if let Some(start) = self.config.reset.start() {
+        } else if let Some(start) = self.config.reset.start_after_reset() {
             self.restart(slot, start);
         } else {
             self.fetcher.cursors[slot].set_error(PartitionError::NoOffset);
@@ -111,7 +111,7 @@ impl Positions<'_> {
     ///
     /// Such metadata may name a former leader. That broker may lack the offset and answer `OFFSET_OUT_OF_RANGE`, which would
     /// reset a valid position.
-    pub fn check_leader_epoch(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
+    pub fn back_off_if_metadata_is_stale(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
         const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
         let is_metadata_behind = self.partitions[slot].check_metadata_is_stale(brokers.topics[slot].leader_epoch);
         if !is_metadata_behind {
@@ -129,7 +129,7 @@ impl Positions<'_> {
         cursor.on_error_code(brokers, broker_error);
         // The offset may have been committed for another topic or cluster. No leader would then ever reach its epoch, so the
         // application has to learn why the partition makes no progress.
-        if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
+        if cursor.backoff.failures() % STALE_EPOCH_CHECKS_PER_ERROR == 0 {
             cursor.set_error(PartitionError::Broker(CODE));
         }
     }
@@ -148,8 +148,8 @@ impl Positions<'_> {
             return;
         }
         let cursor = &mut self.fetcher.cursors[slot];
-        match partition.requested_offset() {
-            LookupTarget::Start => {
+        match partition.requested_lookup_target() {
+            ListOffsetsTarget::Start => {
                 // If a reset has caused this lookup, the cursor may still hold the error that will tell the application about the
                 // reset. A seek clears the cursor's error, so the error is put back afterwards.
                 let reset = cursor.unreported_reset();
@@ -158,9 +158,9 @@ impl Positions<'_> {
                     self.fetcher.cursors[slot].set_error(reset);
                 }
             }
-            LookupTarget::End => {
-                partition.on_end_listed();
-                cursor.ignore_response();
+            ListOffsetsTarget::End => {
+                partition.on_end_offset_listed();
+                cursor.stop_awaiting_response();
                 cursor.set_end_offset(offset);
             }
         }
@@ -169,10 +169,10 @@ impl Positions<'_> {
     /// Fails the query after a ListOffsets error that is not transient, if the query waits for the partition's end offset.
     ///
     /// The caller has already stored the error in the partition's cursor, from where a poll reports it.
-    pub fn on_list_offsets_failed(&mut self, slot: PartitionSlot, error: Error) {
-        let query_was_waiting = self.partitions[slot].finish_end_query();
+    pub fn fail_query_for_end_offset(&mut self, slot: PartitionSlot, error: Error) {
+        let query_was_waiting = self.partitions[slot].finish_end_offset_query();
         if query_was_waiting {
-            self.fail_query(error);
+            self.fail_offsets_query(error);
         }
     }
 }

@@ -3,12 +3,12 @@
 //! The outbox calls `begin_attempt`, then `offer_record` for each readable record until one does not fit, and finally
 //! `seal_attempt`. The sealed batches wait in the producer until the checkpoint with the attempt is durable.
 
-use super::{Forwarder, ForwarderPhase, InFlightAttempt, RepairResumePoint, SendPermission};
+use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder, RepairResumePoint, SendPermission};
 use crate::error::Error;
 use crate::outbox::log::LogPosition;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::record::RecordBody;
-use crate::outbox::round::{Lane, RoundAttempt, RoundStage, RoundTopicLayout};
+use crate::outbox::round::{PartitionLane, RoundAttempt, RoundStage, RoundTopicLayout};
 use crate::producer::{BatchSizing, OutboxProducer};
 use crate::time::Time;
 use core::ops::ControlFlow;
@@ -34,13 +34,13 @@ enum AttemptKind {
     /// The first attempt at a new round, in a new epoch.
     NewRound,
     /// The next piece of a repair, in a new epoch.
-    NextPiece,
+    NextRepairPiece,
     /// An attempt that the brokers may have stored already, in its old epoch. It is rebuilt after a restart, or to split its
     /// piece.
-    Repeat(RoundAttempt),
+    ResendInOldEpoch(RoundAttempt),
 }
 
-impl Forwarder<'_> {
+impl OutboxForwarder<'_> {
     /// Begins the next attempt, if records before `log_end` are waiting and the cluster is ready for them.
     pub fn begin_attempt(&mut self, log_end: u64, now: Time) -> Option<AttemptBuilder> {
         if !matches!(self.phase, ForwarderPhase::Idle | ForwarderPhase::Waiting(_)) {
@@ -66,9 +66,9 @@ impl Forwarder<'_> {
 
         let round = &mut self.checkpoint.round;
         let kind = match round.attempt {
-            Some(attempt) => AttemptKind::Repeat(attempt),
+            Some(attempt) => AttemptKind::ResendInOldEpoch(attempt),
             None if !self.producer.has_producer_id() => return None,
-            None if round.is_open() => AttemptKind::NextPiece,
+            None if round.is_open() => AttemptKind::NextRepairPiece,
             None => {
                 round.end = log_end;
                 AttemptKind::NewRound
@@ -79,7 +79,7 @@ impl Forwarder<'_> {
         }
         for topic in &mut round.topics {
             topic.slot = None;
-            topic.highest_chosen = -1;
+            topic.highest_chosen_partition = -1;
         }
         self.resume_point = match &round.stage {
             RoundStage::Repair(piece) => self.resume_point.filter(|point| point.number <= piece.start),
@@ -108,7 +108,7 @@ impl Forwarder<'_> {
         let round = &mut self.checkpoint.round;
         match (builder.kind, &mut round.stage) {
             // A repeated round needs all of its records, and any attempt needs at least one.
-            (AttemptKind::Repeat(_), RoundStage::Whole) => builder.error = Some(error),
+            (AttemptKind::ResendInOldEpoch(_), RoundStage::Whole) => builder.error = Some(error),
             _ if builder.added_count == 0 => builder.error = Some(error),
             // Otherwise the attempt ends before this record.
             (_, RoundStage::Repair(piece)) => piece.end = number,
@@ -128,15 +128,15 @@ impl Forwarder<'_> {
         if let Some(topic) = round.topics.get_mut(usize::from(lane.topic)).filter(|_| is_in_attempt) {
             let fit = match builder.kind {
                 _ if builder.added_count >= max_records => return Err(Error::Full),
-                AttemptKind::Repeat(_) => self.piece_kind.batch_limit(),
+                AttemptKind::ResendInOldEpoch(_) => self.piece_kind.batch_sizing(),
                 _ if builder.requested_refusal.is_some() => return Err(Error::Full),
                 _ => BatchSizing::New(self.limits.lanes),
             };
-            let slot = self.producer.topic_slot(body.topic)?;
+            let slot = self.producer.find_or_add_topic(body.topic)?;
             topic.slot = Some(slot);
             self.producer.add_record(slot, lane.partition, body.timestamp, body.content, fit)?;
             if body.partition != Some(lane.partition) {
-                topic.highest_chosen = topic.highest_chosen.max(lane.partition);
+                topic.highest_chosen_partition = topic.highest_chosen_partition.max(lane.partition);
             }
             if builder.added_count == 0 {
                 builder.first_record = number;
@@ -148,7 +148,12 @@ impl Forwarder<'_> {
     }
 
     /// Chooses a record's topic and partition. Returns `None` if the round does not have the topic.
-    fn choose_lane(&mut self, kind: AttemptKind, number: u64, body: &RecordBody<'_>) -> Result<Option<Lane>, Error> {
+    fn choose_lane(
+        &mut self,
+        kind: AttemptKind,
+        number: u64,
+        body: &RecordBody<'_>,
+    ) -> Result<Option<PartitionLane>, Error> {
         let name_hash = crc32c(body.topic.as_bytes());
         let topics = &self.checkpoint.round.topics;
         let index = topics.iter().position(|topic| topic.name_hash == name_hash).unwrap_or(topics.len());
@@ -164,19 +169,19 @@ impl Forwarder<'_> {
         // records, because this record may have been unreadable at the first check.
         let explicit = body.partition.filter(|partition| *partition < topic.partition_count);
         let names_missing_partition = explicit != body.partition;
-        let needs_admission = kind == AttemptKind::NewRound || round.missing > 0;
+        let needs_admission = kind == AttemptKind::NewRound || round.unreadable_records > 0;
         if names_missing_partition && needs_admission && number >= self.repartition_end {
             return Err(OutboxProducer::NO_SUCH_PARTITION);
         }
         let by_key = || partition_for_key(body.key()?, topic.partition_count as usize);
         let partition = explicit.or_else(by_key).unwrap_or(topic.keyless_partition);
-        Ok(Some(Lane { topic: topic_index, partition }))
+        Ok(Some(PartitionLane { topic: topic_index, partition }))
     }
 
     /// Adds a topic to a new round, unless the round has it already. `index` is the position of the topic with the same name
     /// hash, or the length of the round's list if there is none.
     fn add_topic_to_round(&mut self, index: usize, name: &str, name_hash: u32) -> Result<(), Error> {
-        let slot = self.producer.topic_slot(name)?;
+        let slot = self.producer.find_or_add_topic(name)?;
         let topics = &mut self.checkpoint.round.topics;
         match topics.get(index) {
             Some(topic) if topic.slot == Some(slot) => Ok(()),
@@ -203,19 +208,19 @@ impl Forwarder<'_> {
         match builder.kind {
             // All of the piece's records are gone, so sending it can no longer show whether the rest of the original batch is
             // stored.
-            AttemptKind::Repeat(_) if is_empty && round.attempt_end() < round.end => {
+            AttemptKind::ResendInOldEpoch(_) if is_empty && round.attempt_end() < round.end => {
                 self.checkpoint.count_round_as_duplicates();
                 self.work_due_at = 0;
             }
             _ if is_empty => self.work_due_at = 0,
             // With unreadable records, the piece may start at a different record than before, so it cannot keep its epoch.
-            AttemptKind::Repeat(_) if unreadable_count > 0 && round.stage != RoundStage::Whole => {
+            AttemptKind::ResendInOldEpoch(_) if unreadable_count > 0 && round.stage != RoundStage::Whole => {
                 self.discard_batches();
                 self.abandon_attempt();
-                return self.return_unsent_records();
+                return self.requeue_unsent_records();
             }
-            AttemptKind::Repeat(attempt) => self.seal_in_old_epoch(&attempt, now),
-            AttemptKind::NewRound | AttemptKind::NextPiece => {
+            AttemptKind::ResendInOldEpoch(attempt) => self.seal_in_old_epoch(&attempt, now),
+            AttemptKind::NewRound | AttemptKind::NextRepairPiece => {
                 if let Err(error) = self.seal_in_new_epoch(now) {
                     return self.cancel_attempt(builder, error);
                 }
@@ -231,7 +236,7 @@ impl Forwarder<'_> {
         let linger_ms = self.producer.config().linger_ms;
         self.phase = ForwarderPhase::Sending(InFlightAttempt {
             permission: SendPermission::Nothing,
-            is_repeat: matches!(builder.kind, AttemptKind::Repeat(_)),
+            is_resend_in_old_epoch: matches!(builder.kind, AttemptKind::ResendInOldEpoch(_)),
             first_record: builder.first_record,
             record_count: builder.added_count,
             records_to_split: 0,
@@ -246,9 +251,9 @@ impl Forwarder<'_> {
     fn count_unreadable_records(&mut self, builder: &AttemptBuilder) -> u64 {
         let round = &mut self.checkpoint.round;
         let count = round.attempt_end().saturating_sub(self.checkpoint.cursor + builder.readable_count);
-        if count > round.missing {
-            warn!("{} records of the outbox are damaged, and are skipped", count - round.missing);
-            round.missing = count;
+        if count > round.unreadable_records {
+            warn!("{} records of the outbox are damaged, and are skipped", count - round.unreadable_records);
+            round.unreadable_records = count;
         }
         count
     }
@@ -260,10 +265,10 @@ impl Forwarder<'_> {
             attempt.started_uptime,
             now,
         );
-        if self.piece_kind == RepairPieceKind::Restored {
+        if self.piece_kind == RepairPieceKind::RestoredBatch {
             self.producer.rule_out_probes();
         }
-        if self.producer.may_duplicate(now) {
+        if self.producer.could_resend_duplicate(now) {
             self.checkpoint.count_round_as_duplicates();
         }
     }
@@ -281,7 +286,7 @@ impl Forwarder<'_> {
         if !round.is_open() {
             round.stage = RoundStage::Whole;
         }
-        self.checkpoint.cluster = self.producer.cluster.brokers.cluster_id();
+        self.checkpoint.bound_cluster_hash = self.producer.cluster.brokers.cluster_id();
         Ok(())
     }
 
@@ -292,7 +297,7 @@ impl Forwarder<'_> {
         if error == OutboxProducer::NO_SUCH_PARTITION && self.checkpoint.round.is_open() {
             return self.abandon_round();
         }
-        if matches!(builder.kind, AttemptKind::Repeat(_)) {
+        if matches!(builder.kind, AttemptKind::ResendInOldEpoch(_)) {
             warn!("the outbox cannot build the batches that it has sent before its start: {}", error);
             self.abandon_attempt();
         } else if builder.added_count > 0 {
@@ -304,11 +309,11 @@ impl Forwarder<'_> {
             self.phase = ForwarderPhase::Waiting(Some(error).filter(|error| *error != Error::Full));
             self.producer.cluster.brokers.request_metadata_refresh();
         }
-        self.return_unsent_records();
+        self.requeue_unsent_records();
     }
 
     /// Resets the round after an attempt that was not sent, so that the next attempt starts with the same records.
-    fn return_unsent_records(&mut self) {
+    fn requeue_unsent_records(&mut self) {
         let round = &mut self.checkpoint.round;
         match &round.stage {
             RoundStage::Repair(piece) => round.repair_from(piece.start),

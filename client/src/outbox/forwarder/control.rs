@@ -1,12 +1,12 @@
 //! The application's commands to the forwarder: pausing, settling, dropping, binding, repartitioning and refusing.
 
-use super::{Forwarder, ForwarderPhase, InFlightAttempt};
+use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder};
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::obstacle::Obstacle;
 use crate::outbox::round::RoundStage;
 use crate::producer::BatchFailure;
 
-impl Forwarder<'_> {
+impl OutboxForwarder<'_> {
     pub fn set_paused(&mut self, is_paused: bool) {
         if self.is_paused == is_paused {
             return;
@@ -15,10 +15,11 @@ impl Forwarder<'_> {
         self.work_due_at = 0;
         // A repeated batch's age was computed from the wall clock, which may have been corrected during the pause. Rebuilding the
         // batch computes its age again.
-        let is_repeat = matches!(self.phase, ForwarderPhase::Sending(InFlightAttempt { is_repeat: true, .. }));
+        let is_repeat =
+            matches!(self.phase, ForwarderPhase::Sending(InFlightAttempt { is_resend_in_old_epoch: true, .. }));
         let may_have_wrong_age = is_repeat && self.producer.config().log_append_time && !self.producer.is_empty();
         if !is_paused && may_have_wrong_age {
-            self.restart();
+            self.restart_from_checkpoint();
         }
     }
 
@@ -30,7 +31,7 @@ impl Forwarder<'_> {
     }
 
     /// Drops the records before `number`, to make room in a full outbox.
-    pub fn drop_before(&mut self, number: u64) {
+    pub fn drop_records_before(&mut self, number: u64) {
         // All pieces of one epoch must start with the same record, so dropping the start of a piece ends the attempt.
         let round = &self.checkpoint.round;
         let cuts_piece =
@@ -48,16 +49,16 @@ impl Forwarder<'_> {
         self.is_checkpoint_saved = false;
         if number >= round.end {
             round.close();
-            self.restart();
+            self.restart_from_checkpoint();
         }
     }
 
     /// Forwards only to the cluster whose ID has this hash, or with `None` to the next cluster that answers.
-    pub fn bind(&mut self, cluster: Option<u32>) {
-        if self.checkpoint.cluster != cluster {
+    pub fn bind_to_cluster(&mut self, cluster: Option<u32>) {
+        if self.checkpoint.bound_cluster_hash != cluster {
             // In the other cluster, the round's producer ID may belong to another producer.
             self.abandon_round();
-            self.checkpoint.cluster = cluster;
+            self.checkpoint.bound_cluster_hash = cluster;
             self.rebootstrap_at = None;
         }
     }
@@ -70,7 +71,7 @@ impl Forwarder<'_> {
 
     /// Schedules the refusal of the record that an `Obstacle::Fault` holds back. Returns `false` if there is no fault, or if the
     /// fault is not specific to a record.
-    pub fn refuse_next(&mut self) -> bool {
+    pub fn refuse_blocked_record(&mut self) -> bool {
         let cause = match self.phase {
             ForwarderPhase::Waiting(Some(cause)) => cause,
             ForwarderPhase::Sending(InFlightAttempt { blocking_error: Some(cause), .. }) => cause,

@@ -1,7 +1,7 @@
 //! Decides what follows an attempt whose batches have all ended: the next round, the next piece of a repair, or the refusal
 //! of a record.
 
-use super::{Forwarder, ForwarderPhase, HandlerOutcome, InFlightAttempt};
+use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder, RefusalHandlerOutcome};
 use crate::error::Error;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::probe::RepairPieceKind;
@@ -12,7 +12,7 @@ use crate::time::{NEVER, Time};
 /// How long to wait before a refused record is passed again to a handler that has declined it.
 const HANDLER_RETRY_MS: u64 = 1000;
 
-impl Forwarder<'_> {
+impl OutboxForwarder<'_> {
     /// Clears the work deadline, and finishes the attempt if all of its batches have ended. Returns whether that completes
     /// the round, which moves the cursor.
     pub fn finish_attempt(&mut self) -> bool {
@@ -28,7 +28,7 @@ impl Forwarder<'_> {
         // and sends one lane at a time.
         let round = &mut self.checkpoint.round;
         let are_all_too_large = attempt.records_to_split == attempt.record_count;
-        if round.stage == RoundStage::Whole && round.lanes.len() > 1 && are_all_too_large {
+        if round.stage == RoundStage::Whole && round.lanes_to_repair.len() > 1 && are_all_too_large {
             self.max_round_records = attempt.record_count / 2;
             round.close();
             return false;
@@ -43,17 +43,17 @@ impl Forwarder<'_> {
             piece.end = end;
             round.refused_probes += 1;
             self.max_piece_records = usize::MAX;
-            self.piece_kind = RepairPieceKind::Restored;
+            self.piece_kind = RepairPieceKind::RestoredBatch;
             return false;
         }
-        self.select_next_piece(attempt.last_failure);
+        self.select_next_repair_piece(attempt.last_failure);
 
         let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
-        if !round.lanes.is_empty() {
+        if !round.lanes_to_repair.is_empty() {
             return false;
         }
         *cursor = round.end;
-        *damaged = damaged.wrapping_add(round.missing);
+        *damaged = damaged.wrapping_add(round.unreadable_records);
         round.close();
         true
     }
@@ -77,7 +77,7 @@ impl Forwarder<'_> {
 
     /// Selects the lane and the range of records that the repair sends next. If nothing is left to repair, the round ends up
     /// without lanes.
-    fn select_next_piece(&mut self, failure: Option<BatchFailure>) {
+    fn select_next_repair_piece(&mut self, failure: Option<BatchFailure>) {
         let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
         match failure {
@@ -86,11 +86,11 @@ impl Forwarder<'_> {
             }
             // The attempt continues with a smaller piece in the same epoch. The piece can still shrink, because otherwise the
             // round would have been counted as possible duplicates.
-            Some(failure) if failure.is_in_doubt && !round.is_counted => {}
+            Some(failure) if failure.is_in_doubt && !round.is_counted_as_duplicates => {}
             Some(_) => round.repair_from(piece.start),
             None if piece.end < round.end => round.repair_from(piece.end),
             None => {
-                round.lanes.pop();
+                round.lanes_to_repair.pop();
                 round.start_lane_repair(*cursor);
             }
         }
@@ -105,14 +105,14 @@ impl Forwarder<'_> {
     }
 
     /// Moves past the refused record, or schedules another try if the handler has declined it.
-    pub fn on_handler_outcome(&mut self, outcome: HandlerOutcome, now: Time) {
+    pub fn on_handler_outcome(&mut self, outcome: RefusalHandlerOutcome, now: Time) {
         let ForwarderPhase::Refusing { number, cause, was_declined } = &mut self.phase else { return };
-        if outcome == HandlerOutcome::Declined {
+        if outcome == RefusalHandlerOutcome::Declined {
             *was_declined = true;
             self.work_due_at = now.uptime() + HANDLER_RETRY_MS;
             return;
         }
-        if outcome == HandlerOutcome::Accepted {
+        if outcome == RefusalHandlerOutcome::Accepted {
             warn!("record {} leaves the outbox, because it is refused: {}", *number, *cause);
             let Checkpoint { cursor, round, refused, damaged, .. } = &mut self.checkpoint;
             *refused = refused.wrapping_add(1);

@@ -1,31 +1,31 @@
 //! The forwarder's work on the network: it sends the batches of an attempt, and records which of them fail.
 
-use super::{Forwarder, ForwarderPhase, InFlightAttempt, SendPermission};
+use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder, SendPermission};
 use crate::error::ProtocolError;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::round::RoundStage;
 use crate::producer::{BatchFailure, BatchFailureReason};
 use crate::time::Time;
 
-impl Forwarder<'_> {
+impl OutboxForwarder<'_> {
     /// Runs one step, and returns the uptime at which the next step or the work on the storage is due.
     pub fn advance(&mut self, now: Time) -> u64 {
         let has_new_metadata_or_id = self.producer.begin_step(now);
         if !self.is_paused && !matches!(self.phase, ForwarderPhase::Idle) {
-            let is_right_cluster = self.verify_cluster();
+            let is_right_cluster = self.verify_cluster_or_rebootstrap();
             if is_right_cluster {
                 self.producer.request_producer_id();
             }
         }
         match self.phase {
             ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
-            _ => self.advance_attempt(now),
+            _ => self.collect_outcomes_and_send(now),
         }
         self.producer.cluster.end_step().min(self.work_due_at)
     }
 
     /// Collects the outcomes of the attempt in flight, and sends its remaining batches if the stored checkpoint allows that.
-    fn advance_attempt(&mut self, now: Time) {
+    fn collect_outcomes_and_send(&mut self, now: Time) {
         let ForwarderPhase::Sending(in_flight) = &mut self.phase else { return };
         if in_flight.permission == SendPermission::Nothing {
             return;
@@ -36,18 +36,18 @@ impl Forwarder<'_> {
 
         if self.producer.is_empty() {
             // No round follows while the outbox settles, so there is nothing to linger for.
-            self.schedule_work(if self.is_settling { 0 } else { next_attempt_at });
+            self.schedule_storage_work(if self.is_settling { 0 } else { next_attempt_at });
         } else if self.is_paused {
             // Nothing is sent during a pause. The clock may be wrong then, so the check for possible duplicates waits too.
         } else if blocking_error.is_some() && self.should_repartition_round() {
             warn!("a topic has fewer partitions than before, so its waiting records are partitioned again");
             self.abandon_round();
-        } else if permission == SendPermission::WithoutDuplicates && self.producer.may_duplicate(now) {
+        } else if permission == SendPermission::WithoutDuplicates && self.producer.could_resend_duplicate(now) {
             self.checkpoint.count_round_as_duplicates();
             self.is_checkpoint_saved = false;
             self.work_due_at = 0;
         } else if self.rebootstrap_at.is_none() {
-            self.producer.send_batches();
+            self.producer.send_sealed_batches();
         }
     }
 
@@ -56,14 +56,14 @@ impl Forwarder<'_> {
     fn should_repartition_round(&self) -> bool {
         let can_replace_any = self.checkpoint.cursor < self.repartition_end;
         self.checkpoint.round.topics.iter().any(|topic| {
-            let highest = if can_replace_any { i32::MAX } else { topic.highest_chosen };
+            let highest = if can_replace_any { i32::MAX } else { topic.highest_chosen_partition };
             topic.slot.is_some_and(|slot| self.producer.waits_for_missing_partition(slot, highest))
         })
     }
 
     /// Returns whether the known brokers belong to the cluster that the outbox is bound to. While they belong to another
     /// cluster, it bootstraps again at intervals.
-    fn verify_cluster(&mut self) -> bool {
+    fn verify_cluster_or_rebootstrap(&mut self) -> bool {
         let brokers = &mut self.producer.cluster.brokers;
         let Some(found) = brokers.cluster_id() else { return false };
         if self.checkpoint.accepts_cluster(found) {
@@ -100,7 +100,7 @@ impl InFlightAttempt {
             return;
         }
         let keeps_epoch = match failure.reason {
-            BatchFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted,
+            BatchFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted_as_duplicates,
             BatchFailureReason::ExceedsWindow => true,
             BatchFailureReason::OutOfOrderSequence => self.probed_batch_end.is_some(),
             BatchFailureReason::ProducerIdRefused | BatchFailureReason::Withdrawn => false,

@@ -7,7 +7,7 @@ use super::{Outbox, StorageTask};
 use crate::error::Error;
 use crate::outbox::config::WhenFull;
 use crate::outbox::error::{LogError, OutboxError};
-use crate::outbox::forwarder::HandlerOutcome;
+use crate::outbox::forwarder::RefusalHandlerOutcome;
 use crate::outbox::handler::Handler;
 use crate::outbox::log::{AppendTarget, LoadedRecord};
 use crate::outbox::record::RecordBody;
@@ -17,21 +17,21 @@ use crate::time::Time;
 
 impl<S: Storage, H: Handler> Outbox<'_, S, H> {
     /// Runs a task. All work on the storage passes through here, so that a failure or a cancellation cannot go unnoticed.
-    pub(super) async fn run(&mut self, task: StorageTask) -> Result<(), OutboxError<S::Error>> {
-        let result = self.try_run(task).await;
+    pub(super) async fn run_storage_task(&mut self, task: StorageTask) -> Result<(), OutboxError<S::Error>> {
+        let result = self.try_run_storage_task(task).await;
         self.writer.finish_operation(result)
     }
 
-    async fn try_run(&mut self, task: StorageTask) -> Result<(), LogError> {
+    async fn try_run_storage_task(&mut self, task: StorageTask) -> Result<(), LogError> {
         self.check_not_corrupt()?;
         if !self.writer.is_consistent() {
-            self.forwarder.restart();
-            self.writer.open(&mut self.forwarder.checkpoint, &mut self.handler).await?;
+            self.forwarder.restart_from_checkpoint();
+            self.writer.recover_from_storage(&mut self.forwarder.checkpoint, &mut self.handler).await?;
             self.forwarder.on_checkpoint_saved();
         }
         self.writer.state = StorageState::Busy;
         if let StorageTask::Forward(now) = task {
-            self.forward(now).await?;
+            self.finish_attempt_and_build_next(now).await?;
         }
         loop {
             // Building an attempt may have corrupted the producer.
@@ -40,7 +40,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
             let target = match task {
                 StorageTask::MakeRoom(len) => log.append_target(len),
                 // A blank storage gets its first sector at once, which marks it as an outbox.
-                _ if log.head().header.serial == 0 => AppendTarget::NextSector,
+                _ if log.head().header.open_serial == 0 => AppendTarget::NextSector,
                 _ if self.forwarder.is_checkpoint_saved() => return log.sync().await,
                 _ => AppendTarget::HeadSector,
             };
@@ -68,21 +68,21 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         let writer = &mut self.writer;
         let mut number = self.forwarder.checkpoint.cursor;
         let first_kept = loop {
-            match writer.log.find(writer.oldest_position, number).await? {
+            match writer.log.load_next_record(writer.oldest_position, number).await? {
                 Some(found) if writer.log.is_in_tail(&found) => {
                     writer.oldest_position = found.end_position();
                     number = found.number + 1;
                 }
                 Some(found) => break found.number,
-                None => break writer.log.end(),
+                None => break writer.log.next_record_number(),
             }
         };
-        self.forwarder.drop_before(first_kept);
-        writer.find_oldest(&self.forwarder.checkpoint).await
+        self.forwarder.drop_records_before(first_kept);
+        writer.locate_oldest_record(&self.forwarder.checkpoint).await
     }
 
     /// Finishes the current attempt, passes a refused record to the handler, and builds the next attempt.
-    async fn forward(&mut self, now: Time) -> Result<(), LogError> {
+    async fn finish_attempt_and_build_next(&mut self, now: Time) -> Result<(), LogError> {
         let old_cursor = self.forwarder.checkpoint.cursor;
         let is_round_complete = self.forwarder.finish_attempt();
         if is_round_complete && self.read_position > self.writer.oldest_position {
@@ -90,16 +90,16 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         }
         if let Some((number, cause)) = self.forwarder.pending_refusal() {
             let from = self.forwarder.resume_point().map_or(self.writer.oldest_position, |point| point.position);
-            let found = self.writer.log.find(from, number).await?;
-            let outcome = self.pass_to_handler(found.filter(|found| found.number == number), cause);
+            let found = self.writer.log.load_next_record(from, number).await?;
+            let outcome = self.pass_refused_record_to_handler(found.filter(|found| found.number == number), cause);
             self.forwarder.on_handler_outcome(outcome, now);
         }
         if self.forwarder.checkpoint.cursor != old_cursor {
-            self.writer.find_oldest(&self.forwarder.checkpoint).await?;
+            self.writer.locate_oldest_record(&self.forwarder.checkpoint).await?;
         }
 
         let log = &mut self.writer.log;
-        let Some(mut builder) = self.forwarder.begin_attempt(log.end(), now) else { return Ok(()) };
+        let Some(mut builder) = self.forwarder.begin_attempt(log.next_record_number(), now) else { return Ok(()) };
         let mut number = self.forwarder.checkpoint.cursor;
         self.read_position = self.writer.oldest_position;
         if let Some(point) = self.forwarder.resume_point() {
@@ -108,9 +108,9 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         }
         let end = self.forwarder.checkpoint.round.attempt_end();
         while number < end {
-            let found = log.find(self.read_position, number).await?;
+            let found = log.load_next_record(self.read_position, number).await?;
             let Some(found) = found.filter(|found| found.number < end) else { break };
-            let body = RecordBody::decode(log.body(&found));
+            let body = RecordBody::decode(log.loaded_record_body(&found));
             if let Some(body) = body.filter(|body| body.to_stored_record(found.number).is_some()) {
                 let flow = self.forwarder.offer_record(&mut builder, found.number, found.position(), &body);
                 if flow.is_break() {
@@ -120,22 +120,22 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
             self.read_position = found.end_position();
             number = found.number + 1;
         }
-        self.forwarder.seal_attempt(&builder, log.end(), now);
+        self.forwarder.seal_attempt(&builder, log.next_record_number(), now);
         Ok(())
     }
 
     /// Passes a refused record to the handler, if it is readable.
-    fn pass_to_handler(&mut self, found: Option<LoadedRecord>, cause: Error) -> HandlerOutcome {
+    fn pass_refused_record_to_handler(&mut self, found: Option<LoadedRecord>, cause: Error) -> RefusalHandlerOutcome {
         let Some(record) = found.and_then(|found| self.writer.log.stored_record(&found)) else {
-            return HandlerOutcome::Unreadable;
+            return RefusalHandlerOutcome::Unreadable;
         };
         let is_accepted = self.handler.refused(&record, cause);
         if !is_accepted {
-            return HandlerOutcome::Declined;
+            return RefusalHandlerOutcome::Declined;
         }
         let earlier = self.unreported_refusals.map_or(0, |(records, _)| records);
         self.unreported_refusals = Some((earlier + 1, cause));
-        HandlerOutcome::Accepted
+        RefusalHandlerOutcome::Accepted
     }
 }
 
@@ -162,7 +162,7 @@ mod tests {
 
         outbox.forwarder.producer.cluster.brokers.context.corrupt();
         // This moves the cursor in memory, as a batch that is wrongly reported as stored would.
-        outbox.forwarder.drop_before(1);
+        outbox.forwarder.drop_records_before(1);
         let internal = Err(OutboxError::Client(Error::Internal));
         assert!(outbox.is_due(now) && !outbox.is_empty());
         assert_eq!(outbox.status(now).obstacle, Some(Obstacle::Fault(Error::Internal)));

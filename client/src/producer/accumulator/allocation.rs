@@ -19,7 +19,7 @@ use kafka_view::compression::Codec;
 pub(in crate::producer) struct AppendContext {
     pub now: u64,
     /// The batch in which the record has waited for metadata. Such a record may use the reserved memory.
-    pub source: Option<BatchSlot>,
+    pub source_batch: Option<BatchSlot>,
 }
 
 /// The number of other partitions that have no batch, and how many of those have a reachable leader.
@@ -30,7 +30,7 @@ struct EmptyPartitionCounts {
 
 impl RecordAccumulator<'_> {
     /// Makes room for a record in an open batch. If the batch would exceed `limit`, closes it and returns `false`.
-    pub fn grow_or_close(
+    pub fn grow_or_close_batch(
         &mut self,
         brokers: &Brokers<'_>,
         partition: Option<PartitionSlot>,
@@ -44,7 +44,7 @@ impl RecordAccumulator<'_> {
         let needs_distributing = partition.is_none() && self.pool[batch].partition().is_none();
         let reserve_limit = if needs_distributing { self.pool.reserved_len(1) } else { usize::MAX };
         let max_len = self.pool.max_batch_len().min(reserve_limit);
-        let Some(len) = self.pool[batch].encoded.memory_len_within(record, max_len, limit) else {
+        let Some(len) = self.pool[batch].encoded.memory_len_if_record_fits(record, max_len, limit) else {
             self.pool.close(batch);
             if let Some(slot) = partition {
                 self.ready.mark_changed(slot);
@@ -53,7 +53,7 @@ impl RecordAccumulator<'_> {
         };
         let small_batch = (len <= self.pool.guaranteed_batch_len()).then_some(batch);
         let policy = self.allocation_policy(brokers, partition, small_batch, append);
-        let result = self.pool.grow(batch, record, len, max_len, policy);
+        let result = self.pool.grow_batch(batch, record, len, max_len, policy);
         self.flush_if_full(result)?;
         Ok(true)
     }
@@ -76,7 +76,7 @@ impl RecordAccumulator<'_> {
     }
 
     /// Allocates `len` bytes for a new batch.
-    pub fn allocate(
+    pub fn allocate_batch(
         &mut self,
         brokers: &Brokers<'_>,
         partition: Option<PartitionSlot>,
@@ -117,7 +117,7 @@ impl RecordAccumulator<'_> {
         small_batch: Option<BatchSlot>,
         append: &AppendContext,
     ) -> AllocationPolicy {
-        if append.source.is_some() {
+        if append.source_batch.is_some() {
             return AllocationPolicy::UNRESTRICTED;
         }
         let empty = self.count_empty_partitions(brokers, partition);
@@ -165,7 +165,7 @@ impl RecordAccumulator<'_> {
     fn overflow_owner(&self, slot: PartitionSlot, append: &AppendContext) -> Option<BatchSlot> {
         let queue = &self.sequencers[slot].queue;
         let is_stalled = self.pool[queue.first()?].queued_at() + IMMINENT_RESPONSE_MS < append.now;
-        let may_overflow = append.source.is_none() && (is_stalled || self.pool.is_cheap_to_compact());
+        let may_overflow = append.source_batch.is_none() && (is_stalled || self.pool.is_cheap_to_compact());
         queue.last().filter(|_| may_overflow)
     }
 
@@ -177,7 +177,8 @@ impl RecordAccumulator<'_> {
         append: &AppendContext,
     ) -> Option<(OverflowBatch, usize)> {
         let last = self.pool.last_overflow_batch(self.overflow_owner(slot, append)?)?;
-        let len = last.encoded.memory_len_within(record, self.pool.max_batch_len(), self.batch_limit(Some(slot)))?;
+        let len =
+            last.encoded.memory_len_if_record_fits(record, self.pool.max_batch_len(), self.batch_limit(Some(slot)))?;
         Some((last, len))
     }
 

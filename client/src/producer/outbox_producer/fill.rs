@@ -8,7 +8,7 @@ use crate::producer::partitioner::NO_SUCH_PARTITION;
 use crate::producer::pool::AllocationPolicy;
 use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::sequencer::Sequencer;
-use crate::producer::window::MIN_LEN;
+use crate::producer::window::MIN_WINDOW_LEN;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 
 /// A round with many partitions may exceed the send window, until its batches have this size on average. Smaller batches would
@@ -16,20 +16,20 @@ use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
 
 /// The most send windows that one round may fill.
-const MAX_WINDOWS: usize = 4;
+const MAX_SEND_WINDOWS_PER_ROUND: usize = 4;
 
 impl OutboxProducer<'_> {
     /// Checks that the topic name is valid, and that the client's own limits will ever allow sending the record. Also gives the
     /// topic a slot if one is free.
-    pub fn check_record(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
+    pub fn check_record_is_sendable(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
             return Err(Invalid::TopicName.into());
         }
         self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        self.config().check_max_request_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
         // If no slot is free, the topic gets one when its record is about to be sent. Evicting another topic here could displace
         // the topic that a round is waiting for.
-        match self.cluster.brokers.topics.add(topic, PartitionScope::All) {
+        match self.cluster.brokers.topics.find_or_add_topic(topic, PartitionScope::All) {
             Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
             Err(Error::TooSmall { .. }) => {}
             Err(error) => return Err(error),
@@ -38,9 +38,10 @@ impl OutboxProducer<'_> {
     }
 
     /// Returns the slot of a topic, and adds the topic if it is new. If no slot is free, an idle topic is evicted.
-    pub fn topic_slot(&mut self, name: &str) -> Result<TopicSlot, Error> {
+    pub fn find_or_add_topic(&mut self, name: &str) -> Result<TopicSlot, Error> {
         let brokers = &mut self.cluster.brokers;
-        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
+        let topic =
+            brokers.topics.add_topic_evicting_idle(name, &mut self.partitioner.eviction_view(&mut self.accumulator))?;
         brokers.topics.mark_used(topic, brokers.context.now());
         Ok(topic)
     }
@@ -54,7 +55,7 @@ impl OutboxProducer<'_> {
     pub fn partition_count_and_sticky_partition(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
         let brokers = &mut self.cluster.brokers;
         let has_made_room =
-            brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.accumulator));
+            brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.eviction_view(&mut self.accumulator));
         if has_made_room {
             return Err(Error::Full);
         }
@@ -83,12 +84,12 @@ impl OutboxProducer<'_> {
         content: &[u8],
         sizing: BatchSizing,
     ) -> Result<(), Error> {
-        let slot = self.partition_slot(topic, index)?;
+        let slot = self.find_or_add_partition(topic, index)?;
         let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
         if self.is_empty() {
-            self.added_len = 0;
+            self.round_content_len = 0;
         } else if matches!(sizing, BatchSizing::New(_))
-            && self.added_len.saturating_add(content.len()) > self.max_added_len()
+            && self.round_content_len.saturating_add(content.len()) > self.max_round_content_len()
         {
             return Err(Error::Full);
         }
@@ -99,11 +100,11 @@ impl OutboxProducer<'_> {
             }
             None => self.start_batch(slot, &record, sizing)?,
         };
-        let (batch, memory) = self.accumulator.pool.with_memory(batch);
-        let place = batch.encoded.push(memory, usize::MAX, &record);
+        let (batch, memory) = self.accumulator.pool.batch_and_memory_mut(batch);
+        let place = batch.encoded.push_record(memory, usize::MAX, &record);
         debug_assert!(place.is_some(), "the room was made for this record");
         crate::bytes::copy(place.unwrap_or_default(), content);
-        self.added_len += content.len();
+        self.round_content_len += content.len();
         Ok(())
     }
 
@@ -118,7 +119,7 @@ impl OutboxProducer<'_> {
         let wire_limit = match sizing {
             BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
             BatchSizing::Rebuilt => usize::MAX,
-            BatchSizing::Probe => MIN_LEN,
+            BatchSizing::Probe => MIN_WINDOW_LEN,
         };
         let is_compressed = self.config().compression.is_some();
         let pool = &mut self.accumulator.pool;
@@ -126,13 +127,13 @@ impl OutboxProducer<'_> {
         // copy has to fit into the scratch. A rebuilt batch may be larger, and is then sent uncompressed.
         let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
         let max_len = if matches!(sizing, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
-        let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
+        let len = pool[batch].encoded.memory_len_if_record_fits(record, max_len, wire_limit).ok_or(Error::Full)?;
         if !pool[batch].is_open() {
             return Err(Error::Full);
         }
         // A rebuilt batch must not get more slack than it had when it was new, or the round's other batches might no longer fit.
         let slack_end = if len <= max_new_len { max_new_len } else { max_len };
-        pool.grow(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
+        pool.grow_batch(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
     }
 
     /// Queues a new batch with room for one record.
@@ -149,20 +150,20 @@ impl OutboxProducer<'_> {
         let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
         let len = accumulator.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
         let batch = accumulator.pool.allocate(&batch, len, AllocationPolicy::UNRESTRICTED)?;
-        accumulator.enqueue(slot, batch);
+        accumulator.enqueue_batch(slot, batch);
         Ok(batch)
     }
 
     /// The most bytes of records in a new round.
-    fn max_added_len(&self) -> usize {
+    fn max_round_content_len(&self) -> usize {
         let window_len = self.accumulator.window.len();
         let worthwhile_len = self.accumulator.pool.len() * WORTHWHILE_BATCH_LEN;
-        worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
+        worthwhile_len.min(window_len.saturating_mul(MAX_SEND_WINDOWS_PER_ROUND)).max(window_len)
     }
 
     /// Returns the slot of a partition, and adds the partition if it is new. A partition needs its slot only while it has a
     /// batch, so if the table is full, the slot of a partition without a batch is reused.
-    fn partition_slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
+    fn find_or_add_partition(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
         let topics = &mut self.cluster.brokers.topics;
         let sequencers = &mut self.accumulator.sequencers;
         if let Some(slot) = topics.find_partition(topic, index) {

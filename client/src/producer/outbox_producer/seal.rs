@@ -5,7 +5,7 @@
 use super::OutboxProducer;
 use crate::producer::accumulator::RecordAccumulator;
 use crate::producer::encoded_batch::ProducerFields;
-use crate::producer::expiry_clock::{ExpiryClock, MIN_UNIX_MS};
+use crate::producer::expiry_clock::{MIN_UNIX_MS, ProducerExpiryClock};
 use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::sequence_state::SequenceReset;
 use crate::time::Time;
@@ -17,22 +17,24 @@ impl OutboxProducer<'_> {
 
     /// Seals the batches in an epoch that has never been used. Returns `None` if that has to wait for another producer ID.
     pub fn seal_in_new_epoch(&mut self, now: Time) -> Option<ProducerFields> {
-        let clock = ExpiryClock::new(self.config(), now);
-        self.close_batches(clock.append_time());
+        let clock = ProducerExpiryClock::new(self.config(), now);
+        self.close_and_number_batches(clock.append_time());
         self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
         // The first attempt of a repeated batch may still be on its way.
-        if self.sequence_state.has_repeated() && self.accumulator.pool.batches().any(|batch| clock.has_expired(batch)) {
+        if self.sequence_state.has_resent_batch_in_doubt()
+            && self.accumulator.pool.batches().any(|batch| clock.is_batch_expired(batch))
+        {
             self.sequence_state.require_reset(
                 SequenceReset::ProducerId,
                 "old timestamps would make the broker forget a repeated batch",
             );
         }
-        let has_reset = self.sequence_state.try_reset(&mut self.producer_ids);
+        let has_reset = self.sequence_state.try_start_new_epoch(&mut self.producer_ids);
         if !has_reset {
             return None;
         }
         let fields = self.sequence_state.producer_fields(0);
-        self.use_fields(fields);
+        self.set_round_producer_fields(fields);
         Some(fields)
     }
 
@@ -48,10 +50,10 @@ impl OutboxProducer<'_> {
         let age_by_date_ms =
             now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
         let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(age_by_date_ms);
-        let clock = ExpiryClock::new(self.config(), now);
-        self.close_batches(clock.earlier_append_time(age_ms));
+        let clock = ProducerExpiryClock::new(self.config(), now);
+        self.close_and_number_batches(clock.earlier_append_time(age_ms));
         self.accumulator.pool.for_each(&ProducerBatch::mark_in_doubt);
-        self.use_fields(fields);
+        self.set_round_producer_fields(fields);
     }
 
     /// Lets each sealed batch have one attempt, even if it exceeds the send window.
@@ -60,7 +62,7 @@ impl OutboxProducer<'_> {
     }
 
     /// Closes all batches, and makes each start at sequence number 0.
-    pub(super) fn close_batches(&mut self, append_time: Option<i64>) {
+    pub(super) fn close_and_number_batches(&mut self, append_time: Option<i64>) {
         let RecordAccumulator { sequencers, pool, .. } = &mut self.accumulator;
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = sequencers[slot].queue.first() else { continue };
@@ -70,14 +72,14 @@ impl OutboxProducer<'_> {
     }
 
     /// Makes all partitions send their batches with this producer ID and epoch.
-    fn use_fields(&mut self, fields: ProducerFields) {
-        self.sealed_with = fields;
+    fn set_round_producer_fields(&mut self, fields: ProducerFields) {
+        self.round_producer_fields = fields;
         if self.has_unknown_leaders {
             self.cluster.brokers.request_leaders_of_new_partitions();
         }
         for slot in self.cluster.brokers.topics.partition_slots() {
             let sequencer = &mut self.accumulator.sequencers[slot];
-            sequencer.use_fields(fields);
+            sequencer.set_producer_fields(fields);
             // A backoff and its cause carry over only to another attempt at the same batch.
             sequencer.clear_failure();
         }

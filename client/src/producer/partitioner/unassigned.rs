@@ -8,7 +8,7 @@ use crate::bytes::copy_within;
 use crate::cluster::Brokers;
 use crate::error::Error;
 use crate::producer::accumulator::{AppendContext, RecordAccumulator};
-use crate::producer::encoded_batch::{BatchedRecord, RecordFilter};
+use crate::producer::encoded_batch::{BatchedRecord, InPlaceRecordFilter};
 use crate::producer::pool::BatchPool;
 use crate::slot::{BatchSlot, TopicSlot};
 
@@ -36,7 +36,7 @@ impl Partitioner<'_> {
         let is_metadata_current = !brokers.is_refreshing_metadata();
         let mut has_unassigned = false;
         for topic in self.topics_with_unassigned(brokers) {
-            self.assign_topic(brokers, accumulator, topic, is_metadata_current);
+            self.assign_batches_of_topic(brokers, accumulator, topic, is_metadata_current);
             if self.topics[topic].unassigned.is_empty() {
                 brokers.topics.retire_if_unknown(topic);
             } else {
@@ -47,7 +47,7 @@ impl Partitioner<'_> {
     }
 
     /// Assigns a topic's batches until one has to wait or is refused. Metadata is current if no refresh is running.
-    fn assign_topic(
+    fn assign_batches_of_topic(
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
@@ -68,7 +68,7 @@ impl Partitioner<'_> {
                 return;
             }
             if let Err(obstacle) = self.assign_batch(brokers, accumulator, topic, first, is_metadata_current) {
-                wait_or_refuse(brokers, accumulator, topic, first, obstacle);
+                keep_waiting_or_refuse_batch(brokers, accumulator, topic, first, obstacle);
                 return;
             }
         }
@@ -96,19 +96,19 @@ impl Partitioner<'_> {
 
         let key = accumulator.pool[batch].encoded.first_key(accumulator.pool.memory(batch));
         let to = self.choose_partition(brokers, accumulator, topic, partition, key);
-        let to = self.resolve_slot(brokers, accumulator, to).map_err(obstacle_for)?;
+        let to = self.resolve_partition_slot(brokers, accumulator, to).map_err(obstacle_for)?;
         if let Some(slot) = to.slot {
             if accumulator.has_overflow(slot) {
                 return Err(AssignmentObstacle::Temporary(None));
             }
-            accumulator.pool.pop(self.unassigned(topic));
+            accumulator.pool.pop(self.unassigned_queue(topic));
             accumulator.pool[batch].set_partition(to.partition);
-            accumulator.enqueue(slot, batch);
+            accumulator.enqueue_batch(slot, batch);
             return Ok(());
         }
 
         if is_metadata_current {
-            let has_made_room = brokers.topics.make_room_for_partitions(topic, &mut self.queues(accumulator));
+            let has_made_room = brokers.topics.make_room_for_partitions(topic, &mut self.eviction_view(accumulator));
             if has_made_room {
                 return Err(AssignmentObstacle::Metadata(None));
             }
@@ -135,7 +135,7 @@ impl Partitioner<'_> {
         source: BatchSlot,
     ) -> Result<(), Error> {
         accumulator.pool.close(source);
-        let mut filter = RecordFilter::new(&accumulator.pool[source].encoded);
+        let mut filter = InPlaceRecordFilter::new(&accumulator.pool[source].encoded);
         let mut result = Ok(());
         let mut is_blocked = false;
         while let Some(record) = filter.next(accumulator.pool.memory(source)) {
@@ -150,18 +150,18 @@ impl Partitioner<'_> {
             if is_blocked && filter.is_at_first() {
                 return Err(error);
             }
-            filter.keep(accumulator.pool.with_memory(source).1, &record);
+            filter.keep(accumulator.pool.batch_and_memory_mut(source).1, &record);
             if result != Err(Error::Full) {
                 result = Err(error);
             }
         }
         let pool = &mut accumulator.pool;
-        pool[source].encoded = filter.finish();
+        pool[source].encoded = filter.into_kept_batch();
         if result.is_ok() {
-            pool.pop(self.unassigned(topic));
+            pool.pop(self.unassigned_queue(topic));
             pool.free(source);
         } else {
-            pool.shrink(source, 0);
+            pool.trim_slack(source, 0);
         }
         result
     }
@@ -178,10 +178,10 @@ impl Partitioner<'_> {
         let key = record.key(accumulator.pool.memory(source));
         let to = self.choose_partition(brokers, accumulator, topic, None, key);
         let to = self
-            .resolve_slot(brokers, accumulator, to)
+            .resolve_partition_slot(brokers, accumulator, to)
             .map_err(|error| UndistributedRecord { error, blocks_later_records: false })?;
-        let append = AppendContext { now: brokers.context.now(), source: Some(source) };
-        match self.make_room(brokers, accumulator, to, &record.info, &append) {
+        let append = AppendContext { now: brokers.context.now(), source_batch: Some(source) };
+        match self.make_room_for_record(brokers, accumulator, to, &record.info, &append) {
             Ok(target) => {
                 copy_record(&mut accumulator.pool, record, source, target);
                 Ok(())
@@ -190,7 +190,8 @@ impl Partitioner<'_> {
                 // Later records may be distributed only if none of them can join this record's partition ahead of it. That is
                 // certain if the partition has no open batch, and the pool has no slot for a new one.
                 let has_free_slot = accumulator.pool.len() < accumulator.pool.capacity();
-                let blocks_later_records = to.is_sticky || has_free_slot || self.open_batch(accumulator, to).is_some();
+                let blocks_later_records =
+                    to.is_sticky || has_free_slot || self.find_open_batch(accumulator, to).is_some();
                 Err(UndistributedRecord { error, blocks_later_records })
             }
         }
@@ -199,17 +200,17 @@ impl Partitioner<'_> {
 
 /// Appends a record of the batch `source` to the batch `target`, which has room for it.
 fn copy_record(pool: &mut BatchPool<'_>, record: &BatchedRecord, source: BatchSlot, target: BatchSlot) {
-    let source_start = pool.range(source).start;
-    let (batch, memory) = pool.with_memory(target);
-    batch.encoded.push(memory, usize::MAX, &record.info);
-    let target_end = batch.encoded.front.len + pool.range(target).start;
+    let source_start = pool.byte_range(source).start;
+    let (batch, memory) = pool.batch_and_memory_mut(target);
+    batch.encoded.push_record(memory, usize::MAX, &record.info);
+    let target_end = batch.encoded.front.len + pool.byte_range(target).start;
     let content = source_start + record.content.start..source_start + record.content.end;
     copy_within(pool.bytes_mut(), content, target_end - record.info.content_len);
 }
 
 /// Refuses an unassigned batch if its obstacle is final or its time is up. Otherwise the batch keeps waiting, and a metadata
 /// refresh is requested if the obstacle is the metadata.
-fn wait_or_refuse(
+fn keep_waiting_or_refuse_batch(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
     topic: TopicSlot,
@@ -224,7 +225,7 @@ fn wait_or_refuse(
         // A missing topic may be about to be created, but it is more likely a typo than an outage.
         max_wait_ms = accumulator.config().client.request_timeout_ms;
     }
-    let deadline = accumulator.deadline_after(accumulator.pool[batch].queued_at(), max_wait_ms);
+    let deadline = accumulator.capped_delivery_deadline(accumulator.pool[batch].queued_at(), max_wait_ms);
     if is_final || brokers.context.poll_timer(deadline).is_ready() {
         let (AssignmentObstacle::Temporary(error) | AssignmentObstacle::Metadata(error)) = obstacle;
         let error = error.unwrap_or(brokers.context.last_error_or_timeout());
