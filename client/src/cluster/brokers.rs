@@ -256,7 +256,7 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Updates the sockets after [`Nodes::insert_or_update`] has returned `result` for a broker, or reports the error.
+    /// Updates the sockets after [`KnownBrokers::insert_or_update`] has returned `result` for a broker, or reports the error.
     ///
     /// If the broker has moved, the connections to its old address are retired. If the broker has no connection, and a
     /// bootstrap connection leads to the same address, that connection becomes the broker's.

@@ -45,7 +45,7 @@ impl CoordinatorFinder {
             let sent_request = send_find_coordinator(brokers, group);
             self.request.start_attempt(sent_request);
         }
-        self.find_node
+        self.node_id
     }
 
     /// Whether the coordinator has had a failed connection since it was found, or has left the metadata.
@@ -53,7 +53,7 @@ impl CoordinatorFinder {
         brokers.reconnect_backoff_until(id).is_none_or(|until| until > self.backoff_end_when_found)
     }
 
-    /// Whether a request is in flight. Its response blocks the socket until [`node_id`](Self::node_id) reads it.
+    /// Whether a request is in flight. Its response blocks the socket until [`find_node`](Self::find_node) reads it.
     pub fn has_request_in_flight(&self) -> bool {
         self.request.sent_request().is_some()
     }

@@ -14,7 +14,7 @@ use hash_index::HashIndex;
 /// A table with at most this many rows is scanned, because that costs less than hashing the key.
 const MAX_SCANNED_ROWS: usize = 4;
 
-/// The storage for a [`Lookup`]. It is empty until [`reserve`](Self::reserve) allocates a hash index.
+/// The storage for a [`RowLookup`]. It is empty until [`reserve`](Self::reserve) allocates a hash index.
 pub(super) struct RowLookupStorage {
     index: HostOnly<HashIndex>,
 }

@@ -31,7 +31,7 @@ struct KnownBroker {
     connect_state: BrokerConnectState,
     id: i32,
     port: u16,
-    /// Whether the broker has been stored since the last call of [`Nodes::remove_unlisted`].
+    /// Whether the broker has been stored since the last call of [`KnownBrokers::remove_unlisted`].
     is_in_latest_metadata: bool,
     host: String<MAX_HOST_LEN, u8>,
 }
@@ -64,7 +64,7 @@ pub(super) struct AdvertisedBroker<'a> {
     pub port: i32,
 }
 
-/// What [`Nodes::insert_or_update`] has done with a broker.
+/// What [`KnownBrokers::insert_or_update`] has done with a broker.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum BrokerStoreOutcome {
     /// The broker's ID or port is invalid, or the table is full and the broker is not needed.
@@ -74,7 +74,7 @@ pub(super) enum BrokerStoreOutcome {
     AddressChanged,
 }
 
-/// The storage for [`Nodes`]. It holds `N` brokers, or more after [`reserve`](Self::reserve).
+/// The storage for [`KnownBrokers`]. It holds `N` brokers, or more after [`reserve`](Self::reserve).
 pub(super) struct KnownBrokersStorage<const N: usize> {
     nodes: ListStorage<KnownBroker, N>,
     by_id: RowLookupStorage,

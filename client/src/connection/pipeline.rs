@@ -242,7 +242,7 @@ impl<'m> RequestPipeline<'m> {
     }
 
     /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
-    /// in each [`Splice::encoded_len_before`].
+    /// in each [`RecordsSplice::encoded_len_before`].
     pub fn send_spliced<R: Request>(
         &mut self,
         request: &R,

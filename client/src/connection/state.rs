@@ -265,7 +265,7 @@ impl<'m> Connection<'m> {
     }
 
     /// Sends a request without copying its records. `splices` gives the positions of the records in memory. This method fills
-    /// in each [`Splice::encoded_len_before`].
+    /// in each [`RecordsSplice::encoded_len_before`].
     pub(crate) fn send_spliced(
         &mut self,
         request: &impl Request,

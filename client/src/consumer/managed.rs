@@ -98,7 +98,7 @@ impl<'m> Consumer<'m> {
             };
             let Some(position) = position else { continue };
             if scope == CommitScope::All || !self.offsets.is_committed(slot, position) {
-                self.offsets.commit(slot, position);
+                self.offsets.set_pending_commit(slot, position);
             }
         }
     }

@@ -289,7 +289,7 @@ impl Consumer<'_> {
             let is_repeated = !partition.is_paused() && self.positions.should_commit_unchanged_offsets();
             match *partition.state() {
                 PositionState::Valid(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
-                    self.offsets.commit(slot, position);
+                    self.offsets.set_pending_commit(slot, position);
                 }
                 PositionState::TopicRecreated(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
                 _ => {}
@@ -320,7 +320,7 @@ impl Consumer<'_> {
         self.offsets.start_commit();
         self.offsets.set_awaiting_start_offset(slot, false);
         if self.positions.should_commit_unchanged_offsets() || !self.offsets.is_committed(slot, position) {
-            self.offsets.commit(slot, position);
+            self.offsets.set_pending_commit(slot, position);
         }
         Ok(())
     }

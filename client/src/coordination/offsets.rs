@@ -22,7 +22,7 @@ pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, E
 pub(crate) struct GroupOffsetManager<'m> {
     partitions: Table<'m, PartitionSlot, PartitionCommitState>,
     /// The result so far of the commit that the application has started.
-    commit: Option<Result<(), Error>>,
+    commit_result: Option<Result<(), Error>>,
     /// Whether the pending commits may include the position after an offset reset. Such a position is sent even if no commit has
     /// been started, and has no result of its own.
     may_have_reset_commit: bool,
@@ -98,7 +98,7 @@ impl<'m> GroupOffsetManager<'m> {
     pub fn new(partitions: Table<'m, PartitionSlot, PartitionCommitState>) -> Self {
         GroupOffsetManager {
             partitions,
-            commit: None,
+            commit_result: None,
             may_have_reset_commit: false,
             latest_request_api: ApiKey::OFFSET_FETCH,
             request: RetryingRequest::NEW,
@@ -137,17 +137,17 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// Starts a commit, to which the partitions are then added. The partitions of an unfinished commit stay in it.
     pub fn start_commit(&mut self) {
-        self.commit = Some(Ok(()));
+        self.commit_result = Some(Ok(()));
     }
 
-    pub fn commit(&mut self, slot: PartitionSlot, position: FetchPosition) {
+    pub fn set_pending_commit(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.partitions[slot].pending_commit = Some(position);
     }
 
     /// Commits the position after a reset, independently of the application's commits.
     pub fn commit_reset_position(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.may_have_reset_commit = true;
-        self.commit(slot, position);
+        self.set_pending_commit(slot, position);
     }
 
     /// Whether a commit of the partition has yet to end.
@@ -165,7 +165,7 @@ impl<'m> GroupOffsetManager<'m> {
     pub fn on_start_offset_lookup(&mut self, slot: PartitionSlot, start: Result<FetchPosition, Error>) -> bool {
         let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start_offset);
         match start {
-            Ok(position) if was_awaited => self.commit(slot, position),
+            Ok(position) if was_awaited => self.set_pending_commit(slot, position),
             Err(error) if was_awaited => self.fail_commit(error),
             _ => {}
         }
@@ -175,13 +175,13 @@ impl<'m> GroupOffsetManager<'m> {
     /// Fails the application's commit, if there is one.
     pub fn fail_commit(&mut self, error: Error) {
         if self.has_started_commit() {
-            self.commit = Some(Err(error));
+            self.commit_result = Some(Err(error));
         }
     }
 
     /// Whether a commit has been started, and its result not taken.
     pub fn has_started_commit(&self) -> bool {
-        self.commit.is_some()
+        self.commit_result.is_some()
     }
 
     /// Whether the commit waits for the start of any partition to be looked up.
@@ -197,7 +197,7 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// Removes and returns the result of the commit, once there is one.
     pub fn take_commit_result(&mut self) -> Option<Result<(), Error>> {
-        if self.has_pending_commits() || self.is_awaiting_start_offsets() { None } else { self.commit.take() }
+        if self.has_pending_commits() || self.is_awaiting_start_offsets() { None } else { self.commit_result.take() }
     }
 
     /// Whether [`send`](Self::send) may have anything to do besides lookups.
@@ -391,7 +391,7 @@ mod tests {
         let mut rows = [PartitionCommitState::NEW];
         let mut offsets = GroupOffsetManager::new(Table::new(&mut rows).unwrap());
         offsets.start_commit();
-        offsets.commit(SLOT, FetchPosition::at(5));
+        offsets.set_pending_commit(SLOT, FetchPosition::at(5));
         test(&mut offsets);
     }
 

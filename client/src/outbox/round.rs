@@ -112,7 +112,7 @@ impl RoundTopicLayout {
 /// One partition of one of the round's topics.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct PartitionLane {
-    /// The topic's index in [`Round::topics`].
+    /// The topic's index in [`ForwardingRound::topics`].
     pub topic: u8,
     pub partition: i32,
 }

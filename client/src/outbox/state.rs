@@ -1,4 +1,4 @@
-//! The outbox's public facade. It joins the `LogWriter`, the `Forwarder` and the application's handler.
+//! The outbox's public facade. It joins the `LogWriter`, the `OutboxForwarder` and the application's handler.
 //!
 //! Each call that needs the storage runs a `StorageTask`, which `tasks` carries out.
 

@@ -10,7 +10,7 @@ use hashbrown::HashMap;
 /// The position of a row. A narrow type keeps the index's resident memory small.
 type RowNumber = u16;
 
-/// The index of a [`Lookup`](super::Lookup).
+/// The index of a [`RowLookup`](super::Lookup).
 pub(super) struct HashIndex {
     buckets: HashMap<u32, HashBucket>,
     /// One entry for each row of the table. A row without a key has `None`.
