@@ -2,14 +2,14 @@
 //!
 //! A collection lives in the arrays of a `Memory`, and after `Memory::on_heap` also on the heap. Only this module knows which.
 
+mod fixed_capacity_vec;
 mod list;
 mod ready_set;
-mod reserved;
 mod table;
 
+pub(crate) use fixed_capacity_vec::FixedCapacityVec;
 pub(crate) use list::{List, ListStorage};
 pub(crate) use ready_set::{PartitionQueue, PartitionQueueLink, ReadyPartitionSet};
-pub(crate) use reserved::FixedCapacityVec;
 pub(crate) use table::{InvalidSlotFlag, Table, TableStorage};
 
 use core::fmt;

@@ -42,7 +42,7 @@ impl FixedCapacityVec<u8> {
 pub(crate) struct FixedCapacityVec<T>([T; 0]);
 
 #[cfg(not(feature = "alloc"))]
-impl<T> Reserved<T> {
+impl<T> FixedCapacityVec<T> {
     pub fn capacity(&self) -> usize {
         0
     }
@@ -55,7 +55,7 @@ impl<T> Reserved<T> {
 }
 
 #[cfg(not(feature = "alloc"))]
-impl Reserved<u8> {
+impl FixedCapacityVec<u8> {
     pub fn zeroed(_: usize) -> Option<Self> {
         None
     }
