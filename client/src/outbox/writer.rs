@@ -77,7 +77,9 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     /// Reserves room for a summary in each sector. The next call reads the storage again, so that the handler gets its notes.
     pub fn enable_notes(&mut self) {
         self.max_entry_len = self.max_entry_len.saturating_sub(self.max_summary_len());
-        self.state = StorageState::Busy;
+        if self.state != StorageState::Formatting {
+            self.state = StorageState::Busy;
+        }
     }
 
     fn max_summary_len(&self) -> u32 {
@@ -244,4 +246,21 @@ impl<'m, S: Storage> LogWriter<'m, S> {
 
 fn entry_len(body_len: usize) -> u32 {
     u32::try_from(body_len).unwrap_or(u32::MAX).saturating_add(FRAME_LEN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Medium;
+    use super::super::test_storage::TestStorage;
+    use super::*;
+
+    #[test]
+    fn a_handler_with_notes_does_not_cancel_an_unfinished_format() {
+        let mut storage = TestStorage::new(Medium::Flash);
+        let mut buffer = [0; 516];
+        let (mut writer, _) = LogWriter::new(&mut storage, &mut buffer).unwrap();
+        writer.state = StorageState::Formatting;
+        writer.enable_notes();
+        assert!(writer.state == StorageState::Formatting);
+    }
 }
