@@ -100,5 +100,8 @@ async fn health(check: Check, upstream: Option<Upstream>, spools: Arc<Spools>) -
     }
     upstream.health().await?;
     // A topic's leader may be unreachable although another broker answers.
-    spools.outage().filter(|_| check == Check::Upstream).map_or(Ok(()), |outage| Err(Unhealthy::Forwarding(outage)))
+    spools
+        .forwarding_outage()
+        .filter(|_| check == Check::Upstream)
+        .map_or(Ok(()), |outage| Err(Unhealthy::Forwarding(outage)))
 }

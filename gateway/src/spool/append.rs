@@ -1,7 +1,7 @@
 //! Validates a client's batch as the cluster would, and appends it to the outbox.
 
 use super::codec::CodecSelector;
-use super::notes::{PLAIN_NOTE, TopicNotes, batch_note, codec_note};
+use super::notes::{TopicNotes, UNSEQUENCED_NOTE, batch_note, codec_note};
 use super::pending_retries::PendingRetries;
 use super::queue::AppendRequest;
 use super::refusal::{AppendResult, Refusal};
@@ -28,10 +28,10 @@ pub type TopicOutbox<'m> = adapters::Outbox<'m, FileStorage, Network, TopicNotes
 pub const MAX_RECORD_LEN: usize = 1120 << 10;
 
 /// The most bytes that a batch may decompress to.
-const MAX_PLAIN_LEN: usize = 8 << 20;
+const MAX_DECOMPRESSED_LEN: usize = 8 << 20;
 
 /// The memory for decompressing is released after a batch that has used more than this.
-const MAX_RETAINED_PLAIN_LEN: usize = 256 << 10;
+const MAX_RETAINED_BUFFER_LEN: usize = 256 << 10;
 
 /// An upper bound for the bytes that the outbox adds to each record, not counting the topic name.
 const RECORD_OVERHEAD: usize = 40;
@@ -44,19 +44,20 @@ const WRONG_OFFSET: Refusal = Refusal::new(ErrorCode::INVALID_RECORD, "The offse
 const NO_KEY: Refusal = Refusal::new(ErrorCode::INVALID_RECORD, "A compacted topic needs a key in each record.");
 const NEGATIVE_TIMESTAMP: Refusal = Refusal::new(ErrorCode::INVALID_TIMESTAMP, "A timestamp is below -1.");
 const LARGE_RECORD: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "A record is too large.");
-const LARGE_PLAIN: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch decompresses to more than 8 MiB.");
+const DECOMPRESSED_TOO_LARGE: Refusal =
+    Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch decompresses to more than 8 MiB.");
 const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's spool.");
 
 /// Validates and appends the batches of one topic. Its state survives when the outbox is reopened.
 pub struct BatchAppender {
     topic: String,
     /// Whether the listener has the setting `compress`, which overrides the producers' codec.
-    pub compresses: bool,
+    pub has_compress_setting: bool,
     codec_selector: CodecSelector,
     pending_retries: PendingRetries,
     /// The buffer for decompressed records. It comes from `mmap`, because `malloc` would retain megabytes per thread after a
     /// free.
-    plain: Option<MmapMut>,
+    decompression_buffer: Option<MmapMut>,
 }
 
 /// Why a batch is not in the outbox.
@@ -86,10 +87,10 @@ impl BatchAppender {
     pub fn new(topic: String) -> Self {
         BatchAppender {
             topic,
-            compresses: false,
+            has_compress_setting: false,
             codec_selector: CodecSelector::default(),
             pending_retries: PendingRetries::default(),
-            plain: None,
+            decompression_buffer: None,
         }
     }
 
@@ -102,12 +103,12 @@ impl BatchAppender {
         request: &AppendRequest,
     ) -> Result<(), AppendError> {
         let result = self.validate_and_append(outbox, facts, request).await;
-        // Forget a permanently refused batch now. `on_result` runs only after the sync, and the producer's next batch may be
+        // Forget a permanently refused batch now. `finalize_batch_result` runs only after the sync, and the producer's next batch may be
         // checked before that.
         if let (Some(batch_sequence), Err(AppendError::Refused(refusal))) = (&request.sequence, &result)
             && !refusal.is_retriable()
         {
-            self.pending_retries.forget(batch_sequence);
+            self.pending_retries.forget_first_batch(batch_sequence);
         }
         result
     }
@@ -128,15 +129,15 @@ impl BatchAppender {
         if !(0..facts.partitions).contains(&request.partition) {
             return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The topic has no such partition.").into());
         }
-        let mut plain = self.plain.take();
+        let mut plain = self.decompression_buffer.take();
         let (records, plain_len) = decompress(&batch, &mut plain)?;
         let old_codec = outbox.machine().handler().codec;
         let has_backlog = outbox.status().records > 0;
-        let codec = self.codec_selector.next(old_codec, batch.codec(), has_backlog);
+        let codec = self.codec_selector.codec_after_batch(old_codec, batch.codec(), has_backlog);
         let largest_len = self.validate_records(&batch, records.clone(), facts, codec)?;
         let stored = if let SequenceCheck::Resume(stored) = sequence_check? { stored } else { 0 };
         let count = usize::try_from(batch.records_count().unwrap_or(0)).unwrap_or(0);
-        check_room(outbox, plain_len + count * (RECORD_OVERHEAD + self.topic.len()), largest_len)?;
+        check_batch_fits(outbox, plain_len + count * (RECORD_OVERHEAD + self.topic.len()), largest_len)?;
 
         if codec != old_codec {
             outbox.machine_mut().note(&codec_note(codec)).await?;
@@ -148,7 +149,7 @@ impl BatchAppender {
             let missing = i32::try_from(count - stored).unwrap_or(i32::MAX);
             outbox.machine_mut().note(&batch_note(batch_sequence, missing)).await?;
         } else if outbox.machine().handler().producers.has_open_batch() {
-            outbox.machine_mut().note(PLAIN_NOTE).await?;
+            outbox.machine_mut().note(UNSEQUENCED_NOTE).await?;
         }
         let mut headers = Vec::new();
         for record in records.skip(stored).flatten() {
@@ -158,8 +159,8 @@ impl BatchAppender {
             outbox.try_send(&copy.timestamp(record.timestamp).headers(&headers)).await?;
         }
         drop(headers);
-        if plain_len <= MAX_RETAINED_PLAIN_LEN || batch.codec() == Codec::None {
-            self.plain = plain;
+        if plain_len <= MAX_RETAINED_BUFFER_LEN || batch.codec() == Codec::None {
+            self.decompression_buffer = plain;
         }
         Ok(())
     }
@@ -174,13 +175,13 @@ impl BatchAppender {
         if !producers.has_producer(&batch) {
             self.pending_retries.check_unknown_producer(&batch)?;
         }
-        producers.check(&batch)
+        producers.check_sequence(&batch)
     }
 
     /// Records the final result for a batch, and returns the result that its client gets.
-    pub fn on_result(&mut self, batch: Option<BatchSequence>, result: AppendResult) -> AppendResult {
+    pub fn finalize_batch_result(&mut self, batch: Option<BatchSequence>, result: AppendResult) -> AppendResult {
         let Some(batch) = batch else { return result };
-        self.pending_retries.on_result(&batch, result, Instant::now())
+        self.pending_retries.finalize_batch_result(&batch, result, Instant::now())
     }
 
     /// Applies the rules of Kafka's `LogValidator`. Returns the size of the largest record.
@@ -196,7 +197,7 @@ impl BatchAppender {
         // The gateway rebatches the records, so the topic's size limit applies to each record rather than to the client's batch.
         let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
         let keeps_codec = topic_codec != Codec::None && topic_codec == batch.codec();
-        let may_shrink = (self.compresses || keeps_codec) && batch.size() <= limit;
+        let may_shrink = (self.has_compress_setting || keeps_codec) && batch.size() <= limit;
         let max_len = if may_shrink { MAX_RECORD_LEN } else { limit.saturating_sub(HEADER_LEN).min(MAX_RECORD_LEN) };
         let mut largest = 0;
         for (record, index) in records.zip(0..) {
@@ -224,7 +225,7 @@ impl BatchAppender {
 /// Checks that a whole batch fits into the outbox. `len` is an upper bound for all of its entries.
 ///
 /// If only a part of the batch were appended, the retry of a non-idempotent producer would duplicate that part.
-fn check_room(outbox: &mut TopicOutbox<'_>, len: usize, largest_record_len: usize) -> Result<(), AppendError> {
+fn check_batch_fits(outbox: &mut TopicOutbox<'_>, len: usize, largest_record_len: usize) -> Result<(), AppendError> {
     let len = len as u64;
     let summary_len = outbox.machine().handler().producers.encoded_len();
     let waste_per_sector = (largest_record_len + summary_len + SECTOR_OVERHEAD) as u64;
@@ -291,10 +292,10 @@ fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Re
         _ => {
             let memory = match plain.take() {
                 Some(memory) => memory,
-                None => MmapMut::map_anon(MAX_PLAIN_LEN).map_err(|_| Refusal::MEMORY)?,
+                None => MmapMut::map_anon(MAX_DECOMPRESSED_LEN).map_err(|_| Refusal::OUT_OF_MEMORY)?,
             };
             batch.decompress(plain.insert(memory)).map_err(|error| match error.kind {
-                DecompressErrorKind::TooLarge { .. } => LARGE_PLAIN,
+                DecompressErrorKind::TooLarge { .. } => DECOMPRESSED_TOO_LARGE,
                 _ => unreadable(&error),
             })?
         }

@@ -13,7 +13,7 @@ const PAUSE_DIVISOR: u32 = 4;
 
 /// The minimum length of a trial, which is the time that the outbox runs between two pauses. It exceeds the outbox's own backoff,
 /// so each trial includes a retry. A slow link gets longer trials.
-const MIN_TRIAL: Duration = Duration::from_millis(1500);
+const MIN_TRIAL_DURATION: Duration = Duration::from_millis(1500);
 
 /// How long a leader may be unreachable before that counts as a fault. An election takes less.
 const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(60);
@@ -99,7 +99,7 @@ impl ForwardingBackoff {
             Some(RetryPolicy::BackOff) => Some(Duration::ZERO),
             None => None,
         };
-        let trial = BackoffPhase::Trying(now + MIN_TRIAL + latency * 2);
+        let trial = BackoffPhase::Trying(now + MIN_TRIAL_DURATION + latency * 2);
         match (self.phase, grace_period) {
             (BackoffPhase::Paused(until), Some(_)) if now < until => return BackoffDecision::Pause,
             (BackoffPhase::Paused(_), _) => {

@@ -22,7 +22,7 @@ use tokio::io::{AsyncWriteExt, DuplexStream, WriteHalf, duplex, split};
 use tokio::sync::mpsc;
 use tracing::{Instrument, warn};
 
-const NODE: i32 = 1;
+const NODE_ID: i32 = 1;
 
 /// The cluster ID never changes, because some clients stop when it does.
 const CLUSTER_ID: &str = "kafka-view-gateway-spool";
@@ -35,7 +35,7 @@ const CONTROLLERS: i8 = 2;
 const PIPE_LEN: usize = 32 << 10;
 
 /// The most requests that may wait for their sync. Kafka's clients send at most 5 at once.
-const PIPELINE_LEN: usize = 16;
+const MAX_PENDING_RESPONSES: usize = 16;
 
 /// A response above this size reserves its memory in the pool until it has been sent.
 const SMALL_RESPONSE_LEN: usize = 8 << 10;
@@ -70,7 +70,7 @@ impl LocalBroker {
 
     async fn serve(self, stream: DuplexStream) {
         let (from, to) = split(stream);
-        let (responses, queue) = mpsc::channel(PIPELINE_LEN);
+        let (responses, queue) = mpsc::channel(MAX_PENDING_RESPONSES);
         let mut memory = vec![0; WINDOW_LEN];
         let requests = RequestReader::new(from, &mut memory, self.limits, self.pool.clone());
         // Requests that have been read get their responses, even if a later one is invalid.
@@ -97,22 +97,24 @@ impl LocalBroker {
         mut requests: RequestReader<'_>,
         responses: mpsc::Sender<(PendingResponse, Option<Share>)>,
     ) -> Result<(), Failure> {
-        while let Some(request) = requests.next().await? {
-            let topics = self.spools.topics(self.listener);
+        while let Some(request) = requests.read_next_header().await? {
+            let topics = self.spools.listener_topics(self.listener);
             let version = request.api_version;
             let response = match request.api_key {
                 ApiKey::PRODUCE if (3..=MAX_VERSION_WITH_NAMES).contains(&version) => {
-                    PendingResponse::Produce(produce::submit(&mut requests, request, &topics).await?)
+                    PendingResponse::Produce(produce::queue_request_batches(&mut requests, request, &topics).await?)
                 }
-                ApiKey::API_VERSIONS => requests.body().await.and_then(|_| api_versions(request))?,
-                ApiKey::INIT_PRODUCER_ID => init_producer_id(request, &requests.body().await?.bytes)?,
-                ApiKey::DESCRIBE_CLUSTER => self.describe_cluster(request, &requests.body().await?.bytes)?,
-                ApiKey::METADATA => self.metadata(request, &requests.body().await?.bytes, &topics).await?,
+                ApiKey::API_VERSIONS => requests.read_body().await.and_then(|_| answer_api_versions(request))?,
+                ApiKey::INIT_PRODUCER_ID => answer_init_producer_id(request, &requests.read_body().await?.bytes)?,
+                ApiKey::DESCRIBE_CLUSTER => {
+                    self.answer_describe_cluster(request, &requests.read_body().await?.bytes)?
+                }
+                ApiKey::METADATA => self.answer_metadata(request, &requests.read_body().await?.bytes, &topics).await?,
                 _ => return Err(Violation::Version(request).into()),
             };
             let len = match &response {
                 PendingResponse::Frame(frame) => frame.len(),
-                PendingResponse::Produce(pending) => pending.len,
+                PendingResponse::Produce(pending) => pending.estimated_memory_len,
             };
             let share =
                 if len > SMALL_RESPONSE_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
@@ -123,7 +125,7 @@ impl LocalBroker {
         Ok(())
     }
 
-    async fn metadata(
+    async fn answer_metadata(
         &self,
         request: RequestPreamble,
         body: &[u8],
@@ -142,15 +144,15 @@ impl LocalBroker {
         let mut partition_counts = Vec::new();
         for name in &names {
             partition_counts.push(match name.map(|name| produce::find_topic(topics, name)) {
-                Some(Ok(topic)) => topic.partitions().await.ok_or(ErrorCode::LEADER_NOT_AVAILABLE),
+                Some(Ok(topic)) => topic.wait_for_partition_count().await.ok_or(ErrorCode::LEADER_NOT_AVAILABLE),
                 Some(Err(refusal)) => Err(refusal.code),
                 None => Err(ErrorCode::UNKNOWN_TOPIC_ID),
             });
         }
-        let nodes = &[NODE][..];
+        let nodes = &[NODE_ID][..];
         let partition = |partition_index| MetadataResponsePartition {
             partition_index,
-            leader_id: NODE,
+            leader_id: NODE_ID,
             replica_nodes: nodes.into(),
             isr_nodes: nodes.into(),
             ..Default::default()
@@ -167,11 +169,11 @@ impl LocalBroker {
             .collect();
         let host = self.advertised.host.as_str().into();
         let port = self.advertised.port.into();
-        let brokers = [MetadataResponseBroker { node_id: NODE, host, port, ..Default::default() }];
+        let brokers = [MetadataResponseBroker { node_id: NODE_ID, host, port, ..Default::default() }];
         let response = MetadataResponse {
             brokers: (&brokers).into(),
             cluster_id: Some(CLUSTER_ID.into()),
-            controller_id: NODE,
+            controller_id: NODE_ID,
             topics: topics.as_slice().into(),
             ..Default::default()
         };
@@ -179,7 +181,7 @@ impl LocalBroker {
     }
 
     /// Answers DescribeCluster, because Kafka Connect does not start without the cluster's ID.
-    fn describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
+    fn answer_describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
         let (view, _) = DescribeClusterRequestView::decode_prefix(body, request.api_version)?;
         if view.endpoint_type != BROKERS {
             let error_code = match view.endpoint_type {
@@ -194,11 +196,11 @@ impl LocalBroker {
         }
         let host = self.advertised.host.as_str().into();
         let port = self.advertised.port.into();
-        let brokers = [DescribeClusterBroker { broker_id: NODE, host, port, ..Default::default() }];
+        let brokers = [DescribeClusterBroker { broker_id: NODE_ID, host, port, ..Default::default() }];
         let response = DescribeClusterResponse {
             brokers: (&brokers).into(),
             cluster_id: CLUSTER_ID.into(),
-            controller_id: NODE,
+            controller_id: NODE_ID,
             ..Default::default()
         };
         encode_response(request, &response)
@@ -223,7 +225,7 @@ async fn write_responses(
 
 /// Answers ApiVersions. The response also lists the APIs that the listener refuses, for two reasons. librdkafka infers from the
 /// list which record formats and codecs a broker supports. Other clients send the request, and can then show why it was refused.
-fn api_versions(request: RequestPreamble) -> Result<PendingResponse, Failure> {
+fn answer_api_versions(request: RequestPreamble) -> Result<PendingResponse, Failure> {
     let offer = |&api_key: &ApiKey| {
         let (min_version, max_version) = match (api_key, api_key.versions()?.into_inner()) {
             // If these were listed, clients would send them without being asked to.
@@ -239,7 +241,7 @@ fn api_versions(request: RequestPreamble) -> Result<PendingResponse, Failure> {
     encode_response(request, &ApiVersionsResponse { api_keys: api_keys.as_slice().into(), ..Default::default() })
 }
 
-fn init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
+fn answer_init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
     if InitProducerIdRequestView::decode_prefix(body, request.api_version)?.0.transactional_id.is_some() {
         warn!("the spool refuses a transactional producer");
         let error_code = produce::NO_TRANSACTIONS.code;

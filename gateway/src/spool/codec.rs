@@ -19,7 +19,7 @@ pub struct CodecSelector {
 impl CodecSelector {
     /// Returns the codec that the topic should use after accepting a batch. `chosen` is the topic's current codec, and `sent` is
     /// the batch's codec.
-    pub fn next(&self, chosen: Codec, sent: Codec, has_backlog: bool) -> Codec {
+    pub fn codec_after_batch(&self, chosen: Codec, sent: Codec, has_backlog: bool) -> Codec {
         let is_in_use = chosen != Codec::None && self.used_at.is_some_and(|at| at.elapsed() < CODEC_RETENTION);
         // A record in the backlog may meet the topic's size limit only when compressed with the codec that it was accepted with.
         let is_needed = chosen != Codec::None && has_backlog;
@@ -32,7 +32,7 @@ impl CodecSelector {
     }
 }
 
-pub fn compression(codec: Codec) -> Option<Compression> {
+pub fn to_producer_compression(codec: Codec) -> Option<Compression> {
     match codec {
         Codec::Gzip => Some(Compression::GZIP),
         Codec::Snappy => Some(Compression::SNAPPY),
@@ -51,13 +51,16 @@ mod tests {
     async fn a_codec_stays_until_it_has_been_unused_for_an_hour() {
         let mut selector = CodecSelector::default();
         selector.on_codec_used();
-        assert_eq!(selector.next(Codec::None, Codec::Gzip, true), Codec::Gzip);
+        assert_eq!(selector.codec_after_batch(Codec::None, Codec::Gzip, true), Codec::Gzip);
         advance(CODEC_RETENTION - Duration::from_secs(1)).await;
-        assert_eq!([Codec::None, Codec::Lz4].map(|sent| selector.next(Codec::Gzip, sent, false)), [Codec::Gzip; 2]);
+        assert_eq!(
+            [Codec::None, Codec::Lz4].map(|sent| selector.codec_after_batch(Codec::Gzip, sent, false)),
+            [Codec::Gzip; 2]
+        );
         advance(Duration::from_secs(1)).await;
         for sent in [Codec::None, Codec::Lz4] {
-            assert_eq!(selector.next(Codec::Gzip, sent, true), Codec::Gzip);
-            assert_eq!(selector.next(Codec::Gzip, sent, false), sent);
+            assert_eq!(selector.codec_after_batch(Codec::Gzip, sent, true), Codec::Gzip);
+            assert_eq!(selector.codec_after_batch(Codec::Gzip, sent, false), sent);
         }
     }
 }

@@ -46,7 +46,7 @@ impl TopicFolder {
     }
 
     /// The spool's `dir`.
-    pub fn dir(&self) -> &Path {
+    pub fn spool_dir(&self) -> &Path {
         self.0.parent().unwrap_or(&self.0)
     }
 
@@ -89,7 +89,7 @@ impl TopicFolder {
 
     /// Whether the backlog belongs to a topic other than `topic`, as in a backup folder named `readings.bak`. Forwarding such a
     /// backlog would duplicate its records.
-    pub fn is_copy_of_another(&self, topic: &str) -> bool {
+    pub fn holds_other_topics_records(&self, topic: &str) -> bool {
         let Ok(storage) = FileStorage::open(self.outbox_path(), SpoolTopic::MIN_SIZE) else { return false };
         let mut buffer = vec![0; FileStorage::SECTOR_LEN as usize];
         let Ok(mut contents) = block_on(Contents::open(storage, &mut buffer)) else { return false };
@@ -98,7 +98,7 @@ impl TopicFolder {
 
     /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
     /// space.
-    fn leftover_len(&self) -> u64 {
+    fn crash_leftover_len(&self) -> u64 {
         [self.outbox_path(), self.legacy_leftover_path()]
             .iter()
             .flat_map(fs::metadata)
@@ -112,8 +112,8 @@ impl TopicFolder {
     }
 
     /// Opens the outbox. If there is none, it creates one of `size` bytes.
-    pub fn open(&self, size: u64) -> io::Result<FileStorage> {
-        create_durably(&self.0)
+    pub fn open_or_create_outbox(&self, size: u64) -> io::Result<FileStorage> {
+        create_dir_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
         remove_if_present(&self.legacy_leftover_path())?;
         FileStorage::open(self.outbox_path(), size)
@@ -127,7 +127,7 @@ impl TopicFolder {
             let message = format!("the copy needs {}, and {} are free", ByteSize(size), ByteSize(free));
             return Err(io::Error::new(ErrorKind::StorageFull, message));
         }
-        create_like(&self.resized_path(), &self.outbox_path().metadata()?)?;
+        create_with_same_permissions(&self.resized_path(), &self.outbox_path().metadata()?)?;
         FileStorage::open(self.resized_path(), size)
     }
 
@@ -140,11 +140,11 @@ impl TopicFolder {
     /// Renames the resized copy over the outbox.
     pub fn replace_outbox_with_resized(&self) -> io::Result<()> {
         fs::rename(self.resized_path(), self.resolved_outbox_path())?;
-        self.sync()
+        self.sync_outbox_dir()
     }
 
     /// Syncs the directory that contains the outbox's file, so that the file's creation or renaming survives a power cut.
-    pub fn sync(&self) -> io::Result<()> {
+    pub fn sync_outbox_dir(&self) -> io::Result<()> {
         File::open(self.resolved_outbox_path().parent().unwrap_or(&self.0))?.sync_all()
     }
 }
@@ -157,7 +157,7 @@ fn remove_if_present(path: &Path) -> io::Result<()> {
 }
 
 /// Creates an empty file with the mode of another, and with its owner and group as far as the process may set them.
-fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
+fn create_with_same_permissions(path: &Path, other: &fs::Metadata) -> io::Result<()> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let own = file.metadata()?;
     if (own.uid(), own.gid()) != (other.uid(), other.gid()) {
@@ -176,10 +176,10 @@ fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
 }
 
 /// Creates a folder and its parents, and syncs them. A power cut must not lose a folder with confirmed records.
-fn create_durably(path: &Path) -> io::Result<()> {
+fn create_dir_durably(path: &Path) -> io::Result<()> {
     let Some(parent) = path.parent().filter(|_| !path.is_dir()) else { return Ok(()) };
     let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
-    create_durably(parent)?;
+    create_dir_durably(parent)?;
     // The worker of another topic may be creating the same folder.
     DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     File::open(parent)?.sync_all()
@@ -213,7 +213,7 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
             if folder.has_outbox() {
                 continue;
             }
-            let missing_len = size.saturating_sub(folder.leftover_len());
+            let missing_len = size.saturating_sub(folder.crash_leftover_len());
             let is_new = seen.insert(folder);
             if is_new {
                 *needed = needed.saturating_add(missing_len).saturating_add(refused_size);
@@ -263,7 +263,7 @@ mod tests {
         file.set_len(FileStorage::MIN_LEN + 1).unwrap();
         assert!(!folder.has_outbox());
 
-        let _old = folder.open(FileStorage::MIN_LEN).unwrap();
+        let _old = folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
         let new_size = FileStorage::MIN_LEN + FileStorage::SECTOR_LEN;
         folder.create_resized(new_size).unwrap();
         folder.replace_outbox_with_resized().unwrap();

@@ -1,7 +1,7 @@
 //! The state that a topic keeps in its outbox's notes, and their encoding. A note is a log entry that is stored among the
 //! records, but never forwarded. docs/gateway/spool.md specifies the format.
 
-use super::refused::RefusedFile;
+use super::refused::RefusedRecordsFile;
 use super::sequences::{BatchSequence, ProducerStateEntry, ProducerStates};
 use crate::upstream::TopicFacts;
 use kafka_view::compression::Codec;
@@ -12,13 +12,13 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// The kinds of notes. The kind is a note's first byte.
 const BATCH: u8 = 1;
-const PLAIN: u8 = 2;
+const UNSEQUENCED: u8 = 2;
 const FACTS: u8 = 3;
 const SUMMARY: u8 = 4;
 const CODEC: u8 = 128;
 
 /// A note of this kind or a higher one is optional: a release that does not know the kind skips the note.
-const FIRST_OPTIONAL: u8 = 128;
+const FIRST_OPTIONAL_KIND: u8 = 128;
 
 /// The outbox's handler. It applies the notes as they are appended or replayed, and passes refused records to their file.
 pub struct TopicNotes {
@@ -27,9 +27,9 @@ pub struct TopicNotes {
     pub facts: Option<TopicFacts>,
     /// The codec that the topic's producers use.
     pub codec: Codec,
-    pub refused: RefusedFile,
+    pub refused: RefusedRecordsFile,
     /// Whether the log has a note that only a later release can read.
-    pub has_newer_notes: bool,
+    pub has_unreadable_notes: bool,
     summary: Vec<u8>,
 }
 
@@ -77,7 +77,7 @@ pub fn batch_note(batch: &BatchSequence, missing: i32) -> Vec<u8> {
 }
 
 /// The note before records without sequence numbers, if they follow an incomplete batch.
-pub const PLAIN_NOTE: &[u8] = &[PLAIN];
+pub const UNSEQUENCED_NOTE: &[u8] = &[UNSEQUENCED];
 
 pub fn facts_note(facts: TopicFacts) -> Vec<u8> {
     [&[FACTS], StoredFacts::new(Some(facts)).as_bytes()].concat()
@@ -88,13 +88,13 @@ pub fn codec_note(codec: Codec) -> [u8; 2] {
 }
 
 impl TopicNotes {
-    pub fn new(refused: RefusedFile) -> Self {
+    pub fn new(refused: RefusedRecordsFile) -> Self {
         TopicNotes {
             producers: ProducerStates::default(),
             facts: None,
             codec: Codec::None,
             refused,
-            has_newer_notes: false,
+            has_unreadable_notes: false,
             summary: Vec::new(),
         }
     }
@@ -106,7 +106,7 @@ impl TopicNotes {
                 let (batch, missing) = BatchSequence::ref_from_prefix(rest).ok()?;
                 self.producers.on_batch_note(batch, i32::from_le_bytes(*missing.first_chunk()?));
             }
-            (&PLAIN, _) => self.producers.on_plain_note(),
+            (&UNSEQUENCED, _) => self.producers.on_unsequenced_note(),
             (&FACTS, rest) => self.facts = StoredFacts::ref_from_prefix(rest).ok()?.0.to_facts(),
             (&SUMMARY, rest) => {
                 let (facts, rest) = StoredFacts::ref_from_prefix(rest).ok()?;
@@ -117,7 +117,7 @@ impl TopicNotes {
                 self.codec = entries.iter().find_map(ProducerStateEntry::codec).unwrap_or_default();
             }
             (&CODEC, rest) => self.codec = Codec::from_id(*rest.first()?),
-            (FIRST_OPTIONAL.., _) => {}
+            (FIRST_OPTIONAL_KIND.., _) => {}
             _ => return None,
         }
         Some(())
@@ -136,7 +136,7 @@ impl Handler for TopicNotes {
             Logged::Record => self.producers.on_record(),
             Logged::Note(note) => {
                 let is_understood = self.apply_note(note).is_some();
-                self.has_newer_notes |= !is_understood;
+                self.has_unreadable_notes |= !is_understood;
             }
             Logged::Start => {
                 self.producers = ProducerStates::default();

@@ -2,13 +2,13 @@
 //! and must not get an error that makes its producer start a new epoch.
 
 use super::refusal::{AppendResult, Refusal};
-use super::sequences::{BatchSequence, CAPACITY, FENCED, GAP, ProducerPartition};
+use super::sequences::{BatchSequence, FENCED, MAX_PRODUCER_ENTRIES, ProducerPartition, SEQUENCE_GAP};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use zerocopy::little_endian::I32;
 
 /// A client that has not retried a batch for this long has given it up.
-const RETRY_LIMIT: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The refused batches of a topic that their producers are expected to retry. This state is not persisted, because after a
 /// restart each client reconnects, and begins with its first unconfirmed batch.
@@ -27,8 +27,8 @@ pub struct PendingRetries {
 impl PendingRetries {
     /// Remembers the first batch of a producer that the log does not know, and refuses any batch that would overtake it.
     pub fn check_unknown_producer(&mut self, batch: &BatchSequence) -> AppendResult {
-        make_room(&mut self.first_batches, batch.key());
-        let first = self.first_batches.entry(batch.key()).or_insert(*batch);
+        clear_if_full(&mut self.first_batches, batch.producer_partition());
+        let first = self.first_batches.entry(batch.producer_partition()).or_insert(*batch);
         if batch.epoch.get() > first.epoch.get() {
             *first = BatchSequence { base_sequence: I32::ZERO, ..*batch };
         }
@@ -39,16 +39,16 @@ impl PendingRetries {
         }
         match first {
             _ if batch.epoch != first.epoch => Err(FENCED),
-            _ if batch.base_sequence != first.base_sequence => Err(GAP),
+            _ if batch.base_sequence != first.base_sequence => Err(SEQUENCE_GAP),
             _ => Ok(()),
         }
     }
 
     /// Stops waiting for a batch that is refused permanently. As with Kafka, its producer can then start at any sequence number.
-    pub fn forget(&mut self, batch: &BatchSequence) {
+    pub fn forget_first_batch(&mut self, batch: &BatchSequence) {
         let is_same = |first: &BatchSequence| first.epoch == batch.epoch && first.base_sequence == batch.base_sequence;
-        if self.first_batches.get(&batch.key()).is_some_and(is_same) {
-            self.first_batches.remove(&batch.key());
+        if self.first_batches.get(&batch.producer_partition()).is_some_and(is_same) {
+            self.first_batches.remove(&batch.producer_partition());
         }
     }
 
@@ -57,25 +57,25 @@ impl PendingRetries {
     /// After a batch has got a retriable error, the producer's following batches get the same error instead of
     /// OUT_OF_ORDER_SEQUENCE_NUMBER, as they would from Kafka. If librdkafka learned of the gap, it would start a new epoch in
     /// all partitions, and duplicate the records whose responses were lost.
-    pub fn on_result(&mut self, batch: &BatchSequence, result: AppendResult, now: Instant) -> AppendResult {
+    pub fn finalize_batch_result(&mut self, batch: &BatchSequence, result: AppendResult, now: Instant) -> AppendResult {
         match result {
             Ok(()) => {
-                self.first_batches.remove(&batch.key());
-                self.retriable_errors.remove(&batch.key());
+                self.first_batches.remove(&batch.producer_partition());
+                self.retriable_errors.remove(&batch.producer_partition());
                 Ok(())
             }
             Err(refusal) if refusal.is_retriable() => {
                 let _ = self.check_unknown_producer(batch);
-                make_room(&mut self.retriable_errors, batch.key());
-                self.retriable_errors.insert(batch.key(), (refusal.clone(), now));
+                clear_if_full(&mut self.retriable_errors, batch.producer_partition());
+                self.retriable_errors.insert(batch.producer_partition(), (refusal.clone(), now));
                 Err(refusal)
             }
-            Err(refusal) if refusal == GAP => match self.retriable_errors.get(&batch.key()) {
-                Some((error, time)) if now - *time < RETRY_LIMIT => Err(error.clone()),
+            Err(refusal) if refusal == SEQUENCE_GAP => match self.retriable_errors.get(&batch.producer_partition()) {
+                Some((error, time)) if now - *time < RETRY_TIMEOUT => Err(error.clone()),
                 _ => Err(refusal),
             },
             Err(refusal) => {
-                self.retriable_errors.remove(&batch.key());
+                self.retriable_errors.remove(&batch.producer_partition());
                 Err(refusal)
             }
         }
@@ -83,8 +83,8 @@ impl PendingRetries {
 }
 
 /// Makes room for `key` by clearing the whole table, if the table is full and does not contain the key.
-fn make_room<T>(table: &mut HashMap<ProducerPartition, T>, key: ProducerPartition) {
-    if table.len() >= CAPACITY && !table.contains_key(&key) {
+fn clear_if_full<T>(table: &mut HashMap<ProducerPartition, T>, key: ProducerPartition) {
+    if table.len() >= MAX_PRODUCER_ENTRIES && !table.contains_key(&key) {
         table.clear();
     }
 }
@@ -100,17 +100,17 @@ mod tests {
         let results = [(0, 40), (0, 45), (0, 40), (1, 5), (1, 0), (0, 40)];
         let results = results
             .map(|(epoch, sequence)| pending_retries.check_unknown_producer(&batch_sequence(1, epoch, sequence, 5)));
-        assert_eq!(results, [Ok(()), Err(GAP), Ok(()), Err(GAP), Ok(()), Err(FENCED)]);
+        assert_eq!(results, [Ok(()), Err(SEQUENCE_GAP), Ok(()), Err(SEQUENCE_GAP), Ok(()), Err(FENCED)]);
     }
 
     #[test]
     fn only_the_first_batch_itself_ends_the_wait_for_it() {
         let mut pending_retries = PendingRetries::default();
         assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 0, 5)), Ok(()));
-        pending_retries.forget(&batch_sequence(1, 1, 5, 5));
-        pending_retries.forget(&batch_sequence(1, 0, 0, 5));
-        assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 10, 5)), Err(GAP));
-        pending_retries.forget(&batch_sequence(1, 1, 0, 5));
+        pending_retries.forget_first_batch(&batch_sequence(1, 1, 5, 5));
+        pending_retries.forget_first_batch(&batch_sequence(1, 0, 0, 5));
+        assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 10, 5)), Err(SEQUENCE_GAP));
+        pending_retries.forget_first_batch(&batch_sequence(1, 1, 0, 5));
         assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 10, 5)), Ok(()));
     }
 
@@ -120,20 +120,20 @@ mod tests {
         let start = Instant::now();
         let cases = [
             (0, 1, Err(Refusal::FULL), Err(Refusal::FULL)),
-            (29, 1, Err(GAP), Err(Refusal::FULL)),
-            (29, 2, Err(GAP), Err(GAP)),
-            (30, 1, Err(GAP), Err(GAP)),
+            (29, 1, Err(SEQUENCE_GAP), Err(Refusal::FULL)),
+            (29, 2, Err(SEQUENCE_GAP), Err(SEQUENCE_GAP)),
+            (30, 1, Err(SEQUENCE_GAP), Err(SEQUENCE_GAP)),
             (31, 1, Err(Refusal::STORAGE), Err(Refusal::STORAGE)),
-            (32, 1, Err(GAP), Err(Refusal::STORAGE)),
+            (32, 1, Err(SEQUENCE_GAP), Err(Refusal::STORAGE)),
             (33, 1, Ok(()), Ok(())),
-            (34, 1, Err(GAP), Err(GAP)),
-            (35, 1, Err(Refusal::MEMORY), Err(Refusal::MEMORY)),
-            (36, 1, Err(GAP), Err(Refusal::MEMORY)),
+            (34, 1, Err(SEQUENCE_GAP), Err(SEQUENCE_GAP)),
+            (35, 1, Err(Refusal::OUT_OF_MEMORY), Err(Refusal::OUT_OF_MEMORY)),
+            (36, 1, Err(SEQUENCE_GAP), Err(Refusal::OUT_OF_MEMORY)),
         ];
         for (seconds, producer_id, result, expected) in cases {
             let now = start + Duration::from_secs(seconds);
             assert_eq!(
-                pending_retries.on_result(&batch_sequence(producer_id, 0, 0, 1), result, now),
+                pending_retries.finalize_batch_result(&batch_sequence(producer_id, 0, 0, 1), result, now),
                 expected,
                 "at {seconds} s"
             );

@@ -20,7 +20,7 @@ pub const NO_TRANSACTIONS: Refusal =
 
 /// The refusal for a topic that the listener does not have. Clients give up at once on this error code, whereas after
 /// UNKNOWN_TOPIC_OR_PARTITION they would wait for the topic to appear.
-const OTHER_TOPIC: Refusal =
+const TOPIC_NOT_SPOOLED: Refusal =
     Refusal::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "The gateway's spool does not have this topic.");
 
 const BAD_ACKS: Refusal = Refusal::new(ErrorCode::INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1.");
@@ -29,14 +29,14 @@ const BAD_ACKS: Refusal = Refusal::new(ErrorCode::INVALID_REQUIRED_ACKS, "acks m
 const MAX_PENDING_LEN: usize = 2 << 20;
 
 /// The memory that each topic or partition is assumed to need, besides its name.
-const PART_LEN: usize = 128;
+const TOPIC_OR_PARTITION_OVERHEAD: usize = 128;
 
 /// A Produce response that waits for the results of its batches.
 pub struct PendingProduceResponse {
     request: RequestPreamble,
     acks: i16,
     /// An estimate of the memory that this value and the encoded response need.
-    pub len: usize,
+    pub estimated_memory_len: usize,
     topics: Vec<PendingTopic>,
 }
 
@@ -53,7 +53,7 @@ struct PendingPartition {
 }
 
 /// The result for one partition of a Produce request.
-struct PartitionResult {
+struct PartitionAppendOutcome {
     index: i32,
     /// The error code and message, unless the batch is confirmed.
     error: Option<(ErrorCode, String)>,
@@ -64,13 +64,13 @@ pub fn find_topic<'t>(topics: &'t ListenerTopics, name: Str<'_>) -> Result<&'t T
     str::from_utf8(name.as_bytes()).ok().and_then(|name| topics.get(name)).ok_or_else(|| {
         // The topic is a field and not part of the message, so that the log treats these warnings as repeats. Clients can ask for
         // any number of names.
-        warn!(topic = ?shortened(name.as_bytes()), "a client asks for a topic that spool.topics does not have");
-        OTHER_TOPIC
+        warn!(topic = ?truncate_topic_name(name.as_bytes()), "a client asks for a topic that spool.topics does not have");
+        TOPIC_NOT_SPOOLED
     })
 }
 
 /// Shortens a topic name for the log. A valid name is never shortened.
-fn shortened(name: &[u8]) -> Str<'_> {
+fn truncate_topic_name(name: &[u8]) -> Str<'_> {
     name.get(..250).unwrap_or(name).into()
 }
 
@@ -78,25 +78,25 @@ fn shortened(name: &[u8]) -> Str<'_> {
 /// one topic or reason must not hide another.
 fn log_refusal(topic: &[u8], partition: i32, refusal: &Refusal) {
     // `find_topic` has logged this refusal.
-    if *refusal == OTHER_TOPIC {
+    if *refusal == TOPIC_NOT_SPOOLED {
         return;
     }
     let Refusal { code, reason, detail } = refusal;
     let detail = Some(detail).filter(|detail| !detail.is_empty());
-    warn!(partition, detail, "the spool refuses a batch for {} with {code}: {reason}", shortened(topic));
+    warn!(partition, detail, "the spool refuses a batch for {} with {code}: {reason}", truncate_topic_name(topic));
 }
 
 /// Reads the body of a Produce request, and queues each batch for its topic's worker.
-pub async fn submit(
+pub async fn queue_request_batches(
     requests: &mut RequestReader<'_>,
     request: RequestPreamble,
     topics: &ListenerTopics,
 ) -> Result<PendingProduceResponse, Failure> {
     let events = ChunkedEvents::<ProduceRequestView<'static>>::new(requests.body_len, request.api_version)?;
     let mut events = events.allow_trailing_bytes();
-    let mut pending = PendingProduceResponse { request, acks: -1, len: 0, topics: Vec::new() };
+    let mut pending = PendingProduceResponse { request, acks: -1, estimated_memory_len: 0, topics: Vec::new() };
     let mut request_check = Ok(());
-    let mut topic = Err(OTHER_TOPIC);
+    let mut topic = Err(TOPIC_NOT_SPOOLED);
     loop {
         match events.next_part(&mut requests.window) {
             Ok((Next::Event(ProduceRequestEvent::ProduceRequest(part)), _)) if part.is_start() => {
@@ -111,12 +111,12 @@ pub async fn submit(
                 let name = part.name().unwrap_or_default();
                 topic = find_topic(topics, name).and_then(|topic| request_check.clone().map(|()| topic));
                 pending.topics.push(PendingTopic { name: name.as_bytes().into(), partitions: Vec::new() });
-                pending.add_len(name.as_bytes().len() + PART_LEN)?;
+                pending.charge_memory(name.as_bytes().len() + TOPIC_OR_PARTITION_OVERHEAD)?;
             }
             Ok((Next::Event(ProduceRequestEvent::PartitionProduceData(part)), len)) if part.is_start() => {
-                pending.add_len(PART_LEN)?;
+                pending.charge_memory(TOPIC_OR_PARTITION_OVERHEAD)?;
                 if let (Some(index), Some(pending_topic)) = (part.index(), pending.topics.last_mut()) {
-                    let result = submit_batch(requests, &topic, index, len).await?;
+                    let result = queue_partition_batch(requests, &topic, index, len).await?;
                     pending_topic.partitions.push(PendingPartition { index, result });
                 }
             }
@@ -129,7 +129,7 @@ pub async fn submit(
 }
 
 /// Reads a partition's `len` bytes of records, and queues them. Returns the channel on which the result arrives.
-async fn submit_batch(
+async fn queue_partition_batch(
     requests: &mut RequestReader<'_>,
     topic: &Result<&TopicHandle, Refusal>,
     partition: i32,
@@ -157,9 +157,9 @@ async fn submit_batch(
 
 impl PendingProduceResponse {
     /// Accounts for `len` more bytes of memory, and fails if the request needs too many.
-    fn add_len(&mut self, len: usize) -> Result<(), RefusalError> {
-        self.len += len;
-        if self.len > MAX_PENDING_LEN { Err(RefusalError::TooLarge) } else { Ok(()) }
+    fn charge_memory(&mut self, len: usize) -> Result<(), RefusalError> {
+        self.estimated_memory_len += len;
+        if self.estimated_memory_len > MAX_PENDING_LEN { Err(RefusalError::TooLarge) } else { Ok(()) }
     }
 
     /// Waits for the results of all batches, logs the refusals, and returns the response's frame. With acks=0 the frame is empty,
@@ -173,8 +173,10 @@ impl PendingProduceResponse {
                 if let Some(refusal) = &refusal {
                     log_refusal(&name, index, refusal);
                 }
-                results
-                    .push(PartitionResult { index, error: refusal.map(|refusal| (refusal.code, refusal.message())) });
+                results.push(PartitionAppendOutcome {
+                    index,
+                    error: refusal.map(|refusal| (refusal.code, refusal.message())),
+                });
             }
             topics.push((name, results));
         }
@@ -200,7 +202,7 @@ impl PendingProduceResponse {
     }
 }
 
-fn partition_response(result: &PartitionResult, version: i16) -> PartitionProduceResponse<'_> {
+fn partition_response(result: &PartitionAppendOutcome, version: i16) -> PartitionProduceResponse<'_> {
     let error = result.error.as_ref();
     let error_code = match error.map_or(ErrorCode::NONE, |(code, _)| *code) {
         // Clients that use Produce version 3 do not know this code. Kafka replaces it in the same way.

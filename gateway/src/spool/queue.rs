@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// The capacity of a queue in bytes. A larger batch waits until the queue is empty, and then fills it.
-const QUEUE_LEN: u32 = 256 << 10;
+const MAX_QUEUED_BYTES: u32 = 256 << 10;
 
 /// The bytes that each request is charged in addition to its batch.
 const REQUEST_OVERHEAD: u32 = 256;
@@ -28,7 +28,7 @@ pub struct AppendRequest {
 pub struct AppendSender {
     requests: mpsc::UnboundedSender<(AppendRequest, OwnedSemaphorePermit)>,
     /// A permit for each free byte.
-    room: Arc<Semaphore>,
+    free_bytes: Arc<Semaphore>,
 }
 
 /// The worker's end of a topic's queue.
@@ -36,7 +36,10 @@ pub struct AppendReceiver(mpsc::UnboundedReceiver<(AppendRequest, OwnedSemaphore
 
 pub fn channel() -> (AppendSender, AppendReceiver) {
     let (requests, receiver) = mpsc::unbounded_channel();
-    (AppendSender { requests, room: Arc::new(Semaphore::new(QUEUE_LEN as usize)) }, AppendReceiver(receiver))
+    (
+        AppendSender { requests, free_bytes: Arc::new(Semaphore::new(MAX_QUEUED_BYTES as usize)) },
+        AppendReceiver(receiver),
+    )
 }
 
 impl AppendSender {
@@ -45,7 +48,7 @@ impl AppendSender {
     pub async fn send(&self, request: AppendRequest) {
         let len = request.batch.as_ref().map_or(0, |batch| batch.bytes.len());
         let len = u32::try_from(len).unwrap_or(u32::MAX).saturating_add(REQUEST_OVERHEAD);
-        if let Ok(room) = self.room.clone().acquire_many_owned(len.min(QUEUE_LEN)).await {
+        if let Ok(room) = self.free_bytes.clone().acquire_many_owned(len.min(MAX_QUEUED_BYTES)).await {
             let _ = self.requests.send((request, room));
         }
     }

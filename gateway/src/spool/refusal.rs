@@ -18,7 +18,7 @@ pub struct Refusal {
 impl Refusal {
     /// Clients retry after `MEMORY`, `FULL` and `STORAGE`. The error code of `MEMORY` and `FULL` tells a client that nothing was
     /// stored. After `STORAGE`, the batch may have been stored.
-    pub const MEMORY: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway is out of memory.");
+    pub const OUT_OF_MEMORY: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway is out of memory.");
     pub const FULL: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway's spool for this topic is full.");
     pub const STORAGE: Self = Self::new(ErrorCode::KAFKA_STORAGE_ERROR, "The gateway cannot write to its spool.");
 
@@ -37,6 +37,6 @@ impl Refusal {
 
     /// Whether the client will retry the batch, which may then be accepted.
     pub fn is_retriable(&self) -> bool {
-        [Self::MEMORY, Self::FULL, Self::STORAGE].contains(self)
+        [Self::OUT_OF_MEMORY, Self::FULL, Self::STORAGE].contains(self)
     }
 }

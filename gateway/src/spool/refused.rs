@@ -18,7 +18,7 @@ const REASON_HEADER: &str = "kafka-view-refusal";
 const BUFFER_LEN: usize = OutboxConfig::new("").buffer_len;
 
 /// A topic's file of refused records.
-pub struct RefusedFile {
+pub struct RefusedRecordsFile {
     path: PathBuf,
     /// The size of a new file.
     pub size: u64,
@@ -26,9 +26,9 @@ pub struct RefusedFile {
     is_failing: bool,
 }
 
-impl RefusedFile {
+impl RefusedRecordsFile {
     pub fn new(path: PathBuf, size: u64) -> Self {
-        RefusedFile { path, size, is_failing: false }
+        RefusedRecordsFile { path, size, is_failing: false }
     }
 
     /// Appends a record and logs the outcome. Returns whether the record is synced to the file.

@@ -2,7 +2,7 @@
 //! worker continues until the backlog has drained.
 
 use super::folder::TopicFolder;
-use super::topic::{Readiness, TopicHandle};
+use super::topic::{TopicHandle, TopicReadiness};
 use super::worker;
 use super::worker_config::{ForwardingSettings, TopicRole, WorkerConfig};
 use crate::config::Config;
@@ -30,7 +30,7 @@ pub struct Spools {
 
 /// The registry's end of a topic's worker.
 struct WorkerHandle {
-    name: String,
+    topic_name: String,
     topic: TopicHandle,
     config: watch::Sender<WorkerConfig>,
     /// The partition count or error that the cluster last reported under the current configuration. It keeps the warning about a
@@ -41,7 +41,7 @@ struct WorkerHandle {
 /// Why a gateway cannot accept records.
 #[derive(Debug, thiserror::Error)]
 #[error("the spool of {0} takes no records: {1}")]
-pub struct Unready(String, Readiness);
+pub struct Unready(String, TopicReadiness);
 
 impl Spools {
     /// Applies a configuration. Starts a worker for each configured topic, and for each other topic that has an outbox in a
@@ -72,11 +72,16 @@ impl Spools {
                             forwarding: forwarding.clone(),
                             role,
                             facts: None,
-                            found_cluster: None,
+                            found_cluster_id: None,
                         };
                         let (sender, updates) = watch::channel(initial);
                         let topic = worker::spawn(&name, folder.clone(), updates, metrics.clone())?;
-                        entry.insert(WorkerHandle { name: name.clone(), topic, config: sender, found_partitions: None })
+                        entry.insert(WorkerHandle {
+                            topic_name: name.clone(),
+                            topic,
+                            config: sender,
+                            found_partitions: None,
+                        })
                     }
                 };
                 if role == TopicRole::Retired {
@@ -107,7 +112,7 @@ impl Spools {
     }
 
     /// The topics that a listener has now.
-    pub(super) fn topics(&self, listener: SocketAddr) -> Arc<ListenerTopics> {
+    pub(super) fn listener_topics(&self, listener: SocketAddr) -> Arc<ListenerTopics> {
         lock(&self.listeners).get(&listener).cloned().unwrap_or_default()
     }
 
@@ -115,17 +120,17 @@ impl Spools {
     pub fn health(&self) -> Option<Result<(), Unready>> {
         let listeners = lock(&self.listeners);
         let check = |(name, topic): (&String, &TopicHandle)| match &topic.state.borrow().readiness {
-            Readiness::Open => Ok(()),
+            TopicReadiness::Open => Ok(()),
             other => Err(Unready(name.clone(), other.clone())),
         };
         (!listeners.is_empty()).then(|| listeners.values().flat_map(|topics| topics.iter()).try_for_each(check))
     }
 
     /// Why a topic's records do not reach the cluster, if the link or a broker is to blame.
-    pub fn outage(&self) -> Option<String> {
+    pub fn forwarding_outage(&self) -> Option<String> {
         lock(&self.workers).values().find_map(|handle| {
             let outage = handle.topic.state.borrow().outage.clone()?;
-            Some(format!("the spool of {} cannot forward its records: {outage}", handle.name))
+            Some(format!("the spool of {} cannot forward its records: {outage}", handle.topic_name))
         })
     }
 
@@ -133,17 +138,17 @@ impl Spools {
     /// configuration.
     pub fn on_topic_described(&self, description: &Description) {
         let Description { topic, cluster_id, facts } = description;
-        for handle in lock(&self.workers).values_mut().filter(|handle| handle.name == *topic) {
+        for handle in lock(&self.workers).values_mut().filter(|handle| handle.topic_name == *topic) {
             let TopicRole::Configured(settings) = handle.config.borrow().role else { continue };
             let partitions = facts.map(|facts| facts.partitions);
             if handle.found_partitions != Some(partitions) {
                 handle.found_partitions = Some(partitions);
-                warn_of_mismatch(topic, settings.partitions.into(), partitions);
+                warn_of_topic_mismatch(topic, settings.partitions.into(), partitions);
             }
             handle.config.send_if_modified(|worker_config| {
-                let has_changed = worker_config.facts != facts.ok() || worker_config.found_cluster != *cluster_id;
+                let has_changed = worker_config.facts != facts.ok() || worker_config.found_cluster_id != *cluster_id;
                 worker_config.facts = facts.ok();
-                worker_config.found_cluster.clone_from(cluster_id);
+                worker_config.found_cluster_id.clone_from(cluster_id);
                 has_changed
             });
         }
@@ -163,7 +168,7 @@ impl Spools {
 }
 
 /// Warns if the topic is missing or inaccessible in the cluster, or its partition count differs from the configured one.
-fn warn_of_mismatch(topic: &str, configured: i32, found: Result<i32, ErrorCode>) {
+fn warn_of_topic_mismatch(topic: &str, configured: i32, found: Result<i32, ErrorCode>) {
     match found {
         Ok(partitions) if partitions == configured => {}
         Ok(partitions) => {

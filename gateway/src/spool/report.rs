@@ -67,7 +67,7 @@ impl StatusReporter {
         let is_link_up = !problem.is_some_and(ForwardingProblem::is_link_down)
             && (self.is_draining || !config.upstream.is_down(None));
         self.metrics.set(&status, is_link_up, problem.is_some_and(ForwardingProblem::needs_operator), accepts_records);
-        self.log_losses(&status);
+        self.log_duplicates_and_damage(&status);
         self.previous = status;
     }
 
@@ -108,7 +108,7 @@ impl StatusReporter {
         let topic = &self.topic;
         match problem {
             ForwardingProblem::Obstacle(Obstacle::OtherCluster) => {
-                let cluster_id = config.found_cluster.as_deref();
+                let cluster_id = config.found_cluster_id.as_deref();
                 error!(
                     topic,
                     cluster_id,
@@ -127,7 +127,7 @@ impl StatusReporter {
         }
     }
 
-    fn log_losses(&self, status: &Status) {
+    fn log_duplicates_and_damage(&self, status: &Status) {
         let StatusReporter { topic, previous, .. } = self;
         if let records @ 1.. = status.possible_duplicates.saturating_sub(previous.possible_duplicates) {
             warn!(topic, records, "the cluster may get records twice");

@@ -35,7 +35,7 @@ impl<'w> RequestReader<'w> {
     }
 
     /// Reads the header of the next request. Returns `None` at the end of the connection.
-    pub async fn next(&mut self) -> Result<Option<RequestPreamble>, Failure> {
+    pub async fn read_next_header(&mut self) -> Result<Option<RequestPreamble>, Failure> {
         if self.window.unread().is_empty() {
             // This read has no timeout, because a client may be idle between requests for any length of time.
             match self.from.read(self.window.space()).await {
@@ -76,7 +76,7 @@ impl<'w> RequestReader<'w> {
     }
 
     /// Reads the whole body of the current request.
-    pub async fn body(&mut self) -> Result<BufferedBytes, Failure> {
+    pub async fn read_body(&mut self) -> Result<BufferedBytes, Failure> {
         if self.body_len > self.limits.buffer {
             return Err(Failure::Buffer(self.limits.buffer));
         }

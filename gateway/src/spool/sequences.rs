@@ -8,12 +8,12 @@ use zerocopy::little_endian::{I16, I32, I64, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// The maximum number of (producer, partition) pairs that are tracked. Beyond that, the least recently used pair is forgotten.
-pub const CAPACITY: usize = 4096;
+pub const MAX_PRODUCER_ENTRIES: usize = 4096;
 
 /// How many of a producer's latest batches are remembered per partition. A producer never has more than this in flight.
 const RETAINED_BATCHES: usize = 5;
 
-pub const GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "An earlier batch is missing.");
+pub const SEQUENCE_GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "An earlier batch is missing.");
 pub const FENCED: Refusal = Refusal::new(ErrorCode::INVALID_PRODUCER_EPOCH, "The producer has used a later epoch.");
 
 /// The producer, partition and sequence numbers of a client's batch. They are stored in a note before the batch's records.
@@ -69,7 +69,7 @@ pub struct ProducerStates {
 }
 
 impl BatchSequence {
-    pub fn key(&self) -> ProducerPartition {
+    pub fn producer_partition(&self) -> ProducerPartition {
         (self.producer_id.get(), self.partition.get())
     }
 }
@@ -101,12 +101,14 @@ fn add_to_sequence(sequence: i32, count: i32) -> i32 {
 
 impl ProducerStates {
     pub fn has_producer(&self, batch: &BatchSequence) -> bool {
-        self.entries.contains_key(&batch.key())
+        self.entries.contains_key(&batch.producer_partition())
     }
 
     /// Checks a batch's epoch and sequence numbers against its producer's latest batches.
-    pub fn check(&self, batch: &BatchSequence) -> Result<SequenceCheck, Refusal> {
-        let Some(ProducerStateEntry { latest, missing, earlier_counts, .. }) = self.entries.get(&batch.key()) else {
+    pub fn check_sequence(&self, batch: &BatchSequence) -> Result<SequenceCheck, Refusal> {
+        let Some(ProducerStateEntry { latest, missing, earlier_counts, .. }) =
+            self.entries.get(&batch.producer_partition())
+        else {
             return Ok(SequenceCheck::New);
         };
         let sequence = batch.base_sequence.get();
@@ -116,7 +118,7 @@ impl ProducerStates {
             return match sequence {
                 _ if batch.epoch.get() < latest.epoch.get() => Err(FENCED),
                 0 => Ok(SequenceCheck::New),
-                _ => Err(GAP),
+                _ => Err(SEQUENCE_GAP),
             };
         }
         if batch == latest {
@@ -132,19 +134,19 @@ impl ProducerStates {
         }
         // An incomplete batch was never confirmed, so its producer may reuse the batch's sequence numbers.
         let next = add_to_sequence(latest.base_sequence.get(), if missing > 0 { 0 } else { latest.count.get() });
-        if sequence == next { Ok(SequenceCheck::New) } else { Err(GAP) }
+        if sequence == next { Ok(SequenceCheck::New) } else { Err(SEQUENCE_GAP) }
     }
 
     /// Makes `batch` its producer's latest batch. The next `missing` records in the log belong to it. If the table is full, a new
     /// producer evicts the least recently used entry.
     pub fn on_batch_note(&mut self, batch: &BatchSequence, missing: i32) {
-        if self.entries.len() >= CAPACITY && !self.has_producer(batch) {
+        if self.entries.len() >= MAX_PRODUCER_ENTRIES && !self.has_producer(batch) {
             let least_recent = self.entries.values().min_by_key(|entry| entry.last_used.get());
-            if let Some(key) = least_recent.map(|entry| entry.latest.key()) {
+            if let Some(key) = least_recent.map(|entry| entry.latest.producer_partition()) {
                 self.entries.remove(&key);
             }
         }
-        let entry = self.entries.entry(batch.key()).or_insert_with(ProducerStateEntry::new_zeroed);
+        let entry = self.entries.entry(batch.producer_partition()).or_insert_with(ProducerStateEntry::new_zeroed);
         if entry.latest.epoch != batch.epoch {
             entry.earlier_counts = [I32::ZERO; RETAINED_BATCHES - 1];
         } else if entry.missing == 0 {
@@ -154,7 +156,7 @@ impl ProducerStates {
         entry.latest = *batch;
         entry.missing = missing.into();
         entry.last_used = self.batch_count.into();
-        self.open_batch = Some(batch.key());
+        self.open_batch = Some(batch.producer_partition());
         self.batch_count = self.batch_count.saturating_add(1);
     }
 
@@ -164,7 +166,7 @@ impl ProducerStates {
     }
 
     /// Ends an incomplete batch, because the next records have no sequence numbers.
-    pub fn on_plain_note(&mut self) {
+    pub fn on_unsequenced_note(&mut self) {
         self.open_batch = None;
     }
 
@@ -180,7 +182,7 @@ impl ProducerStates {
     /// Appends all entries. The entry with the incomplete batch, if any, comes last.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let open = self.open_batch.and_then(|key| self.entries.get(&key));
-        let others = self.entries.values().filter(|entry| Some(entry.latest.key()) != self.open_batch);
+        let others = self.entries.values().filter(|entry| Some(entry.latest.producer_partition()) != self.open_batch);
         for entry in others.chain(open) {
             out.extend_from_slice(entry.as_bytes());
         }
@@ -192,9 +194,9 @@ impl ProducerStates {
             entries: entries
                 .iter()
                 .filter(|entry| entry.codec().is_none())
-                .map(|entry| (entry.latest.key(), *entry))
+                .map(|entry| (entry.latest.producer_partition(), *entry))
                 .collect(),
-            open_batch: entries.last().filter(|_| has_open_batch).map(|entry| entry.latest.key()),
+            open_batch: entries.last().filter(|_| has_open_batch).map(|entry| entry.latest.producer_partition()),
             batch_count: entries.iter().map(|entry| entry.last_used.get().saturating_add(1)).max().unwrap_or(0),
         }
     }
@@ -221,7 +223,7 @@ pub mod tests {
     }
 
     fn store(table: &mut ProducerStates, batch: BatchSequence, records: i32) {
-        assert_eq!(table.check(&batch), Ok(SequenceCheck::New));
+        assert_eq!(table.check_sequence(&batch), Ok(SequenceCheck::New));
         table.on_batch_note(&batch, batch.count.get());
         for _ in 0..records {
             table.on_record();
@@ -243,14 +245,14 @@ pub mod tests {
             store(&mut table, batch_sequence(1, 0, start, 3), 3);
         }
         let table = restored(&table);
-        let checks: Vec<_> = starts.map(|start| table.check(&batch_sequence(1, 0, start, 3))).collect();
+        let checks: Vec<_> = starts.map(|start| table.check_sequence(&batch_sequence(1, 0, start, 3))).collect();
         assert!(
-            checks.first() == Some(&Err(GAP))
+            checks.first() == Some(&Err(SEQUENCE_GAP))
                 && checks.iter().skip(1).all(|check| *check == Ok(SequenceCheck::Duplicate))
         );
         assert_eq!(
-            [(7, 2), (11, 1), (10, 1)].map(|(at, count)| table.check(&batch_sequence(1, 0, at, count))),
-            [Err(GAP), Err(GAP), Ok(SequenceCheck::New)]
+            [(7, 2), (11, 1), (10, 1)].map(|(at, count)| table.check_sequence(&batch_sequence(1, 0, at, count))),
+            [Err(SEQUENCE_GAP), Err(SEQUENCE_GAP), Ok(SequenceCheck::New)]
         );
     }
 
@@ -258,9 +260,9 @@ pub mod tests {
     fn a_new_epoch_starts_at_zero_and_fences_the_old() {
         let mut table = ProducerStates::default();
         store(&mut table, batch_sequence(1, 0, 0, 2), 2);
-        assert_eq!(table.check(&batch_sequence(1, 1, 2, 1)), Err(GAP));
+        assert_eq!(table.check_sequence(&batch_sequence(1, 1, 2, 1)), Err(SEQUENCE_GAP));
         store(&mut table, batch_sequence(1, 1, 0, 2), 2);
-        assert_eq!(table.check(&batch_sequence(1, 0, 0, 2)), Err(FENCED));
+        assert_eq!(table.check_sequence(&batch_sequence(1, 0, 0, 2)), Err(FENCED));
     }
 
     #[test]
@@ -270,27 +272,28 @@ pub mod tests {
         store(&mut table, batch_sequence(1, 0, 2, 5), 1);
         let mut table = restored(&table);
         table.on_record();
-        assert_eq!(table.check(&batch_sequence(1, 0, 7, 1)), Err(GAP));
+        assert_eq!(table.check_sequence(&batch_sequence(1, 0, 7, 1)), Err(SEQUENCE_GAP));
         store(&mut table, batch_sequence(2, 0, 0, 9), 9);
-        assert_eq!(table.check(&batch_sequence(1, 0, 2, 5)), Ok(SequenceCheck::Resume(2)));
+        assert_eq!(table.check_sequence(&batch_sequence(1, 0, 2, 5)), Ok(SequenceCheck::Resume(2)));
         table.on_batch_note(&batch_sequence(1, 0, 2, 5), 3);
         for _ in 0..3 {
             table.on_record();
         }
-        let checks = [(0, 2), (2, 5), (7, 1)].map(|(at, count)| table.check(&batch_sequence(1, 0, at, count)).unwrap());
+        let checks =
+            [(0, 2), (2, 5), (7, 1)].map(|(at, count)| table.check_sequence(&batch_sequence(1, 0, at, count)).unwrap());
         assert_eq!(checks, [SequenceCheck::Duplicate, SequenceCheck::Duplicate, SequenceCheck::New]);
     }
 
     #[test]
     fn a_full_table_forgets_the_least_recently_used_producer() {
         let mut table = ProducerStates::default();
-        for id in 0..CAPACITY as i64 {
+        for id in 0..MAX_PRODUCER_ENTRIES as i64 {
             store(&mut table, batch_sequence(id, 0, 0, 1), 1);
         }
         store(&mut table, batch_sequence(0, 0, 1, 1), 1);
         let mut table = restored(&table);
         store(&mut table, batch_sequence(1 << 40, 0, 0, 1), 1);
         assert_eq!([0, 1, 2].map(|id| table.has_producer(&batch_sequence(id, 0, 0, 1))), [true, false, true]);
-        assert_eq!(table.entries.len(), CAPACITY);
+        assert_eq!(table.entries.len(), MAX_PRODUCER_ENTRIES);
     }
 }

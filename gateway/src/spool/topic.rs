@@ -20,15 +20,15 @@ pub struct TopicHandle {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TopicState {
     /// The partition count that clients see. It is unknown until the file has been read.
-    pub partitions: Option<i32>,
-    pub readiness: Readiness,
+    pub partition_count: Option<i32>,
+    pub readiness: TopicReadiness,
     /// Why the topic's backlog does not reach the cluster, if the link or a broker is to blame.
     pub outage: Option<String>,
 }
 
 /// Whether a topic accepts records.
 #[derive(Clone, Debug, Default, PartialEq, thiserror::Error)]
-pub enum Readiness {
+pub enum TopicReadiness {
     #[default]
     #[error("its file is being opened")]
     Opening,
@@ -43,9 +43,10 @@ pub enum Readiness {
 impl TopicHandle {
     /// Waits until the worker has read the outbox's file, and returns the partition count. Returns `None` after a timeout, or if
     /// the count is unknown, because a guess would send keys to the wrong partitions.
-    pub async fn partitions(&self) -> Option<i32> {
+    pub async fn wait_for_partition_count(&self) -> Option<i32> {
         let mut state = self.state.clone();
-        let is_known = |state: &TopicState| state.partitions.is_some() || state.readiness != Readiness::Opening;
-        timeout(OPENING_TIMEOUT, state.wait_for(is_known)).await.ok()?.ok()?.partitions
+        let is_known =
+            |state: &TopicState| state.partition_count.is_some() || state.readiness != TopicReadiness::Opening;
+        timeout(OPENING_TIMEOUT, state.wait_for(is_known)).await.ok()?.ok()?.partition_count
     }
 }

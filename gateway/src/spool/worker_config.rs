@@ -14,7 +14,7 @@ pub struct WorkerConfig {
     /// The topic's partition count and settings, once the cluster has described it.
     pub facts: Option<TopicFacts>,
     /// The ID of the cluster that answered most recently.
-    pub found_cluster: Option<String>,
+    pub found_cluster_id: Option<String>,
 }
 
 /// The settings that an outbox is opened with.
@@ -38,7 +38,7 @@ pub enum TopicRole {
 
 impl ForwardingSettings {
     /// The codec to forward with, given the codec that the topic's producers use.
-    pub fn codec(&self, producer_codec: Codec) -> Codec {
+    pub fn effective_codec(&self, producer_codec: Codec) -> Codec {
         self.compress.map_or(producer_codec, Compression::codec)
     }
 }
