@@ -58,14 +58,14 @@ pub(crate) fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
 }
 
 /// Appends to a buffer, and keeps counting when the buffer is full, so that the caller learns the needed length.
-pub(crate) struct SliceWriter<'b> {
+pub(crate) struct CountingWriter<'b> {
     buffer: &'b mut [u8],
     len: usize,
 }
 
-impl<'b> SliceWriter<'b> {
+impl<'b> CountingWriter<'b> {
     pub fn new(buffer: &'b mut [u8]) -> Self {
-        SliceWriter { buffer, len: 0 }
+        CountingWriter { buffer, len: 0 }
     }
 
     /// The number of bytes appended, including those that did not fit.

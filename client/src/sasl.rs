@@ -8,7 +8,7 @@ mod scram;
 #[cfg(test)]
 mod tests;
 
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use crate::error::AuthError;
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, string::String};
@@ -69,7 +69,7 @@ impl<'a> Sasl<'a> {
         &self,
         exchange: &mut SaslExchange,
         challenge: &[u8],
-        out: &mut SliceWriter<'_>,
+        out: &mut CountingWriter<'_>,
     ) -> Result<SaslProgress, AuthError> {
         let progress = (self.respond)(&self.credentials, exchange, challenge, out);
         exchange.messages_sent = exchange.messages_sent.saturating_add(1);

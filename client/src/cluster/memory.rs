@@ -16,7 +16,7 @@ use crate::limits;
 use crate::slot::InvalidSlotFlag;
 use oorandom::Rand32;
 
-/// The memory of one [`Cluster`](super::Cluster): bytes for its sockets, and its tables.
+/// The memory of one [`Cluster`]: bytes for its sockets, and its tables.
 ///
 /// The sockets share the bytes evenly. Each uses [`Config::request_buffer_len`] for requests, and the rest of its share for
 /// responses. The tables need room only for what is used as a [`Target`](super::Target), however large the cluster is.

@@ -7,7 +7,7 @@ use super::login_failure::{LoginFailure, LoginProgress};
 use super::outgoing::encode_error;
 use super::pipeline::{ConnectionPhase, RequestPipeline, decode_response};
 use super::versions::{API_VERSIONS_ROW_LEN, NodeApiVersions};
-use crate::bytes::{SliceWriter, copy};
+use crate::bytes::{CountingWriter, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
 use crate::sasl::{Sasl, SaslExchange, SaslProgress};
 use core::ops::RangeInclusive;
@@ -156,7 +156,7 @@ impl Login {
             // The handshake's response has no SASL message.
             _ => Default::default(),
         };
-        let mut message = SliceWriter::new(buffer.get_mut(message_start..).unwrap_or_default());
+        let mut message = CountingWriter::new(buffer.get_mut(message_start..).unwrap_or_default());
         let progress = sasl.respond(&mut self.exchange, response.auth_bytes, &mut message)?;
         let request_len = message_start.saturating_add(message.len());
         let lifetime_ms = response.session_lifetime_ms;

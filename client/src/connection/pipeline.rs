@@ -1,7 +1,7 @@
 //! Puts requests in flight on one socket, and matches the responses to them.
 //!
 //! One request is written at a time. A broker answers in order, so the next response always belongs to the oldest request.
-//! That response stays in the window until its reader finishes the request.
+//! That response stays in the receive buffer (the *window*) until its reader calls `finish`.
 
 use super::in_flight::{InFlightEntry, InFlightRequests, MAX_IN_FLIGHT};
 use super::incoming::IncomingResponses;
@@ -34,7 +34,7 @@ pub(super) struct RequestPipeline<'m> {
     pub timers: ConnectionTimers,
 }
 
-/// The state of a connection. The order matters: an opening connection only moves down this list.
+/// The state of a connection. Phases are compared with `>`: a later variant is further along in opening.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub(crate) enum ConnectionPhase {
     Closed,
@@ -132,8 +132,7 @@ impl<'m> RequestPipeline<'m> {
         self.restart_timeout();
     }
 
-    /// Turns off the hints at TLS and SASL, for a socket that has already been in use. A close there says nothing about the
-    /// listener's settings.
+    /// Stops blaming a close on wrong TLS or SASL settings, because this socket has worked before.
     pub fn disable_login_hints(&mut self) {
         self.login_progress = LoginProgress::NothingToExplain;
     }
@@ -185,7 +184,7 @@ impl<'m> RequestPipeline<'m> {
         }
     }
 
-    /// Keeps the responses so far from counting as a successful outcome.
+    /// Forgets the responses so far, so that `take_success_or_failure` does not report a success.
     pub fn clear_has_answered(&mut self) {
         self.has_answered = false;
     }
@@ -203,7 +202,7 @@ impl<'m> RequestPipeline<'m> {
             && self.timers.can_send()
     }
 
-    /// Writes the next request to the start of the [buffer](Self::buffer), and returns its length.
+    /// Writes the next request to the start of the [buffer](Self::request_buffer), and returns its length.
     pub fn encode(&mut self, request: &impl Request, version: i16) -> Result<usize, EncodeError> {
         let client_id = Some(self.config.client_id.into());
         frame::encode_request(request, version, self.in_flight.next_id(), client_id, self.outgoing.buffer())
@@ -218,7 +217,9 @@ impl<'m> RequestPipeline<'m> {
         (self.outgoing.buffer(), &self.incoming)
     }
 
-    /// Puts the encoded request in flight, and returns its correlation ID.
+    /// Puts the encoded request in flight, and returns its correlation ID. The broker may hold the request for `wait_ms`.
+    ///
+    /// An error leaves the connection open.
     pub fn enqueue(
         &mut self,
         api: ApiKey,
@@ -326,6 +327,7 @@ impl<'m> RequestPipeline<'m> {
         }
     }
 
+    /// Ends a request. The rest of its response is skipped, even if it has not arrived yet.
     pub fn finish(&mut self, id: i32) {
         if self.in_flight.contains(id) {
             self.in_flight.finish(id);

@@ -302,7 +302,7 @@ impl<'m> Connection<'m> {
         self.pipeline.take_success_or_failure()
     }
 
-    /// Keeps the responses so far from counting as a successful [outcome](Self::take_outcome).
+    /// Keeps the responses so far from counting as a successful [outcome](Self::take_success_or_failure).
     pub(crate) fn clear_has_answered(&mut self) {
         self.pipeline.clear_has_answered();
     }

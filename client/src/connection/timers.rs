@@ -10,7 +10,7 @@ const MIN_REAUTHENTICATION_INTERVAL_MS: u64 = 1000;
 
 /// The timers of one connection.
 pub(super) struct ConnectionTimers {
-    timeout_state: TimeoutState,
+    timeout_state: TimeoutAdjustment,
     now: u64,
     timeout_at: u64,
     /// When an unused connection closes.
@@ -23,7 +23,7 @@ pub(super) struct ConnectionTimers {
 
 /// What has happened since the timeout started.
 #[derive(Clone, Copy, PartialEq)]
-enum TimeoutState {
+enum TimeoutAdjustment {
     /// No bytes have moved.
     Running,
     /// The timeout has been extended, because the application called the client late.
@@ -36,7 +36,7 @@ enum TimeoutState {
 
 impl ConnectionTimers {
     pub const NEW: Self = ConnectionTimers {
-        timeout_state: TimeoutState::Running,
+        timeout_state: TimeoutAdjustment::Running,
         now: 0,
         timeout_at: 0,
         idle_expires_at: 0,
@@ -55,7 +55,7 @@ impl ConnectionTimers {
 
     /// Resets the timers for a new connection. `now` may be out of date, so the next check restarts the timeout.
     pub fn on_open(&mut self) {
-        self.timeout_state = TimeoutState::RestartPending;
+        self.timeout_state = TimeoutAdjustment::RestartPending;
         self.throttled_until = 0;
         self.reauthenticate_at = NEVER;
     }
@@ -63,15 +63,15 @@ impl ConnectionTimers {
     /// Suspends the timeout while the connect waits for its turn. If the connect had already started and was canceled, its
     /// timeout keeps running.
     pub fn suspend_connect_timeout(&mut self) {
-        if self.timeout_state == TimeoutState::RestartPending {
-            self.timeout_state = TimeoutState::ConnectQueued;
+        if self.timeout_state == TimeoutAdjustment::RestartPending {
+            self.timeout_state = TimeoutAdjustment::ConnectQueued;
         }
     }
 
     /// Starts the timeout, if the connect was queued.
     pub fn start_connect_timeout(&mut self, now: u64, timeout_ms: u32) {
-        if self.timeout_state == TimeoutState::ConnectQueued {
-            self.timeout_state = TimeoutState::RestartPending;
+        if self.timeout_state == TimeoutAdjustment::ConnectQueued {
+            self.timeout_state = TimeoutAdjustment::RestartPending;
             self.now = now;
             self.restart_timeout(timeout_ms);
         }
@@ -84,20 +84,20 @@ impl ConnectionTimers {
 
     pub fn restart_timeout(&mut self, timeout_ms: u32) {
         self.timeout_at = self.now.max(self.throttled_until) + u64::from(timeout_ms);
-        if self.timeout_state == TimeoutState::Extended {
-            self.timeout_state = TimeoutState::Running;
+        if self.timeout_state == TimeoutAdjustment::Extended {
+            self.timeout_state = TimeoutAdjustment::Running;
         }
     }
 
     pub fn on_bytes_moved(&mut self) {
-        self.timeout_state = TimeoutState::RestartPending;
+        self.timeout_state = TimeoutAdjustment::RestartPending;
     }
 
     /// Returns whether bytes have moved since the last call.
     pub fn take_bytes_moved(&mut self) -> bool {
-        let has_moved = self.timeout_state == TimeoutState::RestartPending;
+        let has_moved = self.timeout_state == TimeoutAdjustment::RestartPending;
         if has_moved {
-            self.timeout_state = TimeoutState::Running;
+            self.timeout_state = TimeoutAdjustment::Running;
         }
         has_moved
     }
@@ -105,14 +105,14 @@ impl ConnectionTimers {
     /// Extends the timeout, once, if the application calls the client long after the deadline. The network stack may not have
     /// run in the meantime either, and may still deliver the response.
     pub fn extend_timeout_if_called_late(&mut self) {
-        if self.now > self.timeout_at + LATE_CALL_THRESHOLD_MS && self.timeout_state == TimeoutState::Running {
+        if self.now > self.timeout_at + LATE_CALL_THRESHOLD_MS && self.timeout_state == TimeoutAdjustment::Running {
             self.timeout_at = self.now + LATE_CALL_THRESHOLD_MS;
-            self.timeout_state = TimeoutState::Extended;
+            self.timeout_state = TimeoutAdjustment::Extended;
         }
     }
 
     pub fn has_timed_out(&self) -> bool {
-        self.now >= self.timeout_at && self.timeout_state != TimeoutState::ConnectQueued
+        self.now >= self.timeout_at && self.timeout_state != TimeoutAdjustment::ConnectQueued
     }
 
     pub fn throttle(&mut self, pause_ms: u32) {

@@ -26,7 +26,7 @@ pub(super) struct AssignedTopic {
 /// The assignment of all current and future partitions of a topic.
 #[derive(Clone, Copy)]
 struct WholeTopicAssignment {
-    /// Where the next new partitions start.
+    /// Where the partitions that are discovered next start reading.
     start: Start,
     /// The partitions below this index have been assigned.
     assigned_count: usize,
@@ -51,7 +51,7 @@ impl<'m> AssignedTopics<'m> {
         AssignedTopics { topics }
     }
 
-    /// Assigns all partitions of a topic. Those that are already assigned are discovered again.
+    /// Assigns all partitions of a topic. The next `discover_partitions` reports all of them, also those already assigned.
     pub fn assign_whole_topic(&mut self, topic: TopicSlot, start: Start) {
         self.topics[topic].whole = Some(WholeTopicAssignment { start, assigned_count: 0, is_commit_waiting: false });
     }
@@ -61,12 +61,12 @@ impl<'m> AssignedTopics<'m> {
         self.topics[topic].whole = None;
     }
 
-    /// Tells the `TopicCache` whether all or only selected partitions of a topic are in use, and retires the topic if nothing of
-    /// it is assigned.
+    /// Narrows a topic's scope to `Selected` unless the topic is assigned as a whole. Retires the topic if nothing of it is
+    /// assigned, and otherwise puts it back into use.
     pub fn update_scope_or_retire(&mut self, topics: &mut TopicCache<'_>, slot: TopicSlot) {
         let topic = &mut self.topics[slot];
-        let coverage = if topic.whole.is_some() { PartitionScope::All } else { PartitionScope::Selected };
-        topics.retire_if_unused(slot, coverage);
+        let scope = if topic.whole.is_some() { PartitionScope::All } else { PartitionScope::Selected };
+        topics.retire_if_unused(slot, scope);
         if topics.is_retired(slot) {
             topic.id = Uuid::ZERO;
         }
@@ -101,8 +101,8 @@ impl<'m> AssignedTopics<'m> {
     }
 
     /// Makes a commit wait for each whole topic that has no partitions yet, if `should_commit` returns true for the topic's
-    /// start.
-    pub fn delay_commit_for_starts(&mut self, should_commit: impl Fn(Start) -> bool) {
+    /// start. The commit can then store the start offsets of those partitions.
+    pub fn delay_commit_until_discovered(&mut self, should_commit: impl Fn(Start) -> bool) {
         for slot in self.topics.slots() {
             if let Some(whole) = &mut self.topics[slot].whole {
                 whole.is_commit_waiting = whole.assigned_count == 0 && should_commit(whole.start);
@@ -140,7 +140,7 @@ mod tests {
         let mut rows = [AssignedTopic::NEW];
         let mut assignment = AssignedTopics::new(Table::new(&mut rows).unwrap());
         assignment.assign_whole_topic(TopicSlot::FIRST, Start::Latest);
-        assignment.delay_commit_for_starts(|start| start == Start::Latest);
+        assignment.delay_commit_until_discovered(|start| start == Start::Latest);
         assert!(assignment.is_awaiting_first_partitions() && assignment.is_commit_waiting());
         assignment.unassign_whole_topic(TopicSlot::FIRST);
         assert!(!assignment.is_awaiting_first_partitions() && !assignment.is_commit_waiting());

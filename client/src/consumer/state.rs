@@ -280,7 +280,7 @@ impl Consumer<'_> {
         self.wants_records = false;
         self.offsets.start_commit();
         let should_commit_start = |start| self.has_new_start && start != Start::Committed;
-        self.assignment.delay_commit_for_starts(should_commit_start);
+        self.assignment.delay_commit_until_discovered(should_commit_start);
         for slot in self.cluster.brokers.topics.partition_slots() {
             let partition = &self.positions.partitions[slot];
             let waits_for_start =

@@ -200,7 +200,7 @@ impl<'m> GroupOffsetManager<'m> {
         if self.has_pending_commits() || self.is_awaiting_start_offsets() { None } else { self.commit_result.take() }
     }
 
-    /// Whether [`send`](Self::send) may have anything to do besides lookups.
+    /// Whether [`send_commit_or_lookup`](Self::send_commit_or_lookup) may have anything to do besides lookups.
     pub fn has_work(&self) -> bool {
         self.has_started_commit() || self.may_have_reset_commit || self.coordinator.has_request_in_flight()
     }

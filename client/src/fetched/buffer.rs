@@ -128,12 +128,12 @@ impl<'m> RecordBuffer<'m> {
         }
     }
 
-    /// Whether the record that [`front`](Self::front) found has yet to be verified.
+    /// Whether the record that [`next_record_partition`](Self::next_record_partition) found has yet to be verified.
     pub(super) fn is_provisional(&self) -> bool {
         self.is_provisional
     }
 
-    /// The offset of the record that [`front`](Self::front) found, unless the record is invalid.
+    /// The offset of the record that [`next_record_partition`](Self::next_record_partition) found, unless the record is invalid.
     pub(crate) fn peek_offset(&self) -> Option<i64> {
         let (_, delta) = record_size_and_delta(self.memory.get(self.next_record..self.entry_end)?)?;
         let base_offset = i64::from_be_bytes(*self.header.first_chunk()?);
@@ -141,7 +141,7 @@ impl<'m> RecordBuffer<'m> {
         (delta >= 0 && offset <= self.last_offset).then_some(offset)
     }
 
-    /// Removes the record that [`front`](Self::front) found, and returns it with the leader epoch of its batch.
+    /// Removes the record that [`next_record_partition`](Self::next_record_partition) found, and returns it with the leader epoch of its batch.
     ///
     /// A record is invalid if it is malformed, outside its batch, or below `min_offset`. All buffered records of its partition
     /// are then discarded, and the error includes the last offset of the batch.
@@ -162,7 +162,7 @@ impl<'m> RecordBuffer<'m> {
         Ok((record, self.leader_epoch))
     }
 
-    /// Discards the record that [`front`](Self::front) found, without decoding it.
+    /// Discards the record that [`next_record_partition`](Self::next_record_partition) found, without decoding it.
     pub(crate) fn skip_record(&mut self) -> Result<(), Unreadable> {
         let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
         match record_size_and_delta(records) {

@@ -102,7 +102,7 @@ impl FetchResponseReader {
                 }
                 if let Some(slot) = self.partition.filter(|slot| cursors[*slot].is_awaiting_response_on(socket)) {
                     match part.error_code().filter(|code| !code.is_ok()) {
-                        None => on_partition_data(&mut cursors[slot], part, end_offset, aborted),
+                        None => update_cursor_from_response(&mut cursors[slot], part, end_offset, aborted),
                         Some(code) => {
                             let broker_error = BrokerError::new(ApiKey::FETCH, code);
                             broker_error.log_for_partition(brokers, socket, slot);
@@ -119,7 +119,7 @@ impl FetchResponseReader {
 
 /// Updates a cursor from one part of a partition's data, if that part has no error code. The decoder returns the data in several
 /// parts, because the aborted transactions and the records lie between its fields.
-fn on_partition_data(
+fn update_cursor_from_response(
     cursor: &mut FetchCursor,
     part: &Part<PartitionDataView<'_>>,
     end_offset: Option<i64>,

@@ -19,7 +19,7 @@ const FIRST_READ_LEN: u32 = 4 << 10;
 const ALIGNMENT: usize = 4;
 
 /// A storage with a buffer for reading and writing it.
-pub(super) struct LogBuffer<'m, S: Storage> {
+pub(super) struct BufferedStorage<'m, S: Storage> {
     storage: S,
     bytes: &'m mut [u8],
     /// The sector and the offset in the storage that correspond to the first `len` bytes of the buffer.
@@ -57,7 +57,7 @@ enum WriteDurability {
     Synced,
 }
 
-impl<'m, S: Storage> LogBuffer<'m, S> {
+impl<'m, S: Storage> BufferedStorage<'m, S> {
     /// Creates a buffer in the aligned part of `bytes`. The storage's geometry has to be valid.
     pub fn new(storage: S, bytes: &'m mut [u8]) -> Self {
         let geometry = storage.geometry();
@@ -65,7 +65,7 @@ impl<'m, S: Storage> LogBuffer<'m, S> {
         // The length must not depend on the address, or a firmware update could make it too short for stored entries.
         let len = u32::try_from(bytes.len().saturating_sub(ALIGNMENT)).unwrap_or(u32::MAX).min(geometry.sector_len);
         let bytes = bytes.get_mut(start..).and_then(|rest| rest.get_mut(..geometry.align_down(len) as usize));
-        LogBuffer {
+        BufferedStorage {
             storage,
             bytes: bytes.unwrap_or_default(),
             sector: 0,

@@ -3,7 +3,7 @@
 
 use super::entry::FRAME_LEN;
 use super::round::{ForwardingRound, PartitionLane, RoundAttempt, RoundLimits, RoundStage, RoundTopicLayout};
-use crate::bytes::{SliceWriter, take_varint};
+use crate::bytes::{CountingWriter, take_varint};
 
 /// The number of fields before the list of topics. The last ten are left out while no round is open.
 const FIELDS: usize = 17;
@@ -95,7 +95,7 @@ impl Checkpoint {
         self.count_duplicates(maybe_sent_end.min(end));
     }
 
-    pub fn encode(&self, out: &mut SliceWriter<'_>) {
+    pub fn encode(&self, out: &mut CountingWriter<'_>) {
         let round = &self.round;
         let (stage, piece, lanes) = match &round.stage {
             RoundStage::Closed => (STAGE_CLOSED, self.cursor..self.cursor, &[][..]),
@@ -211,7 +211,7 @@ fn decode_round(round: &mut ForwardingRound, cursor: i64, stage: i64, bytes: &mu
 }
 
 #[inline(never)]
-fn write_varints(fields: &[i64], out: &mut SliceWriter<'_>) {
+fn write_varints(fields: &[i64], out: &mut CountingWriter<'_>) {
     for field in fields {
         out.write_varint(*field);
     }
@@ -279,7 +279,7 @@ mod tests {
     fn a_checkpoint_fits_its_limit_and_no_prefix_is_valid() {
         for checkpoint in [Checkpoint::NEW, largest(RoundLimits::LARGE)] {
             let mut bytes = vec![0; (Checkpoint::max_len(RoundLimits::LARGE) - FRAME_LEN) as usize];
-            let mut out = SliceWriter::new(&mut bytes);
+            let mut out = CountingWriter::new(&mut bytes);
             let mut decoded = Checkpoint::NEW;
             checkpoint.encode(&mut out);
             let len = out.len();
@@ -297,7 +297,7 @@ mod tests {
             checkpoint.round.whole_attempt_in_doubt = Some(ATTEMPT);
             checkpoint.round.refused_probes = 8;
             let mut bytes = vec![0; (Checkpoint::max_len(limits) - FRAME_LEN) as usize];
-            let mut out = SliceWriter::new(&mut bytes);
+            let mut out = CountingWriter::new(&mut bytes);
             checkpoint.encode(&mut out);
             let len = out.len();
             for (len, expected) in [(len, checkpoint), (len - 24, largest(limits))] {
@@ -318,7 +318,7 @@ mod tests {
             assert!(decoded.decode(bytes));
             assert_eq!((decoded.round.refused_probes, decoded.round.whole_attempt_in_doubt), (3, None));
             let mut encoded = vec![0; bytes.len()];
-            decoded.encode(&mut SliceWriter::new(&mut encoded));
+            decoded.encode(&mut CountingWriter::new(&mut encoded));
             assert_eq!(encoded, bytes);
         }
     }
@@ -327,7 +327,7 @@ mod tests {
     fn an_unknown_stage_is_refused() {
         let is_valid = [-1, 2, 3].map(|stage| {
             let mut bytes = [0; 100];
-            let mut out = SliceWriter::new(&mut bytes);
+            let mut out = CountingWriter::new(&mut bytes);
             write_varints(&[0, -1, 0, 0, 0, 0, stage, 5, 0, 0, 0, 5, -1, -1, -1, 1, 1, 7, 1, 0, 0, 0], &mut out);
             let mut decoded = Checkpoint::NEW;
             decoded.decode(&bytes)

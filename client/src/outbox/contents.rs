@@ -1,6 +1,6 @@
 //! Reads an outbox without changing it.
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::checkpoint::Checkpoint;
 use super::error::{LogError, OutboxError};
 use super::log::{LoadedRecord, LogPosition, SectorLog};
@@ -33,7 +33,7 @@ impl<'m, S: Storage> Contents<'m, S> {
         if !storage.geometry().is_valid() {
             return Err(Error::from(Invalid::Geometry).into());
         }
-        let mut log = SectorLog::new(LogBuffer::new(storage, buffer));
+        let mut log = SectorLog::new(BufferedStorage::new(storage, buffer));
         let mut checkpoint = Checkpoint::NEW;
         let result = Self::recover_and_find_oldest(&mut log, &mut checkpoint).await;
         let (position, status) = result.map_err(|error| log.buffer.take_error(error))?;

@@ -68,7 +68,7 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
 
 impl<E: fmt::Debug + fmt::Display> core::error::Error for OutboxError<E> {}
 
-/// An [`OutboxError`] without its details, which the `LogBuffer` keeps until the error is returned to the application. That keeps
+/// An [`OutboxError`] without its details, which the `BufferedStorage` keeps until the error is returned to the application. That keeps
 /// futures and their code small.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum LogError {

@@ -3,7 +3,7 @@
 //! The last two free sectors are reserved for checkpoints, and get no records. Once both are full of checkpoints, the head
 //! alternates between them. So a checkpoint can always be written, and a full outbox can always start and drain.
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::entry::{EntryKind, EntryScanner, FRAME_LEN, LogEntry, SectorTotals};
 use super::error::LogError;
 use super::header::{HEADER_LEN, SectorHeader};
@@ -21,7 +21,7 @@ const MAX_COPY_READS: u32 = 8;
 
 /// An append-only log of entries on a ring of sectors.
 pub(super) struct SectorLog<'m, S: Storage> {
-    pub buffer: LogBuffer<'m, S>,
+    pub buffer: BufferedStorage<'m, S>,
     head: HeadSector,
     /// The oldest generation that must not be erased.
     tail_generation: u64,
@@ -111,7 +111,7 @@ impl LoadedRecord {
 }
 
 impl<'m, S: Storage> SectorLog<'m, S> {
-    pub fn new(buffer: LogBuffer<'m, S>) -> Self {
+    pub fn new(buffer: BufferedStorage<'m, S>) -> Self {
         SectorLog {
             buffer,
             head: HeadSector::default(),
@@ -396,7 +396,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
 
     /// Copies the sectors in use to a blank storage that has room for them. Only the headers are rewritten, because entries do
     /// not depend on their sector's index.
-    pub async fn copy_to(&mut self, target: &mut LogBuffer<'_, impl Storage>) -> Result<(), LogError> {
+    pub async fn copy_to(&mut self, target: &mut BufferedStorage<'_, impl Storage>) -> Result<(), LogError> {
         if !target
             .accept_stored_geometry(Geometry { sectors: target.geometry().sectors, ..self.buffer.stored_geometry() })
         {
@@ -460,7 +460,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
 }
 
 /// Writes both copies of a sector's header. On flash, it erases the sector first.
-async fn write_headers(buffer: &mut LogBuffer<'_, impl Storage>, header: &SectorHeader) -> Result<(), LogError> {
+async fn write_headers(buffer: &mut BufferedStorage<'_, impl Storage>, header: &SectorHeader) -> Result<(), LogError> {
     let geometry = buffer.geometry();
     if geometry.medium == Medium::Flash {
         buffer.erase(header.index).await?;

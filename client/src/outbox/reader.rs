@@ -1,7 +1,7 @@
 //! Reads headers and entries from the storage. Bytes with a matching checksum are trusted at once. Other bytes are read again
 //! before they count as damage, because a single read can be wrong.
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::entry::{EntryScanner, FRAME_LEN, LogEntry, PADDING, ScanOutcome, UnverifiedEntry};
 use super::error::LogError;
 use super::header::{HEADER_LEN, SectorHeader};
@@ -26,7 +26,7 @@ pub(super) fn is_blank(bytes: &[u8]) -> bool {
 /// Reads both copies of a sector's header, and returns the valid one with the higher serial. The copies differ only if the
 /// sector's opening was interrupted.
 pub(super) async fn read_header(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     index: u32,
 ) -> Result<Option<SectorHeader>, LogError> {
     let mut latest: Option<SectorHeader> = None;
@@ -57,7 +57,7 @@ pub(super) async fn read_header(
 ///
 /// A search that skips more than padding is repeated with new reads, until several in a row agree.
 pub(super) async fn next_entry(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     sector: &SectorHeader,
     limit: u32,
     scanner: &mut EntryScanner,
@@ -112,13 +112,17 @@ pub(super) async fn next_entry(
 
 /// Fails if the entry that was found last is too long for the buffer.
 pub(super) fn check_entry_fits_buffer(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     entry: &LogEntry,
 ) -> Result<(), LogError> {
     if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.fail_too_small(entry.len)) }
 }
 
 /// The body of the entry that was found last. [`check_entry_fits_buffer`] must have succeeded for the entry.
-pub(super) fn loaded_body<'b>(buffer: &'b LogBuffer<'_, impl Storage>, sector: u32, entry: &LogEntry) -> &'b [u8] {
+pub(super) fn loaded_body<'b>(
+    buffer: &'b BufferedStorage<'_, impl Storage>,
+    sector: u32,
+    entry: &LogEntry,
+) -> &'b [u8] {
     buffer.loaded_bytes(sector, entry.offset).get(entry.body_range()).unwrap_or_default()
 }

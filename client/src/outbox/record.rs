@@ -1,6 +1,6 @@
 //! A record in the log: its topic, the time at which it was accepted, and then a record as Kafka encodes it.
 
-use crate::bytes::{SliceWriter, take_varint};
+use crate::bytes::{CountingWriter, take_varint};
 use crate::producer::Record;
 use kafka_view::records::{self, RecordHeaders, RecordPrefix};
 
@@ -81,7 +81,7 @@ impl<'a> RecordBody<'a> {
 }
 
 /// Writes the body of a record's entry. The record's partition, or -1, is stored in the offset delta field of Kafka's encoding.
-pub(super) fn encode_record_body(record: &Record<'_>, accepted_at: i64, out: &mut SliceWriter<'_>) {
+pub(super) fn encode_record_body(record: &Record<'_>, accepted_at: i64, out: &mut CountingWriter<'_>) {
     out.write_varint(record.topic.len() as i64);
     out.write_bytes(record.topic.as_bytes());
     out.write_varint(accepted_at);
@@ -105,7 +105,7 @@ mod tests {
         let full = Record::new("t", b"").key(b"k").partition(i32::MAX).timestamp(i64::MAX).headers(&headers);
         for (record, accepted_at, timestamp) in [(full, -1, i64::MAX), (Record::tombstone("t", b""), 5, 5)] {
             let mut bytes = [0; 100];
-            let mut out = SliceWriter::new(&mut bytes);
+            let mut out = CountingWriter::new(&mut bytes);
             encode_record_body(&record, accepted_at, &mut out);
             let len = out.len();
             let body = RecordBody::decode(&bytes[..len]).unwrap();

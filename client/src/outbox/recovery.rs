@@ -8,7 +8,7 @@
 //! | entries | damage | writes that overtook others; the log ends at the gap, and the sector is closed |
 //! | an entry that was written after a sync | damage | damage |
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::checkpoint::Checkpoint;
 use super::entry::{EntryKind, EntryScanner, LogEntry, SectorTotals};
 use super::error::LogError;
@@ -143,7 +143,7 @@ pub(super) async fn recover(
 /// Succeeds if the storage has a sector header. A blank storage is accepted too, unless `durable` shows that entries were synced
 /// to it earlier.
 async fn check_is_outbox_or_blank(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     durable: LogWriteProgress,
 ) -> Result<(), LogError> {
     // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
@@ -188,7 +188,7 @@ pub(super) async fn replay_head_sector(
 
 /// Whether any sector has a header. It reads every sector's headers once, and then keeps going around the ring until it has made
 /// `polls` tries in total.
-async fn any_sector_has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
+async fn any_sector_has_header(buffer: &mut BufferedStorage<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
     let sectors = buffer.geometry().sectors;
     for poll in 0..polls.max(sectors) {
         let index = poll.checked_rem(sectors).unwrap_or(0);
@@ -202,7 +202,7 @@ async fn any_sector_has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: 
 
 /// The header with the highest serial below `serial`.
 async fn newest_header_before(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     serial: u64,
 ) -> Result<Option<SectorHeader>, LogError> {
     let mut newest: Option<SectorHeader> = None;
@@ -219,7 +219,7 @@ async fn newest_header_before(
 /// Reads all entries of a sector, and returns their totals. On a disk, the entries after a gap are left out, unless one of them
 /// was written after a sync.
 async fn scan_sector(
-    buffer: &mut LogBuffer<'_, impl Storage>,
+    buffer: &mut BufferedStorage<'_, impl Storage>,
     header: &SectorHeader,
 ) -> Result<ScannedSector, LogError> {
     let geometry = buffer.geometry();
@@ -253,7 +253,7 @@ async fn scan_sector(
 
 /// Whether all sectors but [`FIRST_SECTOR`] are blank. Bytes that are not blank are read a second time, in case the read was
 /// wrong.
-async fn is_storage_blank(buffer: &mut LogBuffer<'_, impl Storage>) -> Result<bool, LogError> {
+async fn is_storage_blank(buffer: &mut BufferedStorage<'_, impl Storage>) -> Result<bool, LogError> {
     let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
         let is_sampled = geometry.medium == Medium::Disk && sector > 0;

@@ -4,7 +4,7 @@
 
 mod tasks;
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::checkpoint::Checkpoint;
 use super::config::{OutboxConfig, WhenFull};
 use super::entry::EntryKind;
@@ -285,7 +285,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         if geometry.medium == Medium::Flash {
             self.writer.state = StorageState::Busy;
         }
-        let mut target = SectorLog::new(LogBuffer::new(target, buffer));
+        let mut target = SectorLog::new(BufferedStorage::new(target, buffer));
         let result = match recover(&mut target, &mut { Checkpoint::NEW }).await {
             Ok(_) if target.head().last_serial == 0 => self.writer.log.copy_to(&mut target.buffer).await,
             Ok(_) => Err(LogError::Foreign),

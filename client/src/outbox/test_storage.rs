@@ -1,6 +1,6 @@
 //! A storage in memory, for unit tests.
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::entry::{EntryScanner, LogEntry};
 use super::header::SectorHeader;
 use super::reader::{loaded_body, next_entry, read_header};
@@ -28,7 +28,7 @@ impl TestStorage {
     pub fn entries(&mut self) -> Vec<(SectorHeader, LogEntry, Vec<u8>)> {
         let range = self.geometry().entry_area();
         let mut bytes = [0; SECTOR_LEN as usize];
-        let mut buffer = LogBuffer::new(self, &mut bytes);
+        let mut buffer = BufferedStorage::new(self, &mut bytes);
         let mut entries = Vec::new();
         for index in 0..SECTORS {
             let Some(header) = block_on(read_header(&mut buffer, index)).unwrap() else { continue };

@@ -4,7 +4,7 @@
 //! It also tracks whether an operation was interrupted, in which case the storage has to be read again. The checkpoint itself
 //! belongs to the caller.
 
-use super::buffer::LogBuffer;
+use super::buffer::BufferedStorage;
 use super::checkpoint::Checkpoint;
 use super::entry::{EntryKind, FRAME_LEN};
 use super::error::{LogError, OutboxError};
@@ -15,7 +15,7 @@ use super::recovery::{recover, replay_head_sector};
 use super::round::RoundLimits;
 use super::status::Status;
 use super::storage::Storage;
-use crate::bytes::{SliceWriter, copy};
+use crate::bytes::{CountingWriter, copy};
 use crate::error::{Error, Invalid, Resource};
 use crate::producer::Record;
 
@@ -51,7 +51,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     /// Creates a writer for a storage with a valid geometry. Also returns the limits that keep a round's checkpoint small
     /// enough for the buffer and the sectors.
     pub fn new(storage: S, buffer: &'m mut [u8]) -> Result<(Self, RoundLimits), Error> {
-        let log = SectorLog::new(LogBuffer::new(storage, buffer));
+        let log = SectorLog::new(BufferedStorage::new(storage, buffer));
         let entries = log.geometry().entry_area();
         let capacity = log.buffer.max_entry_len();
         let fits_large_rounds = Checkpoint::max_len(RoundLimits::LARGE) <= capacity.min(entries.end / 8);
@@ -91,7 +91,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         self.state == StorageState::Consistent
     }
 
-    /// Makes the next [`open`](Self::open) erase the storage.
+    /// Makes the next [`recover_from_storage`](Self::recover_from_storage) erase the storage.
     pub fn schedule_format(&mut self) {
         self.state = StorageState::Formatting;
         self.unconfirmed_records = 0;
@@ -128,7 +128,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         if record.partition.is_some_and(i32::is_negative) {
             return Err(Invalid::Partition.into());
         }
-        let mut counter = SliceWriter::new(&mut []);
+        let mut counter = CountingWriter::new(&mut []);
         record::encode_record_body(record, accepted_at, &mut counter);
         self.check_body_len(counter.len())
     }
@@ -153,10 +153,11 @@ impl<'m, S: Storage> LogWriter<'m, S> {
             && !self.log.buffer.needs_flush_for(len)
     }
 
-    /// Appends a record whose entry has `len` bytes. There must be [room](Self::has_room) for the entry.
+    /// Appends a record whose entry has `len` bytes. There must be [room](Self::can_append_without_io) for the entry.
     pub fn push_record(&mut self, record: &Record<'_>, accepted_at: i64, len: u32, checkpoint: &Checkpoint) {
         let is_oldest = checkpoint.cursor == self.log.next_record_number();
-        let mut encode = |body: &mut [u8]| record::encode_record_body(record, accepted_at, &mut SliceWriter::new(body));
+        let mut encode =
+            |body: &mut [u8]| record::encode_record_body(record, accepted_at, &mut CountingWriter::new(body));
         let position = self.log.append_entry(EntryKind::Record, len, &mut encode);
         if is_oldest {
             self.oldest_position = position;
@@ -173,7 +174,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         handler: &mut H,
         mut random: impl FnMut() -> u32,
     ) -> Result<(), LogError> {
-        let mut counter = SliceWriter::new(&mut []);
+        let mut counter = CountingWriter::new(&mut []);
         checkpoint.encode(&mut counter);
         let len = self.check_internal_body_len(counter.len(), u32::MAX)?;
         if target == AppendTarget::NextSector || !self.log.fits_in_head(len) {
@@ -187,7 +188,8 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         if self.log.buffer.needs_flush_for(len) {
             self.log.buffer.flush().await?;
         }
-        self.log.append_entry(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut SliceWriter::new(body)));
+        self.log
+            .append_entry(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut CountingWriter::new(body)));
         self.log.sync().await?;
         self.release_sectors(checkpoint);
         Ok(())

@@ -13,7 +13,7 @@ use super::pool::BatchPool;
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::ready::{DueLeader, ReadyPartitions};
-use super::sequencer::{AttemptFailure, Sequencer};
+use super::sequencer::{AttemptFailure, PartitionSequencer};
 use super::window::SendWindow;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
@@ -33,7 +33,7 @@ pub(super) struct RecordAccumulator<'m> {
     /// A copy of the configuration's `batch_limit`, which is needed for each record.
     batch_limit: usize,
     pub pool: BatchPool<'m>,
-    pub sequencers: Table<'m, PartitionSlot, Sequencer>,
+    pub sequencers: Table<'m, PartitionSlot, PartitionSequencer>,
     pub ready: ReadyPartitions<'m>,
     pub window: SendWindow,
     /// Whether batches are sent whole even if they exceed the send window. An outbox sets this, because it has to record each
@@ -59,7 +59,7 @@ impl<'m> RecordAccumulator<'m> {
     pub fn new(
         config: &'m ProducerConfig<'m>,
         pool: BatchPool<'m>,
-        sequencers: Table<'m, PartitionSlot, Sequencer>,
+        sequencers: Table<'m, PartitionSlot, PartitionSequencer>,
         ready: ReadyPartitions<'m>,
     ) -> Self {
         RecordAccumulator {
@@ -131,7 +131,7 @@ impl<'m> RecordAccumulator<'m> {
     /// Drops all producer IDs and sequence numbers, because another cluster may have given the same ID to another
     /// producer. Batches in doubt then end as unknown.
     pub fn on_cluster_replaced(&mut self) {
-        self.sequencers.for_each(Sequencer::on_cluster_replaced);
+        self.sequencers.for_each(PartitionSequencer::on_cluster_replaced);
         self.pool.for_each(&ProducerBatch::clear_sequence);
     }
 }
@@ -304,7 +304,7 @@ impl RecordAccumulator<'_> {
             brokers.context.back_off(&mut sequencer.backoff);
         }
         let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();
-        if has_timed_out || (is_idle && !Sequencer::is_safe_to_send(&self.pool, head, clock)) {
+        if has_timed_out || (is_idle && !PartitionSequencer::is_safe_to_send(&self.pool, head, clock)) {
             self.give_up_head(brokers, slot, head);
             return;
         }

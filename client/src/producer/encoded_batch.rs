@@ -196,7 +196,7 @@ impl EncodedBatch {
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
         let start = len + self.next_record_prefix(record)?.write(memory.get_mut(len..limit)?)?;
         let end = start.checked_add(record.content_len).filter(|end| *end <= limit)?;
-        set_record_id(memory, count, record.id);
+        store_id_in_trailer(memory, count, record.id);
         self.front.add_record(end, record.timestamp);
         memory.get_mut(start..end)
     }
@@ -266,7 +266,7 @@ impl EncodedBatch {
 /// Writes the memory of a finished batch.
 pub(super) fn copy_finished_batch(batch: &RecordBatch<'_>, id: u32, memory: &mut [u8]) {
     crate::bytes::copy(memory, batch.as_bytes());
-    set_record_id(memory, 0, id);
+    store_id_in_trailer(memory, 0, id);
 }
 
 /// The application's ID for the record at `index`.
@@ -275,7 +275,7 @@ pub(super) fn record_id(memory: &[u8], index: usize) -> u32 {
     bytes.map_or(0, |bytes| u32::from_ne_bytes(*bytes))
 }
 
-fn set_record_id(memory: &mut [u8], index: usize, id: u32) {
+fn store_id_in_trailer(memory: &mut [u8], index: usize, id: u32) {
     let end = memory.len().wrapping_sub(index * ID_LEN);
     if let Some(bytes) = memory.get_mut(..end).and_then(<[u8]>::last_chunk_mut) {
         *bytes = id.to_ne_bytes();
@@ -285,7 +285,7 @@ fn set_record_id(memory: &mut [u8], index: usize, id: u32) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{bytes::SliceWriter, producer::Record};
+    use crate::{bytes::CountingWriter, producer::Record};
     use kafka_view::records::{BatchSettings, Batches, NewRecord, RecordBatchBuilder, RecordHeader};
     use std::{vec, vec::Vec};
 
@@ -316,7 +316,7 @@ mod tests {
         for (record, NewRecord { timestamp, .. }) in records {
             let info = RecordInfo { id: record.id, timestamp: *timestamp, content_len: record.content_len() };
             let expected = batch.memory_len_with_record(&info);
-            record.write_content(&mut SliceWriter::new(batch.push_record(&mut memory, usize::MAX, &info).unwrap()));
+            record.write_content(&mut CountingWriter::new(batch.push_record(&mut memory, usize::MAX, &info).unwrap()));
             assert_eq!(batch.memory_len(), expected);
         }
         (batch, memory)

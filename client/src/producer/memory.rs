@@ -8,7 +8,7 @@ use super::pool::{BatchPool, BatchRow, VACANT_BATCH_ROW};
 use super::ready::ReadyPartitions;
 use super::ready_queues::{ReadyQueues, ReadyQueuesStorage};
 use super::response::{PartialProduceResponse, ProduceResponseReader};
-use super::sequencer::Sequencer;
+use super::sequencer::PartitionSequencer;
 use crate::bytes::split_off_front;
 use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
@@ -72,7 +72,7 @@ pub struct Memory<
 > {
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     batches: TableStorage<BatchRow, BATCHES>,
-    sequencers: TableStorage<Sequencer, PARTITIONS>,
+    sequencers: TableStorage<PartitionSequencer, PARTITIONS>,
     topics: TableStorage<TopicPartitionerState, TOPICS>,
     payloads: TableStorage<ProducePayload, SOCKETS>,
     host: HostOnly<ProducerHostStorage<SOCKETS, PARTITIONS>>,
@@ -96,7 +96,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         Memory {
             cluster: cluster::Memory::new(bytes),
             batches: TableStorage::filled(VACANT_BATCH_ROW),
-            sequencers: TableStorage::filled(Sequencer::NEW),
+            sequencers: TableStorage::filled(PartitionSequencer::NEW),
             topics: TableStorage::filled(TopicPartitionerState::NEW),
             payloads: TableStorage::from_fn(|| ProducePayload::EMPTY),
             host: HostOnly::new(|| ProducerHostStorage {
@@ -126,7 +126,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
         memory.cluster.reserve();
         // Every batch is longer than its header, so `len` bytes can never hold more batches than this.
         memory.batches.reserve(len / kafka_view::records::HEADER_LEN, || VACANT_BATCH_ROW);
-        memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
+        memory.sequencers.reserve(limits::PARTITIONS, || PartitionSequencer::NEW);
         memory.topics.reserve(limits::TOPICS, || TopicPartitionerState::NEW);
         memory.payloads.reserve(limits::SOCKETS, || ProducePayload::EMPTY);
         if let Some(host) = memory.host.get_mut() {

@@ -10,7 +10,7 @@ use super::encoded_batch::{EncodedBatch, RecordInfo, SINGLE_RECORD_OVERHEAD};
 use super::pool::{BatchPool, BatchQueue};
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
-use super::sequencer::Sequencer;
+use super::sequencer::PartitionSequencer;
 use super::sticky::StickyPartitioner;
 use crate::cluster::{Brokers, ClientTopicState, PartitionScope, TopicCache};
 use crate::error::{Error, Invalid};
@@ -281,7 +281,7 @@ impl ClientTopicState for ProducerEvictionView<'_, '_, '_> {
 
     fn on_partition_evicted(&mut self, partition: PartitionSlot) {
         self.partitioner.has_evicted_partition = true;
-        self.accumulator.sequencers[partition] = Sequencer::NEW;
+        self.accumulator.sequencers[partition] = PartitionSequencer::NEW;
         // The slot may still be in its former leader's queue.
         self.accumulator.ready.request_full_scan();
     }

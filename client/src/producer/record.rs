@@ -1,6 +1,6 @@
 //! A record to send, and its encoding.
 
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use core::fmt;
 use kafka_view::records::RecordHeader;
 
@@ -65,13 +65,13 @@ impl<'a> Record<'a> {
     /// The length of key, value and headers on the wire.
     #[inline]
     pub(crate) fn content_len(&self) -> usize {
-        let mut counter = SliceWriter::new(&mut []);
+        let mut counter = CountingWriter::new(&mut []);
         self.write_content(&mut counter);
         counter.len()
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(crate) fn write_content(&self, out: &mut SliceWriter<'_>) {
+    pub(crate) fn write_content(&self, out: &mut CountingWriter<'_>) {
         write_field(self.key, out);
         write_field(self.value, out);
         out.write_varint(self.headers.len() as i64);
@@ -89,7 +89,7 @@ impl fmt::Debug for Record<'_> {
 }
 
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn write_field(field: Option<&[u8]>, out: &mut SliceWriter<'_>) {
+fn write_field(field: Option<&[u8]>, out: &mut CountingWriter<'_>) {
     out.write_varint(field.map_or(-1, |bytes| bytes.len() as i64));
     if let Some(bytes) = field {
         out.write_bytes(bytes);

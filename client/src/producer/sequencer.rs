@@ -49,7 +49,7 @@ pub(super) enum AttemptFailure {
 
 /// The batch queue of one partition, and the state that decides which batch may be sent next, and with which sequence numbers.
 #[derive(Clone, Copy)]
-pub(super) struct Sequencer {
+pub(super) struct PartitionSequencer {
     pub queue: BatchQueue,
     /// The size to which batches are split. It drops when the broker refuses a batch as too large, and grows with each stored
     /// batch.
@@ -72,8 +72,8 @@ const NOT_IN_LOG: i64 = -1;
 
 const OUT_OF_ORDER: Error = Error::Broker(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 
-impl Sequencer {
-    pub const NEW: Self = Sequencer {
+impl PartitionSequencer {
+    pub const NEW: Self = PartitionSequencer {
         queue: BatchQueue::EMPTY,
         max_batch_len: usize::MAX,
         backoff: Backoff::NONE,
@@ -552,8 +552,8 @@ mod tests {
     }
 
     /// Queues three batches of one record.
-    fn sequencer(pool: &mut BatchPool<'_>) -> (Sequencer, [BatchSlot; 3]) {
-        let mut sequencer = Sequencer::NEW;
+    fn sequencer(pool: &mut BatchPool<'_>) -> (PartitionSequencer, [BatchSlot; 3]) {
+        let mut sequencer = PartitionSequencer::NEW;
         let slots = [(); 3].map(|()| {
             let slot = pool
                 .allocate(&ProducerBatch::new(EncodedBatch::new(NOW), 0), 100, AllocationPolicy::UNRESTRICTED)
@@ -570,7 +570,7 @@ mod tests {
     }
 
     /// Sends what may be sent, and returns its epoch and sequence number.
-    fn send(sequencer: &mut Sequencer, pool: &mut BatchPool<'_>) -> Option<(i16, i32)> {
+    fn send(sequencer: &mut PartitionSequencer, pool: &mut BatchPool<'_>) -> Option<(i16, i32)> {
         if let Some(head) = sequencer.idle_head(pool) {
             sequencer.reset_sequence_if_needed(pool, head, &mut ProducerIdManager::known(1), &clock(NOW));
         }
@@ -599,7 +599,7 @@ mod tests {
             send(&mut sequencer, pool);
             sequencer.on_failure(pool, first, AttemptFailure::Lost(Error::TimedOut), Acks::All);
             assert_eq!(
-                [NOW, NOW + 86_400_000].map(|now| Sequencer::is_safe_to_send(pool, first, &clock(now))),
+                [NOW, NOW + 86_400_000].map(|now| PartitionSequencer::is_safe_to_send(pool, first, &clock(now))),
                 [true, false]
             );
             assert_eq!(send(&mut sequencer, pool), Some((0, 0)));

@@ -12,7 +12,7 @@ use super::pool::BatchPool;
 use super::producer_id::ProducerIdManager;
 use super::record::Record;
 use super::response::ProduceResponseReader;
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use crate::cluster::{Brokers, Cluster};
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
@@ -92,7 +92,7 @@ impl<'m> Producer<'m> {
         )?;
         let place = accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");
-        record.write_content(&mut SliceWriter::new(place.unwrap_or_default()));
+        record.write_content(&mut CountingWriter::new(place.unwrap_or_default()));
         Ok(())
     }
 
@@ -240,7 +240,7 @@ fn try_append_record(
 ) -> bool {
     let (batch, memory) = pool.batch_and_memory_mut(batch);
     let Some(place) = batch.encoded.push_record(memory, limit, info) else { return false };
-    record.write_content(&mut SliceWriter::new(place));
+    record.write_content(&mut CountingWriter::new(place));
     true
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The types that hold secrets implement neither `Debug` nor `defmt::Format`.
 
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use crate::error::AuthError;
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, string::String};
@@ -64,7 +64,7 @@ impl<T: TokenSource + Send + ?Sized + 'static> TokenSource for alloc::sync::Arc<
 
 /// The function that implements a mechanism. It reads the broker's challenge, and writes the answer.
 pub(super) type SaslRespondFn =
-    fn(&SaslCredentials<'_>, &mut SaslExchange, &[u8], &mut SliceWriter<'_>) -> Result<SaslProgress, AuthError>;
+    fn(&SaslCredentials<'_>, &mut SaslExchange, &[u8], &mut CountingWriter<'_>) -> Result<SaslProgress, AuthError>;
 
 /// A user name and password, or a source of tokens. Each mechanism uses one of the two.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! OAUTHBEARER (RFC 7628). The client sends its token in one message, and an empty answer from the broker means success.
 
 use super::exchange::{SaslCredentials, SaslExchange, SaslProgress};
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use crate::error::AuthError;
 
 const SEPARATOR: u8 = 1;
@@ -10,7 +10,7 @@ pub(super) fn respond(
     credentials: &SaslCredentials<'_>,
     exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut SliceWriter<'_>,
+    out: &mut CountingWriter<'_>,
 ) -> Result<SaslProgress, AuthError> {
     match (exchange.messages_sent, challenge) {
         (0, _) => write_token(credentials, out)?,
@@ -23,7 +23,7 @@ pub(super) fn respond(
     Ok(SaslProgress::Send)
 }
 
-fn write_token(credentials: &SaslCredentials<'_>, out: &mut SliceWriter<'_>) -> Result<(), AuthError> {
+fn write_token(credentials: &SaslCredentials<'_>, out: &mut CountingWriter<'_>) -> Result<(), AuthError> {
     let source = credentials.token.ok_or(AuthError::Credentials)?;
     let mut result = Err(AuthError::Credentials);
     out.write_bytes(b"n,,\x01auth=Bearer ");
@@ -37,7 +37,7 @@ fn write_token(credentials: &SaslCredentials<'_>, out: &mut SliceWriter<'_>) -> 
 }
 
 /// Writes `text` and the byte that ends it. Fails if the text is empty, or could inject another field.
-fn write_field(text: &str, end: u8, out: &mut SliceWriter<'_>) -> Result<(), AuthError> {
+fn write_field(text: &str, end: u8, out: &mut CountingWriter<'_>) -> Result<(), AuthError> {
     if text.is_empty() || text.bytes().any(|byte| byte == SEPARATOR || byte == end) {
         return Err(AuthError::Credentials);
     }

@@ -1,14 +1,14 @@
 //! PLAIN (RFC 4616). The client sends the user name and the password in one message, each after a NUL byte.
 
 use super::exchange::{SaslCredentials, SaslExchange, SaslProgress};
-use crate::bytes::SliceWriter;
+use crate::bytes::CountingWriter;
 use crate::error::AuthError;
 
 pub(super) fn respond(
     credentials: &SaslCredentials<'_>,
     exchange: &mut SaslExchange,
     _challenge: &[u8],
-    out: &mut SliceWriter<'_>,
+    out: &mut CountingWriter<'_>,
 ) -> Result<SaslProgress, AuthError> {
     if exchange.messages_sent > 0 {
         return Ok(SaslProgress::Done);

@@ -5,7 +5,7 @@
 //! again from the connection's seed and the number of the login.
 
 use super::exchange::{SaslCredentials, SaslExchange, SaslProgress, SaslRespondFn};
-use crate::bytes::{SliceWriter, copy, parse_decimal};
+use crate::bytes::{CountingWriter, copy, parse_decimal};
 use crate::error::AuthError;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -39,7 +39,7 @@ fn respond<H: Digest, M: ScramHmac>(
     credentials: &SaslCredentials<'_>,
     exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut SliceWriter<'_>,
+    out: &mut CountingWriter<'_>,
 ) -> Result<SaslProgress, AuthError> {
     let random = sign::<M>(&exchange.seed, &exchange.login_count.to_be_bytes())?;
     let mut text = [0; MAX_BASE64_LEN];
@@ -52,7 +52,7 @@ fn respond_with_nonce<H: Digest, M: ScramHmac>(
     nonce: &[u8],
     exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut SliceWriter<'_>,
+    out: &mut CountingWriter<'_>,
 ) -> Result<SaslProgress, AuthError> {
     match exchange.messages_sent {
         0 if credentials.user.is_empty() => return Err(AuthError::Credentials),
@@ -90,7 +90,7 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     credentials: &SaslCredentials<'_>,
     nonce: &[u8],
     challenge: &[u8],
-    out: &mut SliceWriter<'_>,
+    out: &mut CountingWriter<'_>,
 ) -> Result<Output<M>, AuthError> {
     let mut attributes = challenge.split(|byte| *byte == b',');
     let mut next =
@@ -222,7 +222,9 @@ mod tests {
             for _ in 0..3 {
                 let mut message = [0; 64];
                 exchange.start_login();
-                Sasl::scram_sha_256("u", "p").respond(&mut exchange, &[], &mut SliceWriter::new(&mut message)).unwrap();
+                Sasl::scram_sha_256("u", "p")
+                    .respond(&mut exchange, &[], &mut CountingWriter::new(&mut message))
+                    .unwrap();
                 assert!(messages.insert(message));
             }
         }

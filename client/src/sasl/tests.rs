@@ -10,7 +10,7 @@ pub(super) fn converse(sasl: Sasl<'_>, challenges: &[&str]) -> Result<Vec<String
     let mut sent = Vec::new();
     for challenge in [""].iter().chain(challenges) {
         let mut buffer = [0; 256];
-        let mut out = SliceWriter::new(&mut buffer);
+        let mut out = CountingWriter::new(&mut buffer);
         if sasl.respond(&mut exchange, challenge.as_bytes(), &mut out)? == SaslProgress::Send {
             let len = out.len();
             sent.push(String::from_utf8(buffer[..len].to_vec()).unwrap());

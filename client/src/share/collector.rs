@@ -63,7 +63,7 @@ struct UnsentFailedAck {
 
 /// How the search for the application's next record continues after one [`AcquiredOffsetAction`].
 #[derive(Clone, Copy, PartialEq)]
-enum RecordSearchProgress {
+enum RecordSearchStep {
     /// An acquired record is at the front of the buffer.
     RecordReady,
     Continue,
@@ -87,15 +87,15 @@ impl ShareRecordCollector {
         }
         while let Some(slot) = sessions.fetcher.reader.buffer.next_record_partition() {
             match self.process_next_offset(brokers, sessions, app, slot, RecordBufferFront::RecordOfPartition) {
-                RecordSearchProgress::RecordReady => return Poll::Ready(()),
-                RecordSearchProgress::Continue => {}
-                RecordSearchProgress::Blocked => return Poll::Pending,
+                RecordSearchStep::RecordReady => return Poll::Ready(()),
+                RecordSearchStep::Continue => {}
+                RecordSearchStep::Blocked => return Poll::Pending,
             }
         }
         let mut active = sessions.partitions.active_cursor();
         while let Some(slot) = active.next(&sessions.partitions) {
-            let mut progress = RecordSearchProgress::Continue;
-            while progress == RecordSearchProgress::Continue {
+            let mut progress = RecordSearchStep::Continue;
+            while progress == RecordSearchStep::Continue {
                 progress = self.process_next_offset(brokers, sessions, app, slot, RecordBufferFront::Empty);
             }
         }
@@ -110,17 +110,17 @@ impl ShareRecordCollector {
         app: &mut ApplicationState,
         slot: PartitionSlot,
         front: RecordBufferFront,
-    ) -> RecordSearchProgress {
+    ) -> RecordSearchStep {
         match matching::action_for_next_offset(brokers, sessions, app, slot, front) {
-            AcquiredOffsetAction::HandOver => RecordSearchProgress::RecordReady,
-            AcquiredOffsetAction::MatchAgain => RecordSearchProgress::Continue,
-            AcquiredOffsetAction::Wait => RecordSearchProgress::Blocked,
+            AcquiredOffsetAction::HandOver => RecordSearchStep::RecordReady,
+            AcquiredOffsetAction::MatchAgain => RecordSearchStep::Continue,
+            AcquiredOffsetAction::Wait => RecordSearchStep::Blocked,
             AcquiredOffsetAction::AcknowledgeInternally { last, kind } => {
                 acknowledge_offsets_internally(sessions, slot, last, kind)
             }
             AcquiredOffsetAction::ReportUnreadable { last, cause } => {
                 self.report_unreadable(brokers, sessions, app, slot, last, cause);
-                RecordSearchProgress::Blocked
+                RecordSearchStep::Blocked
             }
             AcquiredOffsetAction::ReportExpired => self.report_expired_locks(&brokers.topics, sessions, slot),
         }
@@ -151,15 +151,15 @@ impl ShareRecordCollector {
         topics: &TopicCache<'_>,
         sessions: &mut ShareSessions<'_>,
         slot: PartitionSlot,
-    ) -> RecordSearchProgress {
+    ) -> RecordSearchStep {
         if self.failed_ack.is_some() {
-            return RecordSearchProgress::Blocked;
+            return RecordSearchStep::Blocked;
         }
         warn!("{}: locks have expired before their records were polled", topics.partition_name(slot));
-        let receipt = take_offsets_as_receipt(topics, sessions, slot, i64::MAX);
+        let receipt = take_unread_as_receipt(topics, sessions, slot, i64::MAX);
         self.failed_ack =
             receipt.map(|receipt| UnsentFailedAck { receipt, kind: AcknowledgeType::RELEASE, error: LOCK_EXPIRED });
-        RecordSearchProgress::Continue
+        RecordSearchStep::Continue
     }
 
     /// Removes and returns the record that `poll_record` has found, or the next error.
@@ -280,14 +280,14 @@ fn acknowledge_offsets_internally(
     slot: PartitionSlot,
     last: i64,
     mut kind: AcknowledgeType,
-) -> RecordSearchProgress {
+) -> RecordSearchStep {
     let next_range = sessions.first_unread_range(slot);
     let partition = &mut sessions.partitions[slot];
     let queued = partition.acks.queued();
     // The application may just have finished an earlier delivery of this offset. A release must not replace its acknowledgement.
     let may_overlap_queue = |range: AcquiredRange| queued.iter().any(|(offsets, _)| *offsets.end() >= range.first);
     if kind == AcknowledgeType::RELEASE && next_range.is_some_and(may_overlap_queue) {
-        return RecordSearchProgress::Blocked;
+        return RecordSearchStep::Blocked;
     }
     // A gap after every record would fill the queue. Once the queue is half full, gaps are accepted instead. That affects no
     // record, and lets the accepted ranges around a gap merge.
@@ -295,14 +295,14 @@ fn acknowledge_offsets_internally(
         kind = AcknowledgeType::ACCEPT;
     }
     let Some(skipped) = sessions.ranges.take_offsets_through(&mut partition.unread, last) else {
-        return RecordSearchProgress::Blocked;
+        return RecordSearchStep::Blocked;
     };
     if partition.locks.state() == LockState::SessionLost {
-        return RecordSearchProgress::Continue;
+        return RecordSearchStep::Continue;
     }
     match partition.acks.queue(skipped.first..=skipped.last, kind) {
-        Ok(()) => RecordSearchProgress::Continue,
-        Err(_) => RecordSearchProgress::Blocked,
+        Ok(()) => RecordSearchStep::Continue,
+        Err(_) => RecordSearchStep::Blocked,
     }
 }
 
@@ -322,12 +322,12 @@ fn issue_receipt_and_start_job(
         sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
     }
     app.on_job_started(brokers.context.now());
-    take_offsets_as_receipt(&brokers.topics, sessions, slot, last)
+    take_unread_as_receipt(&brokers.topics, sessions, slot, last)
 }
 
 /// Removes the offsets of a partition's first unread range, up to and including `last`, and returns their receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn take_offsets_as_receipt(
+fn take_unread_as_receipt(
     topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,
     slot: PartitionSlot,

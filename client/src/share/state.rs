@@ -1,6 +1,7 @@
 //! The public interface of the share consumer.
 //!
-//! Each step receives the responses of all sessions, keeps up the heartbeats, checks the locks, and sends the next requests.
+//! Each step receives the responses of all sessions, keeps up the heartbeats, checks the locks, and sends the next requests. It
+//! visits only the *active* partitions, which have pending work. A *job* is the application's work on one record.
 
 use super::application::ApplicationState;
 use super::collector::{Acquired, ShareRecordCollector};
@@ -195,9 +196,8 @@ impl ShareConsumer<'_> {
 
 /// Receiving and acknowledging records.
 impl ShareConsumer<'_> {
-    /// Returns the next record. Unless you acknowledge it before its lock expires, it is delivered again. After `None`, advance
-    /// the consumer. It may have more records, but first has to send requests that cannot wait until you have processed another
-    /// record.
+    /// Returns the next record. Unless you acknowledge it before its lock expires, it is delivered again. `None` can also
+    /// mean that requests must be sent before the next record, so advance the consumer and poll again.
     ///
     /// # Errors
     ///
@@ -243,8 +243,8 @@ impl ShareConsumer<'_> {
         self.collector.take_unreadable_receipt()
     }
 
-    /// Queues an acknowledgement. It is sent before the next record is handed over. If recent records took you under a
-    /// millisecond each, the acknowledgement waits for the next fetch instead, or for at most 200 ms if no fetch is in flight.
+    /// Queues an acknowledgement. If your records take a millisecond or more, it is sent before the next record is handed
+    /// over. Otherwise it goes with the next fetch, or within 200 ms if no fetch is in flight.
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result.
@@ -282,10 +282,14 @@ impl ShareConsumer<'_> {
 impl<'m> ShareConsumer<'m> {
     /// Runs one step, and returns when the next one is due. `first` runs before the consumer reads its responses, so that a
     /// `PieceReader` can send and receive its own Fetch.
-    pub(super) fn step(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>)) -> u64 {
+    pub(super) fn step(
+        &mut self,
+        now: Time,
+        before_responses: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>),
+    ) -> u64 {
         self.cluster.begin_step(now);
         self.track_metadata_and_backoffs();
-        first(&mut self.cluster.brokers, &mut self.sessions);
+        before_responses(&mut self.cluster.brokers, &mut self.sessions);
         self.receive_responses();
         let intent = self.membership_intent();
         heartbeat::advance_heartbeats(&mut self.member, &mut self.cluster.brokers, &mut self.sessions, intent);
@@ -342,9 +346,9 @@ impl<'m> ShareConsumer<'m> {
     /// Queues the acknowledgements that the consumer makes itself, for gaps and released records, so that this step can send
     /// them. It also ends a flush once all results have been taken.
     fn queue_gaps_and_releases(&mut self) {
-        let may_block_response = self.app.may_acquire_whole_batches() && self.sessions.has_buffered_records();
+        let buffer_may_block_response = self.app.may_acquire_whole_batches() && self.sessions.has_buffered_records();
         let _ = self.collector.poll_record(&mut self.cluster.brokers, &mut self.sessions, &mut self.app);
-        if may_block_response && !self.sessions.has_buffered_records() {
+        if buffer_may_block_response && !self.sessions.has_buffered_records() {
             self.context().wake_now(); // a response with whole batches may be waiting for an empty buffer
         }
         if self.collector.is_flushed(&self.sessions) {

@@ -13,7 +13,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 /// [`len`](Self::len) reads as a blank row, and writing to such a row extends the table. Loops and searches stop at `len`.
 ///
 /// Indexing beyond the capacity is a bug, and raises the client's [`InvalidSlotFlag`]. For a slot that comes from the
-/// application, use [`checked`](Self::checked) instead of indexing.
+/// application, use [`row_if_valid`](Self::row_if_valid) instead of indexing.
 pub(crate) struct Table<'m, S, T> {
     /// The first row. It is stored separately from the others, so that indexing always has a row to return and cannot panic.
     first: &'m mut T,

@@ -10,11 +10,11 @@ use hashbrown::HashMap;
 /// The position of a row. A narrow type keeps the index's resident memory small.
 type RowNumber = u16;
 
-/// The index of a [`RowLookup`](super::Lookup).
+/// The index of a [`RowLookup`](super::RowLookup).
 pub(super) struct HashIndex {
     buckets: HashMap<u32, HashBucket>,
     /// One entry for each row of the table. A row without a key has `None`.
-    rows: FixedCapacityVec<Option<IndexedRow>>,
+    rows: FixedCapacityVec<Option<BucketLink>>,
 }
 
 /// The rows whose keys have the same hash.
@@ -25,7 +25,7 @@ struct HashBucket {
 
 /// A row's hash, and its neighbors in its bucket.
 #[derive(Clone, Copy)]
-struct IndexedRow {
+struct BucketLink {
     hash: u32,
     previous: RowNumber,
     next: RowNumber,
@@ -63,7 +63,7 @@ impl HashIndex {
         self.extend_to(row);
         let Some(entry) = self.rows.get_mut(row) else { return };
         let Ok(row) = RowNumber::try_from(row) else { return };
-        *entry = Some(IndexedRow { hash, previous: row, next: row });
+        *entry = Some(BucketLink { hash, previous: row, next: row });
 
         let bucket = self.buckets.entry(hash).or_insert(HashBucket { first: row, len: 0 });
         bucket.len += 1;
@@ -90,7 +90,7 @@ impl HashIndex {
         }
     }
 
-    fn row(&self, row: usize) -> Option<&IndexedRow> {
+    fn row(&self, row: usize) -> Option<&BucketLink> {
         self.rows.get(row)?.as_ref()
     }
 

@@ -89,7 +89,7 @@ impl OutboxForwarder<'_> {
         Some(AttemptBuilder { kind, requested_refusal, readable_count, first_record: 0, added_count: 0, error: None })
     }
 
-    /// Offers the next readable record before the [attempt's end](crate::outbox::round::Round::attempt_end). Returns `Break` if
+    /// Offers the next readable record before the [attempt's end](crate::outbox::round::ForwardingRound::attempt_end). Returns `Break` if
     /// the record cannot be added. The attempt then ends before the record, or fails if it needs the record.
     pub fn offer_record(
         &mut self,
@@ -186,7 +186,7 @@ impl OutboxForwarder<'_> {
         match topics.get(index) {
             Some(topic) if topic.slot == Some(slot) => Ok(()),
             None if index < self.limits.topics => {
-                let (partition_count, keyless_partition) = self.producer.partition_count_and_sticky_partition(slot)?;
+                let (partition_count, keyless_partition) = self.producer.count_partitions_and_switch_sticky(slot)?;
                 let mut topic = RoundTopicLayout::new(name_hash, partition_count, keyless_partition);
                 topic.slot = Some(slot);
                 topics.push(topic).map_err(|_| Error::Full)

@@ -7,7 +7,7 @@ use crate::producer::encoded_batch::{EncodedBatch, RecordInfo, SINGLE_RECORD_OVE
 use crate::producer::partitioner::NO_SUCH_PARTITION;
 use crate::producer::pool::AllocationPolicy;
 use crate::producer::producer_batch::ProducerBatch;
-use crate::producer::sequencer::Sequencer;
+use crate::producer::sequencer::PartitionSequencer;
 use crate::producer::window::MIN_WINDOW_LEN;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 
@@ -52,7 +52,7 @@ impl OutboxProducer<'_> {
     /// # Errors
     ///
     /// The metadata has an error for the topic, or has not arrived ([`Error::Full`]).
-    pub fn partition_count_and_sticky_partition(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
+    pub fn count_partitions_and_switch_sticky(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
         let brokers = &mut self.cluster.brokers;
         let has_made_room =
             brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.eviction_view(&mut self.accumulator));
@@ -176,7 +176,7 @@ impl OutboxProducer<'_> {
         };
         let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
         topics.replace_partition(idle, topic, index);
-        sequencers[idle] = Sequencer::NEW;
+        sequencers[idle] = PartitionSequencer::NEW;
         // The slot may still be in its former leader's queue.
         self.accumulator.ready.request_full_scan();
         Ok(idle)
