@@ -59,7 +59,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         Socket { payload, ..self }
     }
 
-    /// Whether the connection is past its login, and has not failed.
+    /// Whether the connection is logged in, and is neither re-authenticating nor closing.
     #[cfg(feature = "alloc")]
     pub(crate) fn is_logged_in(&self) -> bool {
         self.connection.phase() == ConnectionPhase::Ready
@@ -81,7 +81,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.timeout_at()
     }
 
-    /// Reports that a connect has to wait for its turn. The wait does not count toward the connect timeout.
+    /// Queues the connect. Its timeout is suspended until `start_connect`, unless a canceled attempt has started it.
     pub(crate) fn queue_connect(&mut self) {
         self.connection.queue_connect();
     }

@@ -35,7 +35,7 @@ pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;
 pub(crate) use encoded_batch::ProducerFields;
 pub use memory::Memory;
-pub(crate) use outbox_producer::{BatchFailure, BatchFailureReason, BatchSizing, OutboxProducer};
+pub(crate) use outbox_producer::{BatchFailure, BatchSizing, OutboxFailureReason, OutboxProducer};
 pub use outcome::{Outcome, ProduceError};
 pub(crate) use producer_batch::MAX_REFUSED_PROBES;
 pub use record::Record;

@@ -12,7 +12,8 @@ use crate::time::Time;
 pub trait Network {
     /// The number of sockets. A client with `Memory::on_heap` uses up to 128 of them, if it needs that many brokers.
     ///
-    /// The default means that the number is unknown. A client then uses at most the `SOCKETS` in the type of its `Memory`.
+    /// Creating a client fails if this is below the `SOCKETS` of its `Memory`. The default means that the number is unknown. A
+    /// client then uses that `SOCKETS`, unless `set_max_sockets` allows more.
     const SOCKETS: usize = usize::MAX;
 
     /// Reads the clocks.
@@ -65,7 +66,7 @@ pub trait Network {
     async fn wait(&mut self, deadline_ms: u64);
 }
 
-/// Marks a [`Network`] that needs no executor, as the [`blocking`](crate::blocking) clients require.
+/// Marks a [`Network`], a storage or a clock that needs no executor, as the [`blocking`](crate::blocking) clients require.
 ///
 /// Its futures block, or poll the hardware each time that they are polled. An `EmbeddedNetwork` is `Blocking` if its `Clock`
 /// is.

@@ -65,12 +65,12 @@ pub(crate) struct BatchFailure {
     pub record_count: usize,
     /// Whether an earlier attempt may have stored it.
     pub is_in_doubt: bool,
-    pub reason: BatchFailureReason,
+    pub reason: OutboxFailureReason,
 }
 
-/// Why a batch has ended without being stored.
+/// Why an outbox's batch has ended without an acknowledgement. An earlier attempt may still have stored it.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum BatchFailureReason {
+pub(crate) enum OutboxFailureReason {
     /// The broker has refused its records, or their size.
     RecordsRefused(Error),
     /// The batch is in doubt, and exceeds the send window.
@@ -88,7 +88,7 @@ impl BatchFailure {
     pub fn is_too_large(&self) -> bool {
         matches!(
             self.reason,
-            BatchFailureReason::RecordsRefused(Error::Broker(
+            OutboxFailureReason::RecordsRefused(Error::Broker(
                 _,
                 ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
             ))
@@ -158,14 +158,19 @@ impl OutboxProducer<'_> {
             if let Some(request) = self.accumulator.pool[batch].sent_request() {
                 self.cluster.brokers.sockets[request.socket()].connection.close();
             }
-            let failure = self.free_failed_batch(slot, batch, BatchFailureReason::Withdrawn);
+            let failure = self.free_failed_batch(slot, batch, OutboxFailureReason::Withdrawn);
             failed(&failure);
         }
         self.accumulator.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
-    fn free_failed_batch(&mut self, slot: PartitionSlot, batch: BatchSlot, reason: BatchFailureReason) -> BatchFailure {
+    fn free_failed_batch(
+        &mut self,
+        slot: PartitionSlot,
+        batch: BatchSlot,
+        reason: OutboxFailureReason,
+    ) -> BatchFailure {
         let partition = self.cluster.brokers.topics[slot];
         let record_count = self.accumulator.pool[batch].encoded.record_count();
         let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
@@ -228,8 +233,10 @@ impl OutboxProducer<'_> {
             }
             if let Some(error) = self.batch_error(slot, batch) {
                 if let Some(reason) = failure_reason(error) {
-                    if matches!(reason, BatchFailureReason::OutOfOrderSequence | BatchFailureReason::ProducerIdRefused)
-                    {
+                    if matches!(
+                        reason,
+                        OutboxFailureReason::OutOfOrderSequence | OutboxFailureReason::ProducerIdRefused
+                    ) {
                         self.sequence_state
                             .require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
                     }
@@ -273,7 +280,7 @@ impl OutboxProducer<'_> {
             let Some(batch) = sequencers[slot].queue.first() else { continue };
             if pool[batch].is_queued() && pool[batch].needs_probe(window.len()) {
                 ready.request_full_scan();
-                let failure = self.free_failed_batch(slot, batch, BatchFailureReason::ExceedsWindow);
+                let failure = self.free_failed_batch(slot, batch, OutboxFailureReason::ExceedsWindow);
                 failed(&failure);
             }
         }
@@ -333,7 +340,7 @@ impl OutboxProducer<'_> {
 }
 
 /// Why an error ends a batch, or `None` if the same batch may succeed later.
-fn failure_reason(error: Error) -> Option<BatchFailureReason> {
+fn failure_reason(error: Error) -> Option<OutboxFailureReason> {
     use ErrorCode as E;
     match error {
         Error::Broker(
@@ -343,12 +350,12 @@ fn failure_reason(error: Error) -> Option<BatchFailureReason> {
             | E::INVALID_RECORD
             | E::INVALID_TIMESTAMP
             | E::INVALID_TOPIC_EXCEPTION,
-        ) => Some(BatchFailureReason::RecordsRefused(error)),
-        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(BatchFailureReason::OutOfOrderSequence),
+        ) => Some(OutboxFailureReason::RecordsRefused(error)),
+        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(OutboxFailureReason::OutOfOrderSequence),
         Error::Broker(
             _,
             E::UNKNOWN_PRODUCER_ID | E::INVALID_PRODUCER_EPOCH | E::INVALID_PRODUCER_ID_MAPPING | E::PRODUCER_FENCED,
-        ) => Some(BatchFailureReason::ProducerIdRefused),
+        ) => Some(OutboxFailureReason::ProducerIdRefused),
         _ => None,
     }
 }

@@ -207,8 +207,10 @@ impl<F: FnMut(Piece<'_>)> RecordPieceExtractor<F> {
             let mut result = Poll::Pending;
             let window = brokers.sockets[sent_request.socket()].connection.window();
             match codecs {
-                Some(codecs) => codecs.lend(&mut |codecs| result = self.read_first_batch(events, window, Some(codecs))),
-                None => result = self.read_first_batch(events, window, None),
+                Some(codecs) => {
+                    codecs.lend(&mut |codecs| result = self.stream_record_from_response(events, window, Some(codecs)))
+                }
+                None => result = self.stream_record_from_response(events, window, None),
             }
             let result = ready!(result);
             sent_request.apply_throttle(brokers, self.throttle_time_ms);
@@ -224,7 +226,7 @@ impl<F: FnMut(Piece<'_>)> RecordPieceExtractor<F> {
     }
 
     /// Reads the response up to the end of its first batch.
-    fn read_first_batch(
+    fn stream_record_from_response(
         &mut self,
         events: &mut ChunkedEvents<FetchResponseView<'static>>,
         window: &mut Window<'_>,

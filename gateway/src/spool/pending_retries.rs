@@ -14,8 +14,8 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// restart each client reconnects, and begins with its first unconfirmed batch.
 #[derive(Default)]
 pub struct PendingRetries {
-    /// The first batch seen from each producer that has no state in the log. It is kept until one of the producer's batches is
-    /// synced, or this batch is refused permanently.
+    /// The batch that each producer has to send first. That is enforced only while the log has no state for the producer. The
+    /// entry is kept until one of the producer's batches is synced, this batch is refused permanently, or the table overflows.
     ///
     /// Kafka accepts any sequence number from an unknown producer, so a second batch can overtake a refused first one. The spool
     /// prevents that, because when it is full or failing, it refuses first batches much more often than a broker does.
@@ -54,9 +54,9 @@ impl PendingRetries {
 
     /// Records the result for a batch, and returns the result that its client gets.
     ///
-    /// After a batch has got a retriable error, the producer's following batches get the same error instead of
-    /// OUT_OF_ORDER_SEQUENCE_NUMBER, as they would from Kafka. If librdkafka learned of the gap, it would start a new epoch in
-    /// all partitions, and duplicate the records whose responses were lost.
+    /// For `RETRY_TIMEOUT` after a retriable error, a batch that would get OUT_OF_ORDER_SEQUENCE_NUMBER gets that retriable error
+    /// instead. If librdkafka learned of the gap, it would start a new epoch in all partitions, and duplicate the records whose
+    /// responses were lost.
     pub fn finalize_batch_result(&mut self, batch: &BatchSequence, result: AppendResult, now: Instant) -> AppendResult {
         match result {
             Ok(()) => {
@@ -65,6 +65,7 @@ impl PendingRetries {
                 Ok(())
             }
             Err(refusal) if refusal.is_retriable() => {
+                // This only remembers the batch, which may have been refused before its sequence was checked.
                 let _ = self.check_unknown_producer(batch);
                 clear_if_full(&mut self.retriable_errors, batch.producer_partition());
                 self.retriable_errors.insert(batch.producer_partition(), (refusal.clone(), now));

@@ -88,12 +88,12 @@ impl<'m> TopicCache<'m> {
         if self.partition(likely_slot).is_some_and(|partition| partition.has_topic_and_index(topic, index)) {
             Some(likely_slot)
         } else {
-            self.look_up_partition(topic, index)
+            self.find_partition_in_index(topic, index)
         }
     }
 
     #[cfg_attr(not(target_os = "none"), inline(never))]
-    fn look_up_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
+    fn find_partition_in_index(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         let has_key =
             |row: &Option<PartitionInfo>| row.is_some_and(|partition| partition.has_topic_and_index(topic, index));
         self.partitions_by_index.find_row(&(topic, index), &self.partitions, has_key).map(Slot::at)

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::round::RoundStage;
-use crate::producer::{BatchFailure, BatchFailureReason};
+use crate::producer::{BatchFailure, OutboxFailureReason};
 use crate::time::{NEVER, Time};
 
 /// How long to wait before a refused record is passed again to a handler that has declined it.
@@ -63,12 +63,12 @@ impl OutboxForwarder<'_> {
     fn resize_piece_or_refuse(&mut self, attempt: &InFlightAttempt) {
         let is_whole_round = self.checkpoint.round.stage == RoundStage::Whole;
         match attempt.last_failure {
-            Some(BatchFailure { record_count: 1, reason: BatchFailureReason::RecordsRefused(cause), .. })
+            Some(BatchFailure { record_count: 1, reason: OutboxFailureReason::RecordsRefused(cause), .. })
                 if !is_whole_round =>
             {
                 self.phase = ForwarderPhase::Refusing { number: attempt.first_record, cause, was_declined: false };
             }
-            Some(BatchFailure { record_count: count, reason: BatchFailureReason::RecordsRefused(_), .. }) => {
+            Some(BatchFailure { record_count: count, reason: OutboxFailureReason::RecordsRefused(_), .. }) => {
                 self.max_piece_records = count.div_ceil(2)
             }
             _ => self.max_piece_records = self.max_piece_records.saturating_mul(2),
@@ -81,7 +81,7 @@ impl OutboxForwarder<'_> {
         let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
         match failure {
-            Some(BatchFailure { reason: BatchFailureReason::ExceedsWindow, .. }) => {
+            Some(BatchFailure { reason: OutboxFailureReason::ExceedsWindow, .. }) => {
                 self.piece_kind = RepairPieceKind::ProbeFor(piece.end);
             }
             // The attempt continues with a smaller piece in the same epoch. The piece can still shrink, because otherwise the
@@ -133,7 +133,7 @@ impl InFlightAttempt {
     /// The record number at which the original batch ends, if the attempt was a probe that the broker refused as out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
         let is_out_of_order =
-            self.last_failure.is_some_and(|failure| failure.reason == BatchFailureReason::OutOfOrderSequence);
+            self.last_failure.is_some_and(|failure| failure.reason == OutboxFailureReason::OutOfOrderSequence);
         self.probed_batch_end.filter(|_| is_out_of_order)
     }
 }

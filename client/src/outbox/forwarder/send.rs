@@ -4,7 +4,7 @@ use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder, SendPermission};
 use crate::error::ProtocolError;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::round::RoundStage;
-use crate::producer::{BatchFailure, BatchFailureReason};
+use crate::producer::{BatchFailure, OutboxFailureReason};
 use crate::time::Time;
 
 impl OutboxForwarder<'_> {
@@ -100,10 +100,10 @@ impl InFlightAttempt {
             return;
         }
         let keeps_epoch = match failure.reason {
-            BatchFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted_as_duplicates,
-            BatchFailureReason::ExceedsWindow => true,
-            BatchFailureReason::OutOfOrderSequence => self.probed_batch_end.is_some(),
-            BatchFailureReason::ProducerIdRefused | BatchFailureReason::Withdrawn => false,
+            OutboxFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted_as_duplicates,
+            OutboxFailureReason::ExceedsWindow => true,
+            OutboxFailureReason::OutOfOrderSequence => self.probed_batch_end.is_some(),
+            OutboxFailureReason::ProducerIdRefused | OutboxFailureReason::Withdrawn => false,
         };
         if !keeps_epoch {
             checkpoint.count_round_as_duplicates();
