@@ -33,7 +33,7 @@ mod state;
 mod status;
 mod storage;
 #[cfg(test)]
-mod test_storage;
+mod storage_for_tests;
 mod writer;
 
 pub use appender::Appender;

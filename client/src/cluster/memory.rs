@@ -7,7 +7,6 @@ use super::brokers::Brokers;
 use super::context::Context;
 use super::nodes::KnownBrokersStorage;
 use super::socket_pool::{SocketInitializer, SocketPoolStorage};
-use super::state::Cluster;
 use super::topics::TopicCacheStorage;
 use crate::config::Config;
 use crate::error::{Error, Resource};
@@ -16,7 +15,7 @@ use crate::limits;
 use crate::slot::InvalidSlotFlag;
 use oorandom::Rand32;
 
-/// The memory of one [`Cluster`]: bytes for its sockets, and its tables.
+/// The memory of one [`Cluster`](super::Cluster): bytes for its sockets, and its tables.
 ///
 /// The sockets share the bytes evenly. Each uses [`Config::request_buffer_len`] for requests, and the rest of its share for
 /// responses. The tables need room only for what is used as a [`Target`](super::Target), however large the cluster is.
@@ -74,9 +73,8 @@ pub(crate) struct BorrowedClusterMemory<'m, const S: usize, const P: usize, cons
 }
 
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> BorrowedClusterMemory<'m, S, P, T, N> {
-    pub fn into_cluster(self, config: &'m Config<'m>, entropy: [u8; 32]) -> Result<Cluster<'m>, Error> {
-        let brokers = self.tables.build_brokers(config, self.bytes, self.invalid_slot, entropy)?;
-        Ok(Cluster::with_brokers(brokers))
+    pub(super) fn into_brokers(self, config: &'m Config<'m>, entropy: [u8; 32]) -> Result<Brokers<'m>, Error> {
+        self.tables.build_brokers(config, self.bytes, self.invalid_slot, entropy)
     }
 }
 

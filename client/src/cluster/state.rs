@@ -4,7 +4,7 @@
 //! parts send and receive, and the step ends by opening the connections that the parts have asked for.
 
 use super::brokers::Brokers;
-use super::memory::Memory;
+use super::memory::{BorrowedClusterMemory, Memory};
 use super::metadata::MetadataUpdater;
 use crate::config::Config;
 use crate::connection::{Connection, LoginFailure};
@@ -32,11 +32,17 @@ impl<'m> Cluster<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        memory.parts().into_cluster(config, entropy)
+        Self::with_memory(config, memory.parts(), entropy)
     }
 
-    pub(super) fn with_brokers(brokers: Brokers<'m>) -> Self {
-        Cluster { brokers, metadata: MetadataUpdater::NEW }
+    /// Creates the cluster of another client, which has already taken its own bytes from `memory`.
+    pub(crate) fn with_memory<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m Config<'m>,
+        memory: BorrowedClusterMemory<'m, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        let brokers = memory.into_brokers(config, entropy)?;
+        Ok(Cluster { brokers, metadata: MetadataUpdater::NEW })
     }
 
     /// The connection of a socket.

@@ -134,7 +134,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         );
         let fetch_sessions = self.fetch_sessions.get_mut().map(|storage| storage.sessions(invalid_slot)).transpose()?;
         Ok(ConsumerParts {
-            cluster: core.into_cluster(&config.client, entropy)?,
+            cluster: Cluster::with_memory(&config.client, core, entropy)?,
             assignment: AssignedTopics::new(self.topics.table(invalid_slot)?),
             positions: Positions::new(config, self.partitions.table(invalid_slot)?, fetcher, due),
             leaders: LeaderRequests::new(self.requests.table(invalid_slot)?, fetch_sessions),

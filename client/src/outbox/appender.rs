@@ -127,7 +127,7 @@ impl<S: Storage> fmt::Debug for Appender<'_, S> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_storage::TestStorage;
+    use super::super::storage_for_tests::TestStorage;
     use super::super::{Contents, Medium, Outbox, OutboxConfig};
     use super::*;
     use crate::adapters::block_on;

@@ -253,7 +253,7 @@ fn entry_len(body_len: usize) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::super::Medium;
-    use super::super::test_storage::TestStorage;
+    use super::super::storage_for_tests::TestStorage;
     use super::*;
 
     #[test]

@@ -209,7 +209,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let responses = ProduceResponseReader::new(partial_responses);
         let ready = ReadyPartitions::new(ready_queues);
         let parts = ProducerParts {
-            cluster: core.into_cluster(&config.client, entropy)?,
+            cluster: Cluster::with_memory(&config.client, core, entropy)?,
             partitioner: Partitioner::new(self.topics.table(invalid_slot)?),
             accumulator: RecordAccumulator::new(config, pool, self.sequencers.table(invalid_slot)?, ready),
             dispatcher: ProduceDispatcher::new(

@@ -136,7 +136,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             layout.reserved = bytes;
         }
         core.bytes = layout.sockets;
-        let cluster = core.into_cluster(client, entropy)?;
+        let cluster = Cluster::with_memory(client, core, entropy)?;
         let fetcher = Fetcher::new(
             client,
             window_len,

@@ -143,7 +143,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
 mod tests {
     use super::*;
     use crate::adapters::block_on;
-    use crate::outbox::test_storage::TestStorage;
+    use crate::outbox::storage_for_tests::TestStorage;
     use crate::outbox::{Medium, Obstacle, OutboxConfig};
     use crate::producer::{Memory, Record};
     use std::vec;
