@@ -157,9 +157,10 @@ impl JobHistory {
     }
 
     fn decay(&mut self) {
-        if self.record_count > HISTORY_RECORDS {
+        let record_count = self.record_count;
+        if record_count > HISTORY_RECORDS {
             for sum in [&mut self.bytes, &mut self.partition_changes, &mut self.busy_us] {
-                *sum = sum.saturating_mul(HISTORY_RECORDS).div_ceil(self.record_count);
+                *sum = sum.saturating_mul(HISTORY_RECORDS).div_ceil(record_count);
             }
             self.record_count = HISTORY_RECORDS;
         }
