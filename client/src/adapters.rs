@@ -52,7 +52,7 @@ pub use connection::Connection;
 pub use consumer::Consumer;
 pub use driver::{block_on, drive};
 #[cfg(feature = "embassy-net")]
-pub use embassy::{EmbassyConnector, EmbassyStream};
+pub use embassy::{EmbassyClock, EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
 #[cfg(all(feature = "file", unix))]

@@ -10,8 +10,8 @@
 //! - The *cutoff* (`CallIoCutoff`) is when the call stops starting connects, and pauses a write that can be resumed. It equals the
 //!   deadline, except that a call with a very short timeout gets a little longer.
 //! - A socket's own *timeout* (`Socket::deadline_ms`) is when a blocked connect or write fails, and the connection with it.
-//! - The *hard limit* (`hard_limit`) makes a blocked connect or write fail before the socket's timeout. Only the producer's
-//!   `flush` sets one, so that it ends at the delivery timeout.
+//! - The *hard limit* (`hard_limit`) makes a blocked connect or write fail before the socket's timeout. Only a flush sets
+//!   one, so that it ends at the delivery timeout or at its own time limit.
 
 use super::network::Network;
 use crate::error::NetworkError;
@@ -91,6 +91,23 @@ pub(super) async fn drive_with_io_limits<'m, M: Machine<'m>, T>(
         } else if !is_busy {
             network.wait(step.next_step_at.min(deadline_ms)).await;
         }
+    }
+}
+
+/// The hard limit of a call that must not outlast its deadline. It comes just after the cutoff, so that a write that can be
+/// resumed is paused and does not fail.
+pub(super) fn hard_limit_for_deadline(deadline_ms: u64) -> u64 {
+    deadline_ms.saturating_add(2 * MIN_IO_TIME_PER_CALL_MS)
+}
+
+/// Disconnects all sockets of a client that has given up its connections. If the future is dropped, the client's next step closes
+/// the remaining sockets.
+pub(super) async fn disconnect_sockets<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) {
+    let mut index = 0;
+    while let Some(mut socket) = machine.socket(index) {
+        network.disconnect(index).await;
+        socket.closed();
+        index += 1;
     }
 }
 

@@ -1,25 +1,29 @@
-//! A [`Connector`] for the TCP sockets of embassy-net.
+//! A [`Connector`] for the TCP sockets of embassy-net, and a [`Clock`] on embassy-time.
 
-use super::embedded::{Connector, IpAddressChoice};
+use super::embedded::{Clock, Connector, IpAddressChoice, MAX_SLEEP_MS};
 use crate::address::Address;
 use crate::error::NetworkError;
+use crate::time::Time;
 use core::cell::{Cell, RefCell, RefMut};
 use core::fmt;
 use core::net::IpAddr;
 use embassy_net::dns::DnsQueryType::{A, Aaaa};
 use embassy_net::tcp::{self, ConnectError, TcpSocket};
 use embassy_net::{IpAddress, Stack};
-use embassy_time::{Duration, with_timeout};
+use embassy_time::{Duration, Instant, Timer, with_timeout};
 use embedded_io_async::{ErrorType, Read, Write};
 
 /// How long to wait until a TCP RST has been sent. The stack cannot send it while the link is down, or while the peer does not
 /// answer ARP.
 const RST_SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How long to wait until the peer has acknowledged a FIN.
+const FIN_ACK_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
 ///
 /// embassy-net sends nothing for a socket that is dropped. So the connector keeps its sockets, and resets a connection when the
-/// stream is dropped. Call [`close`](Self::close) before the connector itself goes away.
+/// stream is dropped. Call the client's `disconnect`, or [`close`](Self::close), before the connector itself goes away.
 ///
 /// An IPv6 address fails with [`NetworkError::Resolve`] unless embassy-net has the feature `proto-ipv6`. If a host has
 /// several addresses, the attempt after a failure selects among them again. smoltcp keeps only one per family, unless it has
@@ -89,6 +93,20 @@ impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKET
         stream.unconfirmed_choice = Some((&self.choice, choice));
         Ok(stream)
     }
+
+    async fn disconnect(&mut self, _socket: usize, mut stream: Self::Stream) {
+        // A driver or a modem may hold a packet in its own queue, so only the peer's acknowledgement of a FIN shows that the
+        // packet has left. The RST then saves waiting for the peer's FIN.
+        stream.socket.close();
+        let _ = with_timeout(FIN_ACK_TIMEOUT, stream.socket.flush()).await;
+        reset_connection(&mut stream.socket).await;
+    }
+
+    async fn wait_until_closed(&mut self, socket: usize) {
+        let Some(socket) = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok()) else { return };
+        let mut stream = EmbassyStream { socket, unconfirmed_choice: None };
+        reset_connection(&mut stream.socket).await;
+    }
 }
 
 impl<const SOCKETS: usize> fmt::Debug for EmbassyConnector<'_, SOCKETS> {
@@ -151,4 +169,79 @@ impl fmt::Debug for EmbassyStream<'_, '_> {
 async fn reset_connection(socket: &mut TcpSocket<'_>) {
     socket.abort();
     let _ = with_timeout(RST_SEND_TIMEOUT, socket.flush()).await;
+}
+
+/// The [`Clock`] of embassy-time.
+///
+/// A client needs the date for the timestamps of records, and to repeat a batch without the risk of a duplicate.
+///
+/// On some chips, embassy-time stands still while the device sleeps. Read the date from a real-time clock there, with
+/// [`with_date_from`](Self::with_date_from). The client's timeouts then pause during the sleep. With
+/// [`log_append_time`](crate::producer::ProducerConfig::log_append_time), the client also measures the age of an unconfirmed
+/// batch by the uptime, so it has to be created anew after a sleep of many hours.
+#[derive(Clone, Copy, Debug)]
+pub struct EmbassyClock {
+    date: DateSource,
+}
+
+/// Where an [`EmbassyClock`] gets the date.
+#[derive(Clone, Copy, Debug)]
+enum DateSource {
+    Unknown,
+    /// The Unix time in milliseconds at which the uptime was 0.
+    BootedAt(i64),
+    Function(fn() -> Option<i64>),
+}
+
+impl EmbassyClock {
+    /// A clock without a date.
+    #[must_use]
+    pub const fn new() -> Self {
+        EmbassyClock { date: DateSource::Unknown }
+    }
+
+    /// A clock whose date is `unix_ms` now, in milliseconds since 1970, and advances with embassy-time.
+    #[must_use]
+    pub fn with_date(unix_ms: i64) -> Self {
+        let uptime_ms = i64::try_from(Instant::now().as_millis()).unwrap_or(i64::MAX);
+        EmbassyClock { date: DateSource::BootedAt(unix_ms.saturating_sub(uptime_ms)) }
+    }
+
+    /// A clock that calls `unix_ms` for the date at every reading, so the function has to be quick. It returns milliseconds
+    /// since 1970, or `None` while the date is unknown.
+    ///
+    /// Use it for a real-time clock, or for a date that SNTP supplies or corrects later. All copies of the clock follow it.
+    #[must_use]
+    pub const fn with_date_from(unix_ms: fn() -> Option<i64>) -> Self {
+        EmbassyClock { date: DateSource::Function(unix_ms) }
+    }
+}
+
+impl Default for EmbassyClock {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl Clock for EmbassyClock {
+    fn now(&mut self) -> Time {
+        let uptime_ms = Instant::now().as_millis();
+        let unix_ms = match self.date {
+            DateSource::Unknown => None,
+            DateSource::BootedAt(booted_at) => Some(booted_at.saturating_add_unsigned(uptime_ms)),
+            DateSource::Function(unix_ms) => unix_ms(),
+        };
+        Time::new(uptime_ms, unix_ms)
+    }
+
+    async fn sleep_until(&mut self, deadline_ms: u64) {
+        // `Timer::at` would round the deadline down to a tick, and overflow for a distant one.
+        loop {
+            let remaining_ms = deadline_ms.saturating_sub(Instant::now().as_millis());
+            Timer::after_millis(remaining_ms.min(MAX_SLEEP_MS)).await;
+            if remaining_ms <= MAX_SLEEP_MS {
+                return;
+            }
+        }
+    }
 }

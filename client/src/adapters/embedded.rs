@@ -11,7 +11,7 @@ use embassy_futures::select::{Either, select, select_array};
 use embedded_io_async::{ErrorKind, Read, Write};
 use embedded_nal_async::{AddrType, Dns, TcpConnect};
 
-/// A device's clocks and timer.
+/// A device's clocks and timer. With embassy, use `EmbassyClock`.
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
 pub trait Clock {
     /// Reads the clocks.
@@ -22,6 +22,9 @@ pub trait Clock {
 }
 
 /// Opens streams. Implement it for TLS, or for a stack without `embedded-nal-async`.
+///
+/// A connector that wraps another has to pass on [`disconnect`](Self::disconnect) and
+/// [`wait_until_closed`](Self::wait_until_closed).
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
 pub trait Connector {
     /// A connection. Dropping it must lead to a FIN or RST, at once or later, or the broker keeps its side open.
@@ -34,6 +37,23 @@ pub trait Connector {
     ///
     /// The broker cannot be reached.
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError>;
+
+    /// Ends a connection before the link goes off, and waits until its FIN or RST has left the device. The default drops the
+    /// stream.
+    ///
+    /// [`EmbeddedNetwork`] cancels the call after three seconds.
+    async fn disconnect(&mut self, socket: usize, stream: Self::Stream) {
+        let _ = socket;
+        drop(stream);
+    }
+
+    /// Waits until the FIN or RST of a socket's dropped stream or canceled connect has left the device. The default returns at
+    /// once.
+    ///
+    /// [`EmbeddedNetwork`] calls it for every socket before the link goes off, and cancels the call after a second.
+    async fn wait_until_closed(&mut self, socket: usize) {
+        let _ = socket;
+    }
 }
 
 /// Plain TCP connections of an `embedded-nal-async` stack.
@@ -125,7 +145,11 @@ impl fmt::Debug for IpAddressChoice {
 }
 
 /// The longest single sleep. It keeps distant deadlines within the range of timers that count ticks.
-const MAX_SLEEP_MS: u64 = 3_600_000;
+pub(super) const MAX_SLEEP_MS: u64 = 3_600_000;
+
+/// The time limits of [`Connector::disconnect`] and [`Connector::wait_until_closed`].
+const DISCONNECT_TIMEOUT_MS: u64 = 3000;
+const CLOSE_TIMEOUT_MS: u64 = 1000;
 
 /// The network of the async clients on a device.
 ///
@@ -225,6 +249,17 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         if let Some(entry) = self.sockets.get_mut(socket) {
             *entry = None;
         }
+    }
+
+    async fn disconnect(&mut self, socket: usize) {
+        let Some(entry) = self.sockets.get_mut(socket) else { return };
+        // A stream with an unfinished write is only dropped, because nothing more can be written to it.
+        if let Some(entry) = entry.take().filter(|entry| !entry.has_unfinished_write) {
+            let deadline_ms = self.clock.now().uptime_ms.saturating_add(DISCONNECT_TIMEOUT_MS);
+            select(self.connector.disconnect(socket, entry.stream), self.clock.sleep_until(deadline_ms)).await;
+        }
+        let deadline_ms = self.clock.now().uptime_ms.saturating_add(CLOSE_TIMEOUT_MS);
+        select(self.connector.wait_until_closed(socket), self.clock.sleep_until(deadline_ms)).await;
     }
 
     async fn wait(&mut self, deadline_ms: u64) {

@@ -62,6 +62,14 @@ pub trait Network {
     /// Drops a socket's connection or attempt, if it has one.
     fn close(&mut self, socket: usize);
 
+    /// Like [`close`](Self::close), before the link goes off: it also waits until the FIN or RST has left the device, even for a
+    /// connection that was closed earlier. The network limits the wait to a few seconds.
+    ///
+    /// The default only closes the socket, which is enough where an operating system runs TCP.
+    async fn disconnect(&mut self, socket: usize) {
+        self.close(socket);
+    }
+
     /// Waits until the deadline, or until a read or write that returned 0 can continue. It may return early.
     async fn wait(&mut self, deadline_ms: u64);
 }
@@ -116,6 +124,10 @@ impl<N: Network> Network for &mut N {
 
     fn close(&mut self, socket: usize) {
         N::close(self, socket);
+    }
+
+    async fn disconnect(&mut self, socket: usize) {
+        N::disconnect(self, socket).await;
     }
 
     async fn wait(&mut self, deadline_ms: u64) {

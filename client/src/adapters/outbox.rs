@@ -1,6 +1,6 @@
 //! The async outbox. Its calls alternate between work on the storage and I/O on the network, until a condition holds.
 
-use super::driver::{CallPhase, drive_with_io_limits};
+use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
@@ -154,11 +154,37 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// The errors of [`sync`](Self::sync) and [`run_for`](Self::run_for). Also, the records are [held](OutboxError::Held) for
     /// something that needs an operator, or some have been [refused](OutboxError::Refused) since the last `flush`.
     pub async fn flush(&mut self) -> Result<(), OutboxError<S::Error>> {
+        self.flush_timeout(Duration::MAX).await.map(drop)
+    }
+
+    /// Like [`flush`](Self::flush), for at most `timeout`. Returns whether no record is left. Otherwise the remaining records
+    /// are confirmed, and the [`status`](Self::status) shows any obstacle.
+    ///
+    /// Unlike [`run_for`](Self::run_for), it breaks off a connect or a write that would outlast the timeout. So leave enough time
+    /// to connect. Work on the storage is never broken off.
+    ///
+    /// # Errors
+    ///
+    /// The errors of `flush`.
+    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, OutboxError<S::Error>> {
+        let deadline = self.network.now().uptime_ms.saturating_add(millis(timeout));
         self.sync().await?;
         self.machine.flush();
         let mut held_since = NEVER;
-        self.forward_until(OutboxWaitCondition::Empty, NEVER, &mut held_since).await?;
-        self.machine.take_refused().map_or(Ok(()), Err)
+        self.forward_until(OutboxWaitCondition::Empty, deadline, &mut held_since).await?;
+        match self.machine.take_refused() {
+            Some(error) => Err(error),
+            None => Ok(self.machine.is_empty()),
+        }
+    }
+
+    /// Closes all connections, and waits until the network [has told the brokers](Network::disconnect). Call it before the link
+    /// goes off. The next call that forwards connects again at once.
+    ///
+    /// It does not wait for responses, so flush first. See [`outbox::Outbox::disconnect`] for a round that is still open.
+    pub async fn disconnect(&mut self) {
+        self.machine.disconnect();
+        disconnect_sockets(&mut self.network, &mut self.machine).await;
     }
 
     /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether the round has ended.
@@ -230,9 +256,10 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         held_since: &mut u64,
     ) -> Result<(), OutboxError<S::Error>> {
         self.machine.set_settling(condition == OutboxWaitCondition::Settled);
-        // `send_record` and `flush` have no deadline. They fail if the records are held, or they could wait for an operator
-        // forever.
+        // `send_record` and a flush fail if the records are held, or they could wait for an operator forever.
         let fails_when_held = matches!(condition, OutboxWaitCondition::StorageWork | OutboxWaitCondition::Empty);
+        let is_flush = condition == OutboxWaitCondition::Empty;
+        let hard_limit = if is_flush { hard_limit_for_deadline(deadline) } else { NEVER };
         let mut phase = CallPhase::First;
         loop {
             let now = self.network.now();
@@ -265,7 +292,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 &mut self.machine,
                 deadline.min(gives_up_at),
                 phase,
-                |_| NEVER,
+                move |_| hard_limit,
                 check,
             )
             .await;

@@ -1,6 +1,6 @@
 //! The async producer. Each call drives the sans-IO producer until a condition holds, and reports the outcomes that arrive.
 
-use super::driver::{CallPhase, drive_with_io_limits};
+use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
 use crate::error::Error;
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
@@ -172,6 +172,34 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.drive_until(ProducerWaitCondition::Empty, NEVER).await
     }
 
+    /// Like [`flush`](Self::flush), for at most `timeout`. Returns whether every accepted record has its outcome. The other
+    /// records stay queued.
+    ///
+    /// Unlike [`run_for`](Self::run_for), it breaks off a connect or a write that would outlast the timeout. So leave enough time
+    /// to connect.
+    ///
+    /// # Errors
+    ///
+    /// The errors of `flush`.
+    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, ProduceError> {
+        let deadline = self.network.now().uptime_ms.saturating_add(millis(timeout));
+        self.machine.flush();
+        self.drive_until(ProducerWaitCondition::Empty, deadline).await?;
+        match self.reporter.undelivered.take() {
+            Some(error) => Err(error),
+            None => Ok(self.machine.is_empty()),
+        }
+    }
+
+    /// Closes all connections, and waits until the network [has told the brokers](Network::disconnect). Call it before the link
+    /// goes off. The next call with records to send connects again at once.
+    ///
+    /// It does not wait for responses, so flush first. See [`producer::Producer::disconnect`] for the records that are left.
+    pub async fn disconnect(&mut self) {
+        self.machine.disconnect();
+        disconnect_sockets(&mut self.network, &mut self.machine).await;
+    }
+
     /// Sends and receives for a time. Canceling it loses nothing, so `run_for(Duration::MAX)` can wait in a `select!`.
     ///
     /// # Errors
@@ -253,10 +281,11 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
             }
             is_reached.then_some(Ok(()))
         };
-        // A flush must end at the delivery timeout, so a blocked connect or write fails then. Other calls let a slow connect
-        // finish, because later records need the connection.
-        let hard_limit =
-            move |machine: &producer::Producer<'m>| if is_flush { machine.last_delivery_deadline() } else { NEVER };
+        // A flush must end at the delivery timeout or at its deadline, so a blocked connect or write fails then. Other calls let a
+        // slow connect finish, because later records need the connection.
+        let hard_limit = move |machine: &producer::Producer<'m>| {
+            if is_flush { machine.last_delivery_deadline().min(hard_limit_for_deadline(deadline)) } else { NEVER }
+        };
         drive_with_io_limits(network, machine, deadline, CallPhase::First, hard_limit, check).await.unwrap_or(Ok(()))
     }
 }

@@ -319,6 +319,14 @@ impl<S: Read + Write> Network for StdNetwork<S> {
         }
     }
 
+    async fn disconnect(&mut self, socket: usize) {
+        // The application has cut the connection short, so only silence counts against its address.
+        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
+        if !entry.history.has_received {
+            self.host.update_suspects_on_close(&entry.history);
+        }
+    }
+
     async fn wait(&mut self, deadline_ms: u64) {
         let deadline_ms =
             self.sockets.iter().flatten().filter_map(StdSocket::address_failover_at).fold(deadline_ms, u64::min);

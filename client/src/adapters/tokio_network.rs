@@ -269,6 +269,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         }
     }
 
+    async fn disconnect(&mut self, socket: usize) {
+        // The application has cut the connection short, so only silence counts against its address.
+        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
+        if !entry.history.has_received {
+            self.host.update_suspects_on_close(&entry.history);
+        }
+    }
+
     async fn wait(&mut self, deadline_ms: u64) {
         let mut timer = pin!(sleep(self.host.clock.time_until(deadline_ms)));
         // The first poll starts the timer. Any later poll follows a wake-up, by the timer or by a stream.

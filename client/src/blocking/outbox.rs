@@ -76,6 +76,16 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         block_on(self.0.flush())
     }
 
+    /// Like [`flush`](Self::flush), for at most `timeout`. See [`adapters::Outbox::flush_timeout`].
+    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, OutboxError<S::Error>> {
+        block_on(self.0.flush_timeout(timeout))
+    }
+
+    /// Closes all connections before the link goes off. See [`adapters::Outbox::disconnect`].
+    pub fn disconnect(&mut self) {
+        block_on(self.0.disconnect());
+    }
+
     /// Ends the open round before a shutdown. See [`adapters::Outbox::settle`].
     pub fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         block_on(self.0.settle(limit))

@@ -75,6 +75,16 @@ impl<'m, N: Network + Blocking, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N,
         block_on(self.0.flush())
     }
 
+    /// Like [`flush`](Self::flush), for at most `timeout`. See [`adapters::Producer::flush_timeout`].
+    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, ProduceError> {
+        block_on(self.0.flush_timeout(timeout))
+    }
+
+    /// Closes all connections before the link goes off. See [`adapters::Producer::disconnect`].
+    pub fn disconnect(&mut self) {
+        block_on(self.0.disconnect());
+    }
+
     /// Sends and receives for a time. See [`adapters::Producer::run_for`].
     pub fn run_for(&mut self, duration: Duration) -> Result<(), ProduceError> {
         block_on(self.0.run_for(duration))

@@ -49,6 +49,11 @@ impl Backoff {
         self.ends_at = time;
     }
 
+    /// Ends the current pause. Its failures still count.
+    pub fn end_pause(&mut self) {
+        self.ends_at = 0;
+    }
+
     /// Makes the next pause the shortest one. The current pause is unchanged.
     pub fn reset_failures(&mut self) {
         self.failures = 0;

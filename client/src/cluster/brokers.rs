@@ -160,6 +160,27 @@ impl<'m> Brokers<'m> {
         self.reconnect_backoff_until(node).is_some_and(|until| until <= recent_since)
     }
 
+    /// Closes all connections, ends the reconnect backoffs, and forgets an outage.
+    pub(super) fn disconnect(&mut self) {
+        for socket in self.sockets.slots() {
+            // A failure that the next step would find belongs to the time before the disconnect.
+            self.update_reconnect_backoff(socket);
+            let connection = &mut self.sockets[socket].connection;
+            // The broker may be gone. If the application always disconnects before the timeout, nothing else would reveal that.
+            if connection.is_open() && !connection.is_idle() {
+                self.refresh_schedule.on_connection_failed();
+            }
+            connection.close();
+        }
+        self.any_broker.connect_state().end_backoff();
+        for (_, state) in self.nodes.connect_states() {
+            state.end_backoff();
+        }
+        if self.context.last_error().is_some_and(Error::is_retriable) {
+            self.context.clear_last_error();
+        }
+    }
+
     /// The view of a socket for the code that performs the I/O.
     pub(super) fn socket_for_io(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
         let pooled = &mut self.sockets[socket];

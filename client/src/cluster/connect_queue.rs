@@ -36,6 +36,11 @@ impl BrokerConnectState {
         &self.backoff
     }
 
+    /// Allows the next attempt at once.
+    pub fn end_backoff(&mut self) {
+        self.backoff.end_pause();
+    }
+
     pub fn is_waiting(&self) -> bool {
         self.waiting_for.is_some()
     }

@@ -67,6 +67,11 @@ impl MetadataUpdater {
         self.send_refresh_request(brokers);
     }
 
+    /// Forgets the request in flight, and lets the next one start at once.
+    pub fn on_disconnected(&mut self) {
+        self.request.on_disconnected();
+    }
+
     fn read_refresh_response(&mut self, brokers: &mut Brokers<'_>) {
         let response = self
             .request

@@ -297,6 +297,12 @@ impl RetryingRequest {
         &mut self.backoff
     }
 
+    /// Forgets the attempt in flight without counting a failure, and ends the backoff. All connections must have been closed.
+    pub fn on_disconnected(&mut self) {
+        self.sent_request = None;
+        self.backoff.end_pause();
+    }
+
     /// Abandons the attempt in flight, if there is one.
     pub fn abandon(&mut self, sockets: &mut SocketPool<'_>) {
         if let Some(sent_request) = self.sent_request.take() {

@@ -75,6 +75,12 @@ impl<'m> Cluster<'m> {
         self.brokers.login_failure()
     }
 
+    /// Gives up all connections at the application's wish, and ends the backoffs.
+    pub(crate) fn disconnect(&mut self) {
+        self.brokers.disconnect();
+        self.metadata.on_disconnected();
+    }
+
     /// Begins a step: updates the connections and the metadata.
     pub(crate) fn begin_step(&mut self, now: Time) {
         let brokers = &mut self.brokers;

@@ -42,6 +42,8 @@ pub(super) struct OutboxForwarder<'m> {
     requested_refusal: Option<Error>,
     /// A record before this number that names a nonexistent partition is forwarded as if it named none.
     repartition_end: u64,
+    /// The application is flushing the records before this number, so their rounds do not linger.
+    flush_end: u64,
     /// Whether building and sending batches is suspended.
     is_paused: bool,
     /// Whether the outbox is settling: it finishes the open round, but starts no new one.
@@ -134,6 +136,7 @@ impl<'m> OutboxForwarder<'m> {
             resume_point: None,
             requested_refusal: None,
             repartition_end: 0,
+            flush_end: 0,
             is_paused: false,
             is_settling: false,
             rebootstrap_at: None,

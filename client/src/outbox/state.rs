@@ -164,7 +164,17 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
 
     /// Makes the accepted records due at once, instead of after `linger_ms`.
     pub fn flush(&mut self) {
-        self.forwarder.schedule_storage_work(0);
+        self.forwarder.flush_before(self.writer.log.next_record_number());
+    }
+
+    /// Gives up all connections before the link goes off. Perform each socket's [action](Socket::action), and do not call
+    /// [`advance`](Machine::advance) until the link is back. The outbox then connects without a backoff. Its
+    /// [`status`](Self::status) no longer shows an outage of the link.
+    ///
+    /// An open round is sent again, as after a broken connection. It counts as possible duplicates if the broker may have
+    /// forgotten the producer by then.
+    pub fn disconnect(&mut self) {
+        self.forwarder.disconnect();
     }
 
     /// Whether no record is waiting, and the stored checkpoint confirms that.
@@ -254,6 +264,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     pub async fn format(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.forwarder.restart_from_checkpoint();
         self.forwarder.repartition_before(0);
+        self.forwarder.flush_before(0);
         self.writer.schedule_format();
         self.run_storage_task(StorageTask::Sync).await
     }

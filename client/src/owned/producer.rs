@@ -70,6 +70,8 @@ forward! {
         async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ProduceError>;
         async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ProduceError>;
         async fn flush() -> Result<(), ProduceError>;
+        async fn flush_timeout(timeout: Duration) -> Result<bool, ProduceError>;
+        async fn disconnect() -> ();
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
     }
 }

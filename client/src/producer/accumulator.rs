@@ -322,6 +322,17 @@ impl RecordAccumulator<'_> {
         sequencer.reset_sequence_if_needed(&mut self.pool, head, producer_ids, clock);
     }
 
+    /// Queues the batches that were in flight again, and lets all partitions send without a backoff.
+    ///
+    /// The send window shrinks as after any other loss. Otherwise a request that is too large for one wake would never get through.
+    pub fn on_disconnected(&mut self, brokers: &Brokers<'_>) {
+        for slot in brokers.topics.partition_slots() {
+            self.requeue_lost_batches(brokers, slot);
+            self.sequencers[slot].on_disconnected(&mut self.pool);
+        }
+        self.ready.request_full_scan();
+    }
+
     /// Queues a partition's batches again if their request has ended without a result for them.
     fn requeue_lost_batches(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot) {
         let pool = &mut self.pool;

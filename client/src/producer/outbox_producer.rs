@@ -135,6 +135,13 @@ impl<'m> OutboxProducer<'m> {
         self.dispatcher.socket_with_payload(&mut self.cluster, &mut self.accumulator.pool, index)
     }
 
+    /// Gives up all connections. The batches that were in flight are queued again, in doubt.
+    pub fn disconnect(&mut self) {
+        self.cluster.disconnect();
+        self.producer_ids.on_disconnected();
+        self.accumulator.on_disconnected(&self.cluster.brokers);
+    }
+
     pub fn error_message(&self) -> Option<kafka_view::Str<'_>> {
         self.responses.error_message()
     }

@@ -97,6 +97,11 @@ impl ProducerIdManager {
         }
     }
 
+    /// Forgets the request in flight, and lets the next one start at once.
+    pub fn on_disconnected(&mut self) {
+        self.request.on_disconnected();
+    }
+
     /// Reads the response, if it has arrived. Returns whether it brought a new ID.
     pub fn receive_new_id(&mut self, brokers: &mut Brokers<'_>) -> bool {
         let result = self.request.poll_attempt(|sent_request| {

@@ -272,6 +272,15 @@ impl PartitionSequencer {
         self.last_error = None;
     }
 
+    /// Ends the backoff, and forgets its cause if that was a lost connection.
+    pub fn on_disconnected(&mut self, pool: &mut BatchPool<'_>) {
+        if let Some(head) = self.head(pool) {
+            pool[head].on_backoff_started();
+        }
+        self.backoff.end_pause();
+        self.last_error.take_if(|error| matches!(error, Error::Network(_) | Error::TimedOut));
+    }
+
     pub fn on_cluster_replaced(&mut self) {
         self.sequence_state.on_cluster_replaced();
         self.is_epoch_confirmed = false;

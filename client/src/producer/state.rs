@@ -127,6 +127,18 @@ impl<'m> Producer<'m> {
         self.accumulator.flush();
     }
 
+    /// Gives up all connections before the link goes off. Perform each socket's [action](Socket::action), and do not call
+    /// [`advance`](Machine::advance) until the link is back. The producer then connects without a backoff, and has forgotten any
+    /// outage.
+    ///
+    /// Queued records stay queued, and their delivery timeouts keep running. A batch in flight is treated as after a broken
+    /// connection: it is sent again if that cannot duplicate it, and otherwise ends as unknown.
+    pub fn disconnect(&mut self) {
+        self.cluster.disconnect();
+        self.producer_ids.on_disconnected();
+        self.accumulator.on_disconnected(&self.cluster.brokers);
+    }
+
     /// The next outcome. A partition's outcomes come in the order of its records.
     ///
     /// Records keep their memory until their delivery is taken. After a batch has failed or has been split, its partition also

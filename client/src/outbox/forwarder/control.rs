@@ -1,6 +1,8 @@
-//! The application's commands to the forwarder: pausing, settling, dropping, binding, repartitioning and refusing.
+//! The application's commands to the forwarder: pausing, settling, disconnecting, dropping, binding, repartitioning and
+//! refusing.
 
 use super::{ForwarderPhase, InFlightAttempt, OutboxForwarder};
+use crate::error::Error;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::obstacle::Obstacle;
 use crate::outbox::round::RoundStage;
@@ -27,6 +29,20 @@ impl OutboxForwarder<'_> {
         if self.is_settling != is_settling {
             self.is_settling = is_settling;
             self.work_due_at = 0;
+        }
+    }
+
+    /// Ends the lingering of the records before `number`.
+    pub fn flush_before(&mut self, number: u64) {
+        self.flush_end = number;
+        self.work_due_at = 0;
+    }
+
+    /// Gives up all connections, and forgets an outage.
+    pub fn disconnect(&mut self) {
+        self.producer.disconnect();
+        if let ForwarderPhase::Sending(in_flight) = &mut self.phase {
+            in_flight.blocking_error.take_if(|error| matches!(error, Error::Network(_) | Error::TimedOut));
         }
     }
 

@@ -35,8 +35,9 @@ impl OutboxForwarder<'_> {
         let InFlightAttempt { permission, blocking_error, next_attempt_at, .. } = *in_flight;
 
         if self.producer.is_empty() {
-            // No round follows while the outbox settles, so there is nothing to linger for.
-            self.schedule_storage_work(if self.is_settling { 0 } else { next_attempt_at });
+            // No round follows while the outbox settles, so there is nothing to linger for. A flush waits for the checkpoint.
+            let is_awaited = self.is_settling || self.checkpoint.cursor < self.flush_end;
+            self.schedule_storage_work(if is_awaited { 0 } else { next_attempt_at });
         } else if self.is_paused {
             // Nothing is sent during a pause. The clock may be wrong then, so the check for possible duplicates waits too.
         } else if blocking_error.is_some() && self.should_repartition_round() {

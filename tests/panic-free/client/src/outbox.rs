@@ -32,6 +32,7 @@ pub fn outbox() {
     let _ = finish(black_box(&mut outbox).format());
     let _ = finish(black_box(&mut outbox).copy_to(Any, unknown()));
     black_box(&mut outbox).flush();
+    black_box(&mut outbox).disconnect();
     black_box(&mut outbox).set_paused(unknown());
     black_box(&mut outbox).set_settling(unknown());
     black_box(&mut outbox).repartition();

@@ -23,6 +23,7 @@ pub fn producer() {
     }
     black_box((producer.error_message(), config.memory_len(unknown(), unknown(), unknown())));
     producer.flush();
+    black_box(&mut producer).disconnect();
     black_box((producer.is_empty(), producer.take_error(), producer.last_error(), producer.login_failure()));
     if let Some(mut delivery) = black_box(&mut producer).delivery() {
         black_box((delivery.outcome(), delivery.topic(), delivery.partition(), delivery.count(), delivery.records()));

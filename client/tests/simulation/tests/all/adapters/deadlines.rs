@@ -10,7 +10,7 @@ use kafka_view_client::adapters::{Blocking, Clock, Connector, EmbeddedNetwork};
 use kafka_view_client::blocking::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
-use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
+use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig};
 use kafka_view_client::producer::{self, ProducerConfig, Record};
 use kafka_view_client::share::{self, ShareConfig};
 use kafka_view_client::{Address, NetworkError, Time};
@@ -221,6 +221,36 @@ fn an_outbox_starts_no_connection_after_its_deadline() {
     outbox.send(TOPIC, None, b"21.6").unwrap();
     outbox.sync().unwrap();
     device.check_outage(|limit| outbox.run_for(limit).unwrap());
+}
+
+#[test]
+fn a_flush_ends_at_its_timeout_and_the_next_wake_has_no_outage() {
+    let device = Device::new(1);
+    let drive = Drive::new(Geometry::new(Medium::Flash, 8, 4096, 8), 0);
+    let config = OutboxConfig::new("broker-0");
+    let mut memory = producer::Memory::<_>::new(vec![0; 2 << 20]);
+    let mut outbox = Outbox::open(drive, device.network::<1>(), &config, &mut memory).unwrap();
+    device.silence(0);
+    outbox.send(TOPIC, None, &0u32.to_be_bytes()).unwrap();
+    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(false)));
+    assert!((300..=300 + SLACK_MS).contains(&elapsed), "{elapsed} ms");
+    assert!(matches!(outbox.status().obstacle, Some(Obstacle::Outage(_))));
+    outbox.disconnect();
+    assert_eq!(outbox.status().obstacle, None);
+
+    // The uptime stands still during the sleep, so a backoff would show.
+    device.world.borrow_mut().cluster.nodes[0].is_up = true;
+    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(true))), 0);
+
+    device.write_ms.set(1_000_000);
+    outbox.send(TOPIC, None, &1u32.to_be_bytes()).unwrap();
+    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(false)));
+    assert!(elapsed <= 300 + SLACK_MS, "{elapsed} ms");
+    outbox.disconnect();
+    assert_eq!(outbox.status().obstacle, None);
+    device.write_ms.set(0);
+    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(true))), 0);
+    assert_stored(&device.world.borrow().cluster, 2);
 }
 
 #[test]

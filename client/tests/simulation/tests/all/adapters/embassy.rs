@@ -15,10 +15,9 @@ use embassy_net::udp::{PacketMetadata, UdpSocket};
 use embassy_net::{Config, Ipv4Cidr, Stack, StackResources, StaticConfigV4};
 use embassy_time::{Instant, MockDriver, Timer};
 use embedded_io_async::Write;
-use example::EmbassyClock;
 use kafka_view::ApiKey;
 use kafka_view_client::NetworkError;
-use kafka_view_client::adapters::{EmbassyConnector, EmbeddedNetwork, Producer};
+use kafka_view_client::adapters::{Clock, EmbassyClock, EmbassyConnector, EmbeddedNetwork, Producer};
 use kafka_view_client::producer::{Memory, ProducerConfig, Record};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -34,8 +33,12 @@ const HOST: u8 = 1;
 const DEVICE: u8 = 2;
 const VACANT: u8 = 3;
 
+/// One direction of the link. It loses the packets that are sent while it is off.
 #[derive(Default)]
-struct Wire(RefCell<VecDeque<Vec<u8>>>);
+struct Wire {
+    packets: RefCell<VecDeque<Vec<u8>>>,
+    is_off: Cell<bool>,
+}
 
 struct Nic<'a> {
     from: &'a Wire,
@@ -54,7 +57,9 @@ impl TxToken for &Wire {
     fn consume<R, F: FnOnce(&mut [u8]) -> R>(self, len: usize, write: F) -> R {
         let mut packet = vec![0; len];
         let result = write(&mut packet);
-        self.0.borrow_mut().push_back(packet);
+        if !self.is_off.get() {
+            self.packets.borrow_mut().push_back(packet);
+        }
         result
     }
 }
@@ -70,7 +75,7 @@ impl Driver for Nic<'_> {
         Self: 'a;
 
     fn receive(&mut self, _: &mut Context<'_>) -> Option<(Packet, &Wire)> {
-        Some((Packet(self.from.0.borrow_mut().pop_front()?), self.to))
+        Some((Packet(self.from.packets.borrow_mut().pop_front()?), self.to))
     }
 
     fn transmit(&mut self, _: &mut Context<'_>) -> Option<&Wire> {
@@ -98,6 +103,8 @@ struct Host {
     addresses: Cell<&'static [u8]>,
     accepted: Cell<usize>,
     open: Cell<usize>,
+    /// The link from the device.
+    uplink: Wire,
 }
 
 impl Host {
@@ -143,17 +150,18 @@ fn run(device: impl AsyncFnOnce(Stack<'_>, &Host)) {
 
     let mut cluster = cluster(3);
     cluster.nodes.iter_mut().zip(9092..).for_each(|(node, port)| node.port = port);
-    let host = Host { cluster: cluster.into(), addresses: Cell::new(&[HOST]), accepted: 0.into(), open: 0.into() };
+    let addresses = Cell::new(&[HOST][..]);
+    let host = Host { cluster: cluster.into(), addresses, accepted: 0.into(), open: 0.into(), uplink: Wire::default() };
     let config = |last| {
         let address = Ipv4Cidr::new([192, 0, 2, last].into(), 24);
         let dns_servers = [[192, 0, 2, HOST].into()].into_iter().collect();
         Config::ipv4_static(StaticConfigV4 { address, gateway: None, dns_servers })
     };
-    let (up, down) = (Wire::default(), Wire::default());
+    let (up, down) = (&host.uplink, Wire::default());
     let (mut small, mut large) = (StackResources::<2>::new(), StackResources::<8>::new());
     let (device_stack, mut device_runner) =
-        embassy_net::new(Nic { from: &down, to: &up }, config(DEVICE), &mut small, 1);
-    let (host_stack, mut host_runner) = embassy_net::new(Nic { from: &up, to: &down }, config(HOST), &mut large, 2);
+        embassy_net::new(Nic { from: &down, to: up }, config(DEVICE), &mut small, 1);
+    let (host_stack, mut host_runner) = embassy_net::new(Nic { from: up, to: &down }, config(HOST), &mut large, 2);
     let brokers = join_array([0, 0, 1, 1, 2, 2].map(|node| host.serve_broker(host_stack, node)));
     let background = join(join(brokers, host.serve_dns(host_stack)), join(device_runner.run(), host_runner.run()));
     let foreground = async {
@@ -175,7 +183,7 @@ fn run_producer(bootstrap: &str, script: impl AsyncFnOnce(&mut Producer<'_, Netw
     run(async |stack, host| {
         let (mut received, mut sent) = ([0; 1024], [0; 1024]);
         let connector = EmbassyConnector::new(stack, [TcpSocket::new(stack, &mut received, &mut sent)]);
-        let network = EmbeddedNetwork::new(&connector, EmbassyClock { boot_unix_ms: BOOT_UNIX_MS }, [7; 32]);
+        let network = EmbeddedNetwork::new(&connector, EmbassyClock::with_date(BOOT_UNIX_MS), [7; 32]);
         let mut config = ProducerConfig::new(bootstrap);
         config.client.request_buffer_len = 512;
         (config.client.connect_timeout_ms, config.client.max_idle_ms) = (1000, 2000);
@@ -240,6 +248,95 @@ fn a_canceled_connect_is_reset() {
             assert_eq!(host.open.get(), 1);
         });
     }
+}
+
+/// Switches the modem off for ten seconds, and checks that the brokers have no connection left.
+async fn sleep(host: &Host) {
+    host.uplink.is_off.set(true);
+    Timer::after_secs(10).await;
+    assert_eq!(host.open.get(), 0);
+    host.uplink.is_off.set(false);
+}
+
+#[test]
+fn the_modem_can_go_off_as_soon_as_disconnect_returns() {
+    run_producer("broker-0", async |producer, host| {
+        for number in 0..4 {
+            store(producer, number, number % 3).await;
+            let start = Instant::now();
+            producer.disconnect().await;
+            assert!(start.elapsed().as_millis() < 100);
+            assert!(host.uplink.packets.borrow().len() <= 1, "only the RST may be on its way");
+            sleep(host).await;
+            assert_eq!(producer.machine().last_error(), None);
+        }
+        assert_stored(&host.cluster.borrow(), 4);
+    });
+}
+
+#[test]
+fn disconnect_follows_a_flush_that_ends_at_any_point() {
+    for timeout_ms in (0..200).step_by(5) {
+        run_producer("broker-0", async |producer, host| {
+            producer.try_send(&Record::new(TOPIC, &[0; 4]).partition(1)).unwrap();
+            producer.flush_timeout(Duration::from_millis(timeout_ms)).await.unwrap();
+            producer.disconnect().await;
+            sleep(host).await;
+            assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(true));
+            assert_eq!(producer.machine().last_error(), None);
+            assert_stored(&host.cluster.borrow(), 1);
+        });
+    }
+}
+
+#[test]
+fn disconnect_sends_the_reset_of_a_stream_that_was_dropped_just_before() {
+    run_producer("broker-0", async |producer, host| {
+        store(producer, 0, 0).await;
+        Timer::after_secs(3).await;
+        // This closes the idle connection, and returns before the stack has run.
+        producer.run_for(Duration::ZERO).await.unwrap();
+        assert!(host.open.get() == 1 && host.uplink.packets.borrow().is_empty());
+        producer.disconnect().await;
+        sleep(host).await;
+    });
+}
+
+#[test]
+fn a_dead_link_holds_up_neither_a_flush_nor_disconnect() {
+    run_producer("broker-0", async |producer, host| {
+        host.uplink.is_off.set(true);
+        producer.try_send(&Record::new(TOPIC, &[0; 4])).unwrap();
+        let start = Instant::now();
+        assert_eq!(producer.flush_timeout(Duration::from_millis(300)).await, Ok(false));
+        assert!(start.elapsed().as_millis() < 350);
+        producer.disconnect().await;
+        sleep(host).await;
+        assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(true));
+
+        host.uplink.is_off.set(true);
+        let start = Instant::now();
+        producer.disconnect().await;
+        assert_eq!(start.elapsed().as_secs(), 2);
+        // The broker has heard nothing.
+        assert_eq!(host.open.replace(0), 1);
+    });
+}
+
+#[test]
+fn the_clock_has_a_date_only_if_it_is_given_one() {
+    thread_local!(static DATE: Cell<Option<i64>> = const { Cell::new(None) });
+    run(async |_, _| {
+        Timer::after_secs(1).await;
+        let mut clocks =
+            [EmbassyClock::new(), EmbassyClock::with_date(5000), EmbassyClock::with_date_from(|| DATE.get())];
+        assert_eq!(clocks.map(|mut clock| clock.now().unix_ms), [None, Some(5000), None]);
+        DATE.set(Some(7));
+        clocks[0].sleep_until(1500).await;
+        assert_eq!(clocks[0].now().uptime_ms, 1500);
+        assert_eq!(clocks.map(|mut clock| clock.now().unix_ms), [None, Some(5500), Some(7)]);
+        assert!(select(clocks[0].sleep_until(u64::MAX), Timer::after_secs(1)).await.is_second());
+    });
 }
 
 #[test]
