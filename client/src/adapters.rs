@@ -54,7 +54,7 @@ pub use driver::{block_on, drive};
 #[cfg(feature = "embassy-net")]
 pub use embassy::{EmbassyClock, EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
-pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
+pub use embedded::{Buffering, Clock, Connector, EmbeddedNetwork, NalConnector};
 #[cfg(all(feature = "file", unix))]
 pub use file::FileStorage;
 #[cfg(feature = "embedded-storage")]

@@ -48,8 +48,9 @@ impl Error {
     #[must_use]
     pub const fn is_retriable(self) -> bool {
         match self {
-            Error::Network(NetworkError::Tls) | Error::Protocol(ProtocolError::Tls) => false,
-            Error::Network(_) | Error::Protocol(_) | Error::TimedOut | Error::Full => true,
+            Error::Network(error) => error.is_retriable(),
+            Error::Protocol(ProtocolError::Tls) => false,
+            Error::Protocol(_) | Error::TimedOut | Error::Full => true,
             Error::Broker(_, code) => code.is_retriable(),
             _ => false,
         }
@@ -98,6 +99,9 @@ match resource.heap_limit() {
 impl core::error::Error for Error {}
 
 /// Why a socket failed.
+///
+/// The variants after [`Other`](Self::Other) come from a device's TLS connector, such as `kafka-view-tls`. A host's networks
+/// report [`Tls`](Self::Tls), and keep the details in their `last_error`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -116,6 +120,37 @@ pub enum NetworkError {
     TimedOut,
     /// Any other failure.
     Other,
+    /// The peer closed the connection during the TLS handshake. A listener without TLS does this, and so does a broken link.
+    TlsInterrupted,
+    /// The peer does not offer TLS 1.3.
+    TlsVersion,
+    /// The peer's certificates or its key exchange need an algorithm that this build lacks.
+    TlsAlgorithm,
+    /// A TLS record does not fit into the buffer.
+    TlsBufferTooSmall,
+    /// The certificate chain does not lead to a trusted root CA.
+    TlsUnknownCa,
+    /// The certificate is not valid for the host's name or IP address.
+    TlsWrongName,
+    /// A certificate has expired, by the device's clock.
+    TlsExpired,
+    /// A certificate is not valid yet, by the device's clock.
+    TlsNotYetValid,
+    /// The device has no date with which to check a certificate's expiry.
+    TlsNoDate,
+    /// A certificate is malformed or misused, for example because its issuer is not a CA.
+    TlsInvalidCertificate,
+    /// The peer has not proved that it holds a certificate's private key.
+    TlsUnauthenticated,
+    /// The peer requires a client certificate, and the device has none that the peer accepts.
+    TlsClientCertificate,
+}
+
+impl NetworkError {
+    const fn is_retriable(self) -> bool {
+        use NetworkError::{Closed, Other, Refused, Resolve, TimedOut, TlsInterrupted};
+        matches!(self, Resolve | Refused | Closed | TimedOut | Other | TlsInterrupted)
+    }
 }
 
 impl fmt::Display for NetworkError {
@@ -127,6 +162,18 @@ impl fmt::Display for NetworkError {
             NetworkError::Tls => "TLS failed",
             NetworkError::TimedOut => "the connection timed out",
             NetworkError::Other => "the connection failed",
+            NetworkError::TlsInterrupted => "the TLS handshake was cut off; if it always is, the port may not use TLS",
+            NetworkError::TlsVersion => "the broker does not offer TLS 1.3",
+            NetworkError::TlsAlgorithm => "the broker's TLS needs another algorithm; try the features rsa and p384",
+            NetworkError::TlsBufferTooSmall => "the TLS buffer is too small for the broker's records",
+            NetworkError::TlsUnknownCa => "the broker's certificate is from an unknown CA",
+            NetworkError::TlsWrongName => "the broker's certificate is for another name",
+            NetworkError::TlsExpired => "the broker's certificate has expired, or the clock is ahead",
+            NetworkError::TlsNotYetValid => "the broker's certificate is not valid yet, or the clock is behind",
+            NetworkError::TlsNoDate => "the clock has no date to check the certificate's expiry",
+            NetworkError::TlsInvalidCertificate => "the broker's certificate chain is invalid",
+            NetworkError::TlsUnauthenticated => "the broker has not proved its identity",
+            NetworkError::TlsClientCertificate => "the broker requires a client certificate that it trusts",
         })
     }
 }

@@ -1,6 +1,6 @@
 //! A [`Connector`] for the TCP sockets of embassy-net, and a [`Clock`] on embassy-time.
 
-use super::embedded::{Clock, Connector, IpAddressChoice, MAX_SLEEP_MS};
+use super::embedded::{Buffering, Clock, Connector, IpAddressChoice, MAX_SLEEP_MS};
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
@@ -76,6 +76,8 @@ impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
 impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKETS> {
     type Stream = EmbassyStream<'a, 'd>;
 
+    const BUFFERING: Buffering = Buffering::Unbuffered;
+
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
         let socket = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok());
         // The stream is created before the connect, so that its `Drop` also resets a canceled attempt.
@@ -116,8 +118,6 @@ impl<const SOCKETS: usize> fmt::Debug for EmbassyConnector<'_, SOCKETS> {
 }
 
 /// A connection of an [`EmbassyConnector`]. Dropping it resets the connection.
-///
-/// It suits an [`unbuffered`](super::EmbeddedNetwork::unbuffered) network.
 pub struct EmbassyStream<'a, 'd> {
     socket: RefMut<'a, TcpSocket<'d>>,
     /// The connector's `choice` cell, and the choice that selected this peer's address. When the peer's first bytes arrive, the

@@ -8,7 +8,7 @@ use core::fmt;
 use core::future::pending;
 use core::net::{IpAddr, SocketAddr};
 use embassy_futures::select::{Either, select, select_array};
-use embedded_io_async::{ErrorKind, Read, Write};
+use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
 use embedded_nal_async::{AddrType, Dns, TcpConnect};
 
 /// A device's clocks and timer. With embassy, use `EmbassyClock`.
@@ -21,7 +21,7 @@ pub trait Clock {
     async fn sleep_until(&mut self, deadline_ms: u64);
 }
 
-/// Opens streams. Implement it for TLS, or for a stack without `embedded-nal-async`.
+/// Opens streams. Implement it for a stack without `embedded-nal-async`. The crate `kafka-view-tls` adds TLS to any connector.
 ///
 /// A connector that wraps another has to pass on [`disconnect`](Self::disconnect) and
 /// [`wait_until_closed`](Self::wait_until_closed).
@@ -30,6 +30,14 @@ pub trait Connector {
     /// A connection. Dropping it must lead to a FIN or RST, at once or later, or the broker keeps its side open.
     /// Its `read` must be cancel-safe; `write` and `flush` need not be.
     type Stream: Read + Write;
+
+    /// Whether the streams hold back written bytes until they are flushed.
+    const BUFFERING: Buffering = Buffering::Unknown;
+
+    /// Names the cause of a stream's error. By default, the error's `kind` decides.
+    fn classify(error: <Self::Stream as ErrorType>::Error) -> NetworkError {
+        classify_stream_error(error)
+    }
 
     /// Connects. The previous stream of this socket has been dropped, so its buffers are free.
     ///
@@ -54,6 +62,17 @@ pub trait Connector {
     async fn wait_until_closed(&mut self, socket: usize) {
         let _ = socket;
     }
+}
+
+/// Whether the streams of a [`Connector`] hold back written bytes until they are flushed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Buffering {
+    /// They may, so they are flushed unless the application calls [`EmbeddedNetwork::unbuffered`].
+    Unknown,
+    /// They do, as TLS does, so they are always flushed.
+    Buffered,
+    /// They do not, and their `write` is cancel-safe. They are never flushed, because a TCP stack's `flush` may wait a round trip.
+    Unbuffered,
 }
 
 /// Plain TCP connections of an `embedded-nal-async` stack.
@@ -157,7 +176,7 @@ const CLOSE_TIMEOUT_MS: u64 = 1000;
 /// restarts the attempt. Dropping it during a write closes the connection, unless the network is
 /// [`unbuffered`](Self::unbuffered). The client recovers as from any other broken connection.
 pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
-    sockets: [Option<EmbeddedSocket<C::Stream>>; SOCKETS],
+    sockets: [Option<EmbeddedSocket<C>>; SOCKETS],
     connector: C,
     clock: K,
     entropy: [u8; 32],
@@ -165,8 +184,8 @@ pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
 }
 
 /// A connected socket.
-struct EmbeddedSocket<S> {
-    stream: S,
+struct EmbeddedSocket<C: Connector> {
+    stream: C::Stream,
     /// The byte or error that `wait` has read ahead, which the next read returns. `embedded-io-async` cannot wait for data
     /// without reading it.
     peeked: Option<Result<u8, NetworkError>>,
@@ -177,14 +196,17 @@ struct EmbeddedSocket<S> {
 impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS> {
     /// Creates a network. Take `entropy` from a hardware generator: it must differ between devices and between boots.
     pub const fn new(connector: C, clock: K, entropy: [u8; 32]) -> Self {
-        EmbeddedNetwork { sockets: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered: false }
+        let is_unbuffered = matches!(C::BUFFERING, Buffering::Unbuffered);
+        EmbeddedNetwork { sockets: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered }
     }
 
     /// Promises that the stream's `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
     /// Canceling a call then keeps the connection open, and a call's timeout also applies while a write is blocked.
+    ///
+    /// This has no effect if the connector states its [`BUFFERING`](Connector::BUFFERING), as those for embassy-net and TLS do.
     #[must_use]
     pub const fn unbuffered(mut self) -> Self {
-        self.is_unbuffered = true;
+        self.is_unbuffered = !matches!(C::BUFFERING, Buffering::Buffered);
         self
     }
 
@@ -240,7 +262,7 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         }
         // The second future is ready at once, so the read is polled only once.
         match select(entry.stream.read(buffer), async {}).await {
-            Either::First(result) => transferred_len_or_closed(result),
+            Either::First(result) => transferred_len_or_closed::<C>(result),
             Either::Second(()) => Ok(0),
         }
     }
@@ -270,13 +292,13 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
 
 impl<C: Connector, K: Blocking, const SOCKETS: usize> Blocking for EmbeddedNetwork<C, K, SOCKETS> {}
 
-impl<S: Write> EmbeddedSocket<S> {
+impl<C: Connector> EmbeddedSocket<C> {
     /// Writes a prefix of the pieces and flushes it. An unbuffered stream gets a single write, and no flush.
     async fn write(&mut self, pieces: &[&[u8]], is_unbuffered: bool) -> Result<usize, NetworkError> {
         self.has_unfinished_write = !is_unbuffered;
         let mut total = 0;
         for piece in pieces {
-            let len = transferred_len_or_closed(self.stream.write(piece).await)?;
+            let len = transferred_len_or_closed::<C>(self.stream.write(piece).await)?;
             if is_unbuffered {
                 return Ok(len); // if a second write were canceled, the caller would never learn of these bytes
             }
@@ -285,7 +307,7 @@ impl<S: Write> EmbeddedSocket<S> {
                 break;
             }
         }
-        self.stream.flush().await.map_err(classify_stream_error)?;
+        self.stream.flush().await.map_err(C::classify)?;
         self.has_unfinished_write = false;
         Ok(total)
     }
@@ -293,17 +315,17 @@ impl<S: Write> EmbeddedSocket<S> {
 
 /// Waits for one byte or an error, and stores it in `peeked` for the next read. Stays pending forever if the socket is closed, or
 /// if `peeked` is already set.
-async fn peek_byte<S: Read>(entry: &mut Option<EmbeddedSocket<S>>) {
+async fn peek_byte<C: Connector>(entry: &mut Option<EmbeddedSocket<C>>) {
     let Some(entry @ EmbeddedSocket { peeked: None, .. }) = entry else { return pending().await };
     let mut byte = 0;
     let result = entry.stream.read(core::slice::from_mut(&mut byte)).await;
-    entry.peeked = Some(transferred_len_or_closed(result).map(|_| byte));
+    entry.peeked = Some(transferred_len_or_closed::<C>(result).map(|_| byte));
 }
 
-fn usable_socket<S>(
-    sockets: &mut [Option<EmbeddedSocket<S>>],
+fn usable_socket<C: Connector>(
+    sockets: &mut [Option<EmbeddedSocket<C>>],
     socket: usize,
-) -> Result<&mut EmbeddedSocket<S>, NetworkError> {
+) -> Result<&mut EmbeddedSocket<C>, NetworkError> {
     sockets
         .get_mut(socket)
         .and_then(Option::as_mut)
@@ -320,8 +342,10 @@ fn result_or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<
 }
 
 /// Converts the result of a read or write. A length of 0 means that the peer has closed the stream.
-fn transferred_len_or_closed(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
-    match result.map_err(classify_stream_error)? {
+fn transferred_len_or_closed<C: Connector>(
+    result: Result<usize, <C::Stream as ErrorType>::Error>,
+) -> Result<usize, NetworkError> {
+    match result.map_err(C::classify)? {
         0 => Err(NetworkError::Closed),
         len => Ok(len),
     }
