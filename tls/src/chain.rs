@@ -1,0 +1,93 @@
+//! Verifies a server's certificate chain with rustls-webpki.
+
+use crate::algorithms;
+use core::time::Duration;
+use kafka_view_client::NetworkError;
+use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
+use webpki::{EndEntityCert, Error, KeyUsage};
+
+/// What a server's certificate has to satisfy.
+pub(crate) struct Requirements<'a> {
+    pub roots: &'a [&'a [u8]],
+    pub name: ServerName<'a>,
+    /// `None` leaves the expiry unchecked.
+    pub date: Option<UnixTime>,
+}
+
+impl Requirements<'_> {
+    /// Checks that `leaf` leads to a root through any of the `intermediates`, and that it is valid for the name.
+    pub fn check(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> Result<(), NetworkError> {
+        let leaf = EndEntityCert::try_from(leaf).map_err(cause)?;
+        self.check_against_any_root(&leaf, intermediates).map_err(cause)?;
+        leaf.verify_is_valid_for_subject_name(&self.name).map_err(cause)
+    }
+
+    /// Tries the roots one by one, so that their number needs no limit. A root that the chain does not name costs no arithmetic.
+    fn check_against_any_root(
+        &self,
+        leaf: &EndEntityCert<'_>,
+        intermediates: &[CertificateDer<'_>],
+    ) -> Result<(), Error> {
+        let mut most_specific = Error::UnknownIssuer;
+        for root in self.roots {
+            let result = match self.date {
+                Some(date) => check_path(leaf, intermediates, root, date),
+                None => check_path_at_any_date(leaf, intermediates, root),
+            };
+            match result {
+                Ok(()) => return Ok(()),
+                Err(Error::UnknownIssuer) => {}
+                Err(error) => most_specific = error,
+            }
+        }
+        Err(most_specific)
+    }
+}
+
+/// rustls-webpki always checks the dates, so this finds the first moment at which the whole chain was valid.
+fn check_path_at_any_date(
+    leaf: &EndEntityCert<'_>,
+    intermediates: &[CertificateDer<'_>],
+    root: &[u8],
+) -> Result<(), Error> {
+    let mut date = UnixTime::since_unix_epoch(Duration::ZERO);
+    loop {
+        match check_path(leaf, intermediates, root, date) {
+            // The date only increases, so each certificate causes this at most once.
+            Err(Error::CertNotValidYet { not_before, .. }) => date = not_before,
+            result => return result,
+        }
+    }
+}
+
+fn check_path(
+    leaf: &EndEntityCert<'_>,
+    intermediates: &[CertificateDer<'_>],
+    root: &[u8],
+    date: UnixTime,
+) -> Result<(), Error> {
+    let root = CertificateDer::from(root);
+    let anchors = [webpki::anchor_from_trusted_cert(&root)?];
+    let usage = KeyUsage::server_auth();
+    match leaf.verify_for_usage(algorithms::FOR_CERTIFICATES, &anchors, intermediates, date, usage, None, None) {
+        Ok(_) => Ok(()),
+        // `openssl req -x509` marks a self-signed certificate as a CA. rustls-webpki objects to that after it has checked the
+        // dates. Such a certificate needs no further proof if it is itself a root.
+        Err(Error::CaUsedAsEndEntity) if leaf.der() == root => Ok(()),
+        Err(Error::CaUsedAsEndEntity) if leaf.issuer() == leaf.subject() => Err(Error::UnknownIssuer),
+        Err(error) => Err(error),
+    }
+}
+
+fn cause(error: Error) -> NetworkError {
+    match error {
+        Error::UnknownIssuer => NetworkError::TlsUnknownCa,
+        Error::CertNotValidForName(_) => NetworkError::TlsWrongName,
+        Error::CertExpired { .. } => NetworkError::TlsExpired,
+        Error::CertNotValidYet { .. } => NetworkError::TlsNotYetValid,
+        Error::UnsupportedSignatureAlgorithmContext(_) | Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
+            NetworkError::TlsAlgorithm
+        }
+        _ => NetworkError::TlsInvalidCertificate,
+    }
+}
