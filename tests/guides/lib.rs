@@ -25,6 +25,9 @@ mod compatibility {}
 #[doc = include_str!("../../docs/consuming.md")]
 mod consuming {}
 
+#[doc = include_str!("../../docs/device-tls.md")]
+mod device_tls {}
+
 #[doc = include_str!("../../docs/embedded.md")]
 mod embedded {}
 
