@@ -20,7 +20,8 @@
 //! It needs Kafka 4.0 or later. The classic protocol and static membership are not supported.
 
 // `state` is the facade, and runs a partition consumer. `heartbeats` receives the group's assignment, and `ownership` starts and
-// stops the partitions to match. `commits` decides what to commit, and when.
+// stops the partitions to match. `commits` decides what to commit, and when. `scheduler` takes control of the member while
+// `serve` runs concurrent jobs.
 mod commits;
 mod config;
 mod event;
@@ -28,6 +29,10 @@ mod heartbeats;
 mod long_jobs;
 mod memory;
 mod ownership;
+#[cfg(feature = "tokio")]
+mod scheduler;
+#[cfg(feature = "tokio")]
+mod serve_error;
 mod state;
 
 pub use crate::consumer::{ConsumeError, Fetched, PartitionStatus, Reset, Start, TopicName, Unreadable};
@@ -36,4 +41,8 @@ pub(crate) use config::DEFAULT_AUTO_COMMIT_MS;
 pub use config::GroupConfig;
 pub use event::Event;
 pub use memory::Memory;
+#[cfg(feature = "tokio")]
+pub(crate) use scheduler::{JobId, JobOutcome, JobScheduler};
+#[cfg(feature = "tokio")]
+pub use serve_error::ServeError;
 pub use state::GroupConsumer;

@@ -7,6 +7,8 @@ use super::state::Consumer;
 use crate::cluster::Brokers;
 use crate::coordination::GroupOffsetManager;
 use crate::error::Error;
+#[cfg(feature = "tokio")]
+use crate::fetched::ConsumeError;
 use crate::fetched::FetchPosition;
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::Poll;
@@ -126,5 +128,42 @@ impl<'m> Consumer<'m> {
     pub(crate) fn end_step(&mut self) -> u64 {
         self.positions.fetcher.next_error.fail_if_corrupt(&self.cluster.brokers.context);
         self.cluster.end_step()
+    }
+}
+
+/// For a group consumer that queues records ahead of their jobs.
+#[cfg(feature = "tokio")]
+impl Consumer<'_> {
+    /// Stops fetching a partition, and discards its buffered records.
+    pub(crate) fn pause_partition(&mut self, slot: PartitionSlot) {
+        self.positions.pause(slot);
+    }
+
+    /// Stops fetching a partition, but still delivers the records that are buffered or on their way.
+    pub(crate) fn pause_fetching(&mut self, slot: PartitionSlot) {
+        self.positions.partitions[slot].pause();
+    }
+
+    pub(crate) fn resume_partition(&mut self, slot: PartitionSlot) {
+        self.positions.resume(slot);
+    }
+
+    /// Moves back to an earlier position, so that the records after it are delivered again. A paused partition stays paused.
+    pub(crate) fn rewind_partition(&mut self, slot: PartitionSlot, position: FetchPosition) {
+        self.positions.seek(slot, position);
+        self.discard_position_error(slot);
+    }
+
+    /// The assigned partition that an error is about, if there is one.
+    pub(crate) fn partition_of_error(&self, error: &ConsumeError) -> Option<PartitionSlot> {
+        use ConsumeError::{Client, NoOffset, OutOfRange, Partition, Truncated, Unreadable};
+        match *error {
+            Partition { topic, partition: Some(partition), .. }
+            | Unreadable { topic, partition, .. }
+            | OutOfRange { topic, partition, .. }
+            | Truncated { topic, partition, .. }
+            | NoOffset { topic, partition } => self.topics().find_partition(topic.slot(self.topics())?, partition),
+            Partition { partition: None, .. } | Client(_) => None,
+        }
     }
 }

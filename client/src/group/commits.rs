@@ -117,14 +117,18 @@ impl GroupCommitter {
         self.recommit_at = 0;
     }
 
-    /// Starts the periodic commit if it is due. It waits for an earlier commit to end, which may take several requests.
+    /// Starts the periodic commit if it is due.
     pub fn auto_commit_if_due(&mut self, consumer: &mut Consumer<'_>) {
-        if self.is_auto_commit_enabled()
-            && !consumer.offsets().has_started_commit()
-            && consumer.context().poll_timer(self.auto_commit_at).is_ready()
-        {
+        if self.is_auto_commit_due(consumer) {
             self.auto_commit(consumer);
         }
+    }
+
+    /// Whether the periodic commit is due. It waits for an earlier commit to end, which may take several requests.
+    pub fn is_auto_commit_due(&self, consumer: &mut Consumer<'_>) -> bool {
+        self.is_auto_commit_enabled()
+            && !consumer.offsets().has_started_commit()
+            && consumer.context().poll_timer(self.auto_commit_at).is_ready()
     }
 
     /// Ready if no commit is in progress. When a commit has ended, it keeps the result for the application if the commit was
@@ -143,5 +147,22 @@ impl GroupCommitter {
             consumer.context().wake_at(self.auto_commit_at);
         }
         Poll::Ready(())
+    }
+}
+
+/// For the scheduler of concurrent jobs, which keeps their records out of the commits itself.
+#[cfg(feature = "tokio")]
+impl GroupCommitter {
+    pub fn auto_commit_ms(&self) -> Option<u32> {
+        self.auto_commit_ms
+    }
+
+    pub fn set_auto_commit_ms(&mut self, auto_commit_ms: Option<u32>) {
+        self.auto_commit_ms = auto_commit_ms;
+    }
+
+    /// Makes a job's record the latest record, so that the job is blamed if it blocks the runtime for a whole session.
+    pub fn on_job_started(&mut self, slot: PartitionSlot, position_before: FetchPosition) {
+        self.latest_record = Some((slot, position_before));
     }
 }

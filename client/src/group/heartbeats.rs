@@ -120,6 +120,12 @@ impl<'m> HeartbeatManager<'m> {
         &self.member
     }
 
+    /// How long the group waits for the member to give up a revoked partition.
+    #[cfg(feature = "tokio")]
+    pub fn rebalance_timeout_ms(&self) -> u32 {
+        self.config.rebalance_timeout_ms
+    }
+
     /// Sends the next heartbeat without a pause, and holds back records until it is accepted.
     pub fn request_urgent_heartbeat(&mut self) {
         self.timing.urgent_heartbeat = UrgentHeartbeatState::Unsent;

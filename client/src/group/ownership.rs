@@ -271,6 +271,15 @@ impl<'m> OwnedPartitions<'m> {
         })
     }
 
+    /// Removes all events, without letting go of the revoked partitions. Returns whether there was an event or a loss.
+    #[cfg(feature = "tokio")]
+    pub fn skip_events(&mut self, consumer: &mut Consumer<'_>) -> bool {
+        let has_changed = self.has_event() || self.has_unseen_loss();
+        while self.has_event() && self.take_event(consumer).is_some() {}
+        self.loss_report = LossReportState::None;
+        has_changed
+    }
+
     /// Releases the revoked partitions, if the application is done with them. No commit may be in progress.
     pub fn release_revoked(&mut self, consumer: &mut Consumer<'_>) {
         if self.can_release_revoked {

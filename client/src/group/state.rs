@@ -35,15 +35,15 @@ pub struct GroupConsumer<'m> {
     record_gate: RecordDeliveryGate,
     /// Whether the consumer should fetch. A poll sets this. It is cleared when the application waits for something else, such as
     /// a commit.
-    wants_records: bool,
+    pub(super) wants_records: bool,
     intent: MembershipIntent,
     /// The uptime at which the next step is due.
     next_step_at: u64,
     long_jobs: LongJobDetector,
-    committer: GroupCommitter,
-    ownership: OwnedPartitions<'m>,
-    heartbeats: HeartbeatManager<'m>,
-    consumer: Consumer<'m>,
+    pub(super) committer: GroupCommitter,
+    pub(super) ownership: OwnedPartitions<'m>,
+    pub(super) heartbeats: HeartbeatManager<'m>,
+    pub(super) consumer: Consumer<'m>,
 }
 
 /// Whether records may be handed over.
@@ -412,9 +412,8 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.begin_step_and_sync_ownership(now);
         self.commit_and_send_heartbeat();
-        self.gate_records_and_fetch();
-        self.next_step_at = self.consumer.end_step();
-        self.next_step_at
+        self.gate_records_and_fetch(self.ownership.is_revoking());
+        self.end_step()
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
@@ -426,7 +425,7 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
 impl GroupConsumer<'_> {
     /// Starts the step, and updates which partitions the member owns before anything is committed. Ownership changes if a topic
     /// was recreated, a heartbeat response has arrived, or the session has timed out.
-    fn begin_step_and_sync_ownership(&mut self, now: Time) {
+    pub(super) fn begin_step_and_sync_ownership(&mut self, now: Time) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, long_jobs, .. } = self;
         consumer.begin_step(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
         ownership.apply_changes(consumer);
@@ -445,7 +444,7 @@ impl GroupConsumer<'_> {
     }
 
     /// Commits, releases the partitions that have waited for the commit, and sends a heartbeat if one is due.
-    fn commit_and_send_heartbeat(&mut self) {
+    pub(super) fn commit_and_send_heartbeat(&mut self) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, .. } = self;
         committer.forget_latest_record_if(|slot| !ownership.is_owned(slot));
         if self.intent == MembershipIntent::Stay {
@@ -469,9 +468,9 @@ impl GroupConsumer<'_> {
 
     /// Decides whether records have to wait for a heartbeat or for the release of partitions. Then it fetches, unless fetching
     /// would delay the requests to the coordinator.
-    fn gate_records_and_fetch(&mut self) {
+    pub(super) fn gate_records_and_fetch(&mut self, is_revoking: bool) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
-        let is_releasing_partitions = self.ownership.is_revoking() || self.intent != MembershipIntent::Stay;
+        let is_releasing_partitions = is_revoking || self.intent != MembershipIntent::Stay;
         let are_records_blocked = is_releasing_partitions
             || match heartbeats.timeliness(consumer.context()) {
                 HeartbeatTimeliness::OnTime => false,
@@ -488,6 +487,18 @@ impl GroupConsumer<'_> {
         consumer.set_wants_records(self.wants_records && may_fetch);
         let when_full = if are_records_blocked { WhenBufferFull::Skip } else { WhenBufferFull::Wait };
         consumer.advance_leader_requests(when_full);
+    }
+
+    /// Ends the step, and returns when the next step is due.
+    pub(super) fn end_step(&mut self) -> u64 {
+        self.next_step_at = self.consumer.end_step();
+        self.next_step_at
+    }
+
+    /// Whether the latest step has decided that records have to wait.
+    #[cfg(feature = "tokio")]
+    pub(super) fn are_records_blocked(&self) -> bool {
+        self.record_gate == RecordDeliveryGate::Blocked
     }
 }
 

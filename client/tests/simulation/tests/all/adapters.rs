@@ -12,6 +12,7 @@ mod member_reports;
 mod reauthentication;
 mod resets;
 mod retries;
+mod serve;
 mod service;
 mod slow_worker;
 mod trailing_bytes;
