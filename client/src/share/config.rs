@@ -9,9 +9,6 @@ const SUPPORTS_WHOLE_BATCHES: bool = crate::platform::IS_HOST;
 
 /// The default limit on a host, until the consumer switches to whole batches.
 pub(super) const HOST_RECORD_LIMIT: u32 = 500;
-/// The `max_records` that allows whole batches. It differs from [`HOST_RECORD_LIMIT`], so that an application that sets 500 gets
-/// a fixed limit.
-const GROWING_MAX_RECORDS: u32 = HOST_RECORD_LIMIT + 1;
 
 /// The fewest acquired ranges that a session can hold. It leaves room for brokers that exceed `max_records`.
 const MIN_RANGES_PER_SESSION: usize = 16;
@@ -31,10 +28,7 @@ pub struct ShareConfig<'a> {
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with one, and adapts to how long your jobs
     /// take. A job is your work on one record. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on
-    /// microcontrollers, and 501 on hosts.
-    ///
-    /// **501 stands for a limit of 500 that can grow**: with `Memory::on_heap`, jobs that take under a millisecond get
-    /// thousands of records, in whole batches. Every other value is a fixed limit.
+    /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. Default: 500 ms.
     pub max_wait_ms: u32,
@@ -53,6 +47,12 @@ pub struct ShareConfig<'a> {
 }
 
 impl<'a> ShareConfig<'a> {
+    /// The [`max_records`](Self::max_records) that lets the limit grow. The limit is 500, except that with `Memory::on_heap`,
+    /// jobs that take under a millisecond get thousands of records, in whole batches.
+    ///
+    /// Its value is 501, so that 500 remains a fixed limit. On a microcontroller, 501 is a fixed limit too.
+    pub const ADAPTIVE_MAX_RECORDS: u32 = HOST_RECORD_LIMIT + 1;
+
     /// The default settings, with a bootstrap list, a group and its topics.
     #[must_use]
     pub const fn new(bootstrap: &'a str, group: &'a str, topics: &'a [&'a str]) -> Self {
@@ -60,7 +60,7 @@ impl<'a> ShareConfig<'a> {
             client: Config::new(bootstrap),
             group,
             topics,
-            max_records: if SUPPORTS_WHOLE_BATCHES { GROWING_MAX_RECORDS } else { 64 },
+            max_records: if SUPPORTS_WHOLE_BATCHES { Self::ADAPTIVE_MAX_RECORDS } else { 64 },
             max_wait_ms: DEFAULT_MAX_WAIT_MS,
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
@@ -69,7 +69,7 @@ impl<'a> ShareConfig<'a> {
     }
 
     pub(super) const fn allows_whole_batches(&self) -> bool {
-        SUPPORTS_WHOLE_BATCHES && self.max_records == GROWING_MAX_RECORDS
+        SUPPORTS_WHOLE_BATCHES && self.max_records == Self::ADAPTIVE_MAX_RECORDS
     }
 
     /// The most records to acquire at a time, except with whole batches.
@@ -81,5 +81,19 @@ impl<'a> ShareConfig<'a> {
     pub(super) const fn ranges_per_session(&self) -> usize {
         let limit = self.strict_record_limit() as usize;
         if limit < MIN_RANGES_PER_SESSION { MIN_RANGES_PER_SESSION } else { limit }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_adaptive_limit_and_its_released_number_allow_whole_batches() {
+        let default = ShareConfig::new("broker", "group", &[]);
+        assert_eq!(default.max_records == ShareConfig::ADAPTIVE_MAX_RECORDS, SUPPORTS_WHOLE_BATCHES);
+        let allows = |max_records| ShareConfig { max_records, ..default }.allows_whole_batches();
+        assert_eq!([ShareConfig::ADAPTIVE_MAX_RECORDS, 501].map(allows), [SUPPORTS_WHOLE_BATCHES; 2]);
+        assert_eq!([500, 502].map(allows), [false; 2]);
     }
 }
