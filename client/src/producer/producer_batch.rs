@@ -325,12 +325,13 @@ impl ProducerBatch {
     // Awaiting a successor
 
     /// Whether an acknowledgement of `next` would prove that this batch is stored too. For that, this batch must be in doubt and
-    /// unsplit, and `next` must continue its sequence numbers and be either stored, or queued and in doubt.
+    /// unsplit, and `next` must continue its sequence numbers. The front of `next` must be stored, or in doubt and either
+    /// queued or in flight.
     pub fn can_be_confirmed_by(&self, next: &ProducerBatch) -> bool {
         let is_whole = self.doubt_scope == DoubtScope::Front && self.encoded.held_back_count == 0;
         let next_sequence = self.sequence().map(|first| sequence_after(first, self.encoded.record_count()));
         let is_consecutive = next_sequence.is_some() && next.sequence() == next_sequence;
-        is_whole && is_consecutive && (next.is_stored() || next.is_queued() && next.is_in_doubt())
+        is_whole && is_consecutive && (next.is_front_stored() || next.outcome().is_none() && next.is_in_doubt())
     }
 
     /// Stops resending the batch. Its successor is resent instead, within this batch's delivery timeout.
@@ -380,9 +381,14 @@ impl ProducerBatch {
         if let ProducerBatchState::Done(outcome) = self.state { Some(outcome) } else { None }
     }
 
+    /// Whether the broker has acknowledged the front. Held-back records may remain.
+    pub fn is_front_stored(&self) -> bool {
+        matches!(self.state, ProducerBatchState::Done(Outcome::Stored { .. }))
+    }
+
     /// Whether all of its records are stored.
     pub fn is_stored(&self) -> bool {
-        matches!(self.state, ProducerBatchState::Done(Outcome::Stored { .. })) && self.encoded.held_back_count == 0
+        self.is_front_stored() && self.encoded.held_back_count == 0
     }
 
     /// Queues the batch as one that was never sent.
@@ -400,7 +406,7 @@ impl ProducerBatch {
     /// stored an earlier attempt that included them, it would have refused the front. If such an attempt still arrives, the
     /// broker refuses it.
     pub fn queue_held_back(&mut self, memory: &mut [u8]) {
-        let is_stored = matches!(self.outcome(), Some(Outcome::Stored { .. }));
+        let is_stored = self.is_front_stored();
         let next = self.sequence().filter(|_| is_stored).map(|first| sequence_after(first, self.encoded.front.count));
         self.requeue_as_new();
         self.sequence = next.map(NonNegativeI32::new);

@@ -393,7 +393,7 @@ impl PartitionSequencer {
         debug!("the broker does not recognize a batch in doubt, so the next batch has to confirm it");
         self.lower_last_batch_timestamp(&batch);
         pool[head].await_successor();
-        if pool[next].is_stored() {
+        if pool[next].is_front_stored() {
             self.confirm_up_to(pool, next);
         } else {
             pool[next].inherit_delivery_timeout(&batch);

@@ -51,6 +51,32 @@ fn a_batch_that_was_acknowledged_before_the_restart_confirms_the_earlier_one() {
     });
 }
 
+/// The second batch confirms the first, so the producer repeats the other two without waiting for a response in between.
+#[test]
+fn a_batch_that_is_in_flight_again_confirms_the_earlier_one() {
+    established(&[Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT), Fault::None, Fault::Silence], |app| {
+        for _ in 0..4 {
+            app.try_send_batch(0, 1).unwrap();
+        }
+        app.run_for(50);
+        app.world.cause(Incident::Stop(0));
+        app.world.cause(Incident::Start(0));
+        assert_eq!(outcomes(app), "SSSSS");
+        assert_eq!(sequences(app), [0, 1, 2, 3, 4, 1, 3, 4]);
+    });
+}
+
+#[test]
+fn the_batches_are_unknown_if_a_new_leader_lacks_the_one_that_awaits_its_successor() {
+    established(&[Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT); 3], |app| {
+        restart_after_three_batches(app);
+        app.run_until("the first batch is refused", |app| wire(app, 0).len() == 5);
+        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        assert_eq!(outcomes(app), "SUUU");
+        assert_eq!(app.world.cluster.partitions[0].log.end(), 1);
+    });
+}
+
 #[test]
 fn the_earlier_batches_are_unknown_if_the_last_one_is() {
     established(&[Fault::Silence], |app| {
