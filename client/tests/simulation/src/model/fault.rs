@@ -67,6 +67,11 @@ impl Faults {
         self.script.extend(faults.into_iter().map(|fault| (api, fault)));
     }
 
+    /// Drops the scripted faults that no request has met.
+    pub fn clear_script(&mut self) {
+        self.script.clear();
+    }
+
     pub fn is_script_finished(&self) -> bool {
         self.script.is_empty()
     }

@@ -16,6 +16,10 @@ pub struct Log {
     /// Only the leader has the batches from here on.
     pub high_watermark: i64,
     pub truncations: usize,
+    /// Whether a truncation has removed a batch whose repeat the leader had refused as out of order.
+    pub has_lost_unrecognized_batch: bool,
+    /// The last offset of the newest batch whose repeat was refused as out of order.
+    unrecognized_offset: Option<i64>,
     /// The first offset of each leader epoch after 0.
     epochs: BTreeMap<i32, i64>,
     /// The latest batches of each producer's current epoch, as indexes.
@@ -100,6 +104,15 @@ impl Log {
         }
     }
 
+    /// Notes whether a batch that is out of order repeats one that the log has, but no longer retains for its producer.
+    pub(super) fn note_out_of_order(&mut self, new: &RecordBatch<'_>) {
+        let numbers = |of: &RecordBatch<'_>| (of.producer_id(), of.producer_epoch(), of.base_sequence());
+        if let Some(original) = self.batches.iter().rfind(|old| numbers(&old.view()) == numbers(new)) {
+            event!("duplicate not recognized", "offset {}", original.first);
+            self.unrecognized_offset = self.unrecognized_offset.max(Some(original.last));
+        }
+    }
+
     /// Appends a batch on the leader, and returns its offset.
     pub fn append(&mut self, mut batch: Batch) -> i64 {
         let offset = self.end();
@@ -171,6 +184,7 @@ impl Log {
             self.batches.retain(|batch| batch.last < offset);
             event!("log truncated", "to {}", self.end());
             self.truncations += 1;
+            self.has_lost_unrecognized_batch |= self.unrecognized_offset.take_if(|last| *last >= offset).is_some();
             self.producers.clear();
             self.transactions.clear();
             (0..self.batches.len()).for_each(|at| self.track(at));

@@ -118,6 +118,9 @@ impl Partition {
             require(!topic.is_compacted || entry.key.is_some(), ErrorCode::INVALID_RECORD)?;
             require(topic.log_append_time || entry.timestamp <= now + HOUR, ErrorCode::INVALID_TIMESTAMP)?;
         }
+        if self.log.check_sequence(&view) == Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
+            self.log.note_out_of_order(&view);
+        }
         if let Some(original) = self.log.check_sequence(&view)? {
             event!("duplicate recognized", "offset {}", original.first);
             // Kafka reports this timestamp even if the topic has CreateTime.

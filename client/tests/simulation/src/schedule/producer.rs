@@ -4,13 +4,13 @@ use super::setting::{self, any_partition};
 use crate::app::{App, ProducerApp, Sent};
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, Entry, HOUR, Partition, Topic};
+use crate::model::{DAY, Entry, Fault, HOUR, Partition, Topic};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::{MAX_RECORD_LEN, random_entry};
-use kafka_view::IS_MICROCONTROLLER;
 use kafka_view::records::HEADER_LEN;
+use kafka_view::{ApiKey, ErrorCode, IS_MICROCONTROLLER};
 use kafka_view_client::Error;
-use kafka_view_client::producer::ProducerConfig;
+use kafka_view_client::producer::{Outcome, ProducerConfig};
 
 /// A `max.message.bytes` that has room for any one random record.
 const LOW_LIMIT: usize = HEADER_LEN + MAX_RECORD_LEN;
@@ -35,7 +35,7 @@ pub fn run(world: &mut World) {
     }
     let (size, backdates) = (setting::size(rng), rng.one_in(4));
 
-    // Under these conditions, no fault is an excuse for an outcome other than stored.
+    // Under these conditions, the only excuse for an outcome other than stored is `is_excused_by_truncation`.
     let is_patient = config.idempotent
         && config.delivery_timeout_ms.is_none()
         && (config.log_append_time || world.has_clock && !backdates)
@@ -63,7 +63,8 @@ pub fn run(world: &mut World) {
     }
 
     let script = |app: &mut ProducerApp<'_, '_>| {
-        app.repeats = app.world.rng.choose(&[0, 0, 3]);
+        // Sending a record again would hide the outcome that a patient schedule has to explain.
+        app.repeats = if is_patient { 0 } else { app.world.rng.choose(&[0, 0, 3]) };
         for _ in 0..10 + app.world.rng.below(50) {
             let partition = any_partition(app.world);
             match app.world.rng.below(24) {
@@ -79,6 +80,7 @@ pub fn run(world: &mut World) {
                 13 if has_low_limit => (0..20).for_each(|_| send(app, partition, backdates)),
                 13 if app.blocks.1 >= 8 && app.world.rng.one_in(3) => send_large(app, partition),
                 14 if is_wide => send_burst(app),
+                15 if is_stormy && app.world.rng.one_in(2) => restart_leader(app, partition),
                 _ => setting::pass_time(app),
             }
         }
@@ -88,7 +90,9 @@ pub fn run(world: &mut World) {
         setting::heal(app.world);
         app.settle();
         if !is_stormy || is_patient && app.world.now() < 20 * HOUR as u64 {
-            let failed = app.sent.iter().position(|sent| !sent.is_stored() || sent.repeats > 0);
+            let has_failed = |sent: &Sent| !sent.is_stored() || sent.repeats > 0;
+            let failed =
+                app.sent.iter().position(|sent| has_failed(sent) && !is_excused_by_truncation(app.world, sent));
             assert_eq!(failed, None, "a record failed without a cause");
         }
         if is_stormy {
@@ -138,6 +142,55 @@ fn send_large(app: &mut ProducerApp<'_, '_>, partition: usize) {
     event!("large record", "record {}", app.sent.len());
     let sent = app.compressible_record(partition, app.blocks.0 * 5 / 2);
     offer(app, |app| app.try_send(&sent));
+}
+
+/// Restarts a partition's leader while several batches are in doubt. The leader then recognizes only the last one.
+fn restart_leader(app: &mut ProducerApp<'_, '_>, partition: usize) {
+    let leader = app.world.cluster.partitions[partition].leader;
+    if leader < 0 {
+        return;
+    }
+    // Batches are pipelined only after an acknowledgement.
+    offer(app, |app| app.try_send_batch(partition, 1));
+    app.run(2000, |app| app.producer.is_empty());
+
+    // Silence leaves this batch and all later ones in doubt. The error leaves only this one in doubt, and unreplicated.
+    let error = Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT);
+    for _ in 0..2 + app.world.rng.below(5) {
+        let fault = app.world.rng.choose(&[Fault::None, Fault::Silence, error, error, error]);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [fault]);
+        offer(app, |app| app.try_send_batch(partition, 2));
+    }
+    let ms = app.world.rng.choose(&[10, 50, 300]);
+    app.run_for(ms);
+    app.world.cluster.faults.clear_script();
+
+    app.world.cause(Incident::Stop(leader));
+    if app.world.rng.one_in(2) {
+        setting::pass_time(app);
+    }
+    app.world.cause(Incident::Start(leader));
+    if app.world.rng.one_in(4) {
+        move_leader_after_next_batch(app, partition);
+    }
+}
+
+/// Elects a leader as soon as the current one has answered a batch. The new leader lacks what was not replicated.
+fn move_leader_after_next_batch(app: &mut ProducerApp<'_, '_>, partition: usize) {
+    let seen = app.world.cluster.partitions[partition].produced.len();
+    app.run(2000, |app| app.world.cluster.partitions[partition].produced.len() > seen);
+    let node = setting::any_node(app.world);
+    app.world.cause(Incident::MoveLeader { partition, node, lag_ms: 0 });
+}
+
+/// Whether a record is unknown because a new leader lacked a batch that awaited its successor, which then met a gap.
+fn is_excused_by_truncation(world: &World, sent: &Sent) -> bool {
+    let out_of_order = Error::Broker(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    if sent.outcome != Some(Outcome::Unknown(out_of_order)) {
+        return false;
+    }
+    let partition = world.cluster.find(sent.topic, sent.partition.unwrap()).unwrap();
+    world.cluster.partitions[partition].log.has_lost_unrecognized_batch
 }
 
 /// Offers records, and gives up if the memory stays full.

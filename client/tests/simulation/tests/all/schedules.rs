@@ -23,8 +23,8 @@ fn run(client: Client, events: &[&str]) {
 #[test]
 fn producer() {
     let outcomes = ["stored", "refused", "unknown", "sent again"];
-    let situations = ["backpressure", "duplicate recognized", "producer expired", "narrow link"];
-    run(Client::Producer, &[outcomes, situations].concat());
+    let repeats = ["duplicate recognized", "duplicate not recognized", "producer expired"];
+    run(Client::Producer, &[&outcomes[..], &repeats, &["backpressure", "narrow link"]].concat());
 }
 
 #[test]
