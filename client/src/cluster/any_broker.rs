@@ -23,6 +23,8 @@ pub(super) struct AnyBrokerSelector {
     is_changing_broker: bool,
     /// The peer that got the latest request.
     last_used_peer: SocketPeer,
+    /// The broker to try once, ahead of the rotation.
+    preferred_node: Option<i32>,
     /// The position in the rotation of addresses, which starts at random. Once known brokers are used, odd positions are
     /// brokers and even positions are bootstrap servers.
     rotation_position: usize,
@@ -40,6 +42,7 @@ impl AnyBrokerSelector {
         AnyBrokerSelector {
             is_changing_broker: false,
             last_used_peer: SocketPeer::Retired,
+            preferred_node: None,
             rotation_position: random as usize,
             bootstrap_server_count: bootstrap_len,
             try_next_address_at: 0,
@@ -61,6 +64,11 @@ impl AnyBrokerSelector {
     /// Adds the known brokers to the rotation.
     pub fn on_cluster_id_known(&mut self) {
         self.uses_known_brokers = true;
+    }
+
+    /// Sets the broker that the next any-broker connection leads to, if that broker is still known then.
+    pub fn prefer_node(&mut self, node: Option<i32>) {
+        self.preferred_node = node;
     }
 
     /// Starts again from the bootstrap list.
@@ -132,6 +140,7 @@ impl AnyBrokerSelector {
             // There is no other broker, or the other broker does not answer, so the client keeps using the last used broker.
             _ => self.is_changing_broker = false,
         }
+        self.preferred_node = None;
         context.wake_now();
     }
 
@@ -145,6 +154,7 @@ impl AnyBrokerSelector {
         let config = context.config();
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, config);
         self.rotation_position = rotation;
+        self.preferred_node = None;
         self.try_next_address_at = context.time_after_ms(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
         let peer = peer?;
         context.wake_now();
@@ -162,6 +172,9 @@ impl AnyBrokerSelector {
         nodes: &KnownBrokers<'_>,
         config: &Config<'_>,
     ) -> (Option<SocketPeer>, usize) {
+        if let Some(id) = self.preferred_node.filter(|id| nodes.contains(*id) && !self.is_changing_broker) {
+            return (Some(SocketPeer::Node(id, ConnectionKind::Data)), self.rotation_position);
+        }
         let has_known_brokers = self.uses_known_brokers && nodes.len() > 0;
         let mut rotation = self.rotation_position;
         for _ in 0..MAX_CONSIDERED_ADDRESSES {

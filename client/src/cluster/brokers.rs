@@ -165,12 +165,16 @@ impl<'m> Brokers<'m> {
         for socket in self.sockets.slots() {
             // A failure that the next step would find belongs to the time before the disconnect.
             self.update_reconnect_backoff(socket);
-            let connection = &mut self.sockets[socket].connection;
+            let pooled = &mut self.sockets[socket];
             // The broker may be gone. If the application always disconnects before the timeout, nothing else would reveal that.
-            if connection.is_open() && !connection.is_idle() {
+            if pooled.connection.is_open() && !pooled.connection.is_idle() {
                 self.refresh_schedule.on_connection_failed();
             }
-            connection.close();
+            pooled.disconnect();
+            // The next records probably go to the same leader, which can then answer the Metadata request too.
+            if let Some(node) = pooled.suspended_node().filter(|node| self.topics.leads_any_partition(*node)) {
+                self.any_broker.prefer_node(Some(node));
+            }
         }
         self.any_broker.connect_state().end_backoff();
         for (_, state) in self.nodes.connect_states() {
@@ -241,6 +245,11 @@ impl<'m> Brokers<'m> {
         }
     }
 
+    /// Whether no cluster has answered since the client was created.
+    pub fn is_first_bootstrap(&self) -> bool {
+        self.cluster_id == ClusterIdState::Unknown
+    }
+
     /// Whether another cluster has replaced the previous one in this step. No request to the previous cluster is in flight.
     pub fn has_cluster_changed(&self) -> bool {
         self.has_cluster_changed
@@ -274,6 +283,20 @@ impl<'m> Brokers<'m> {
             if matches!(pooled.peer(), SocketPeer::Node(node, _) if !self.nodes.contains(node)) {
                 pooled.retire();
             }
+        }
+    }
+
+    /// Makes a bootstrap connection the connection of the cluster's only broker, whatever address that broker advertises. Call it
+    /// when the socket's response has listed all brokers.
+    ///
+    /// Only a client with one socket does this, because it would otherwise have to close the connection and log in again.
+    pub(super) fn identify_only_broker(&mut self, socket: SocketSlot) {
+        let Some(id) = self.nodes.ids().next() else { return };
+        let has_one_socket = self.sockets.max_sockets() == 1;
+        let pooled = &mut self.sockets[socket];
+        if has_one_socket && pooled.has_listed_single_broker() && matches!(pooled.peer(), SocketPeer::Bootstrap(_)) {
+            pooled.identify_bootstrap_peer(SocketPeer::Node(id, ConnectionKind::Data));
+            self.sockets.reindex_peers();
         }
     }
 
@@ -343,6 +366,7 @@ impl<'m> Brokers<'m> {
     pub(super) fn update_reconnect_backoff(&mut self, socket: SocketSlot) {
         let pooled = &mut self.sockets[socket];
         let Some(outcome) = pooled.connection.take_success_or_failure() else { return };
+        self.any_broker.prefer_node(None);
         if pooled.is_for_any_broker() {
             self.any_broker.on_connection_outcome(&outcome, &mut self.context);
         }
@@ -390,6 +414,8 @@ impl<'m> Brokers<'m> {
             let Some(socket) = self.sockets.find_closed_or_grow() else { return true };
             self.connect_queue.on_socket_granted(state);
             let peer = match node {
+                // An any-broker connection may have been opened to the same broker in this step.
+                Some(id) if self.sockets.find_open_to_node(id, kind).is_some() => None,
                 Some(id) => Some(SocketPeer::Node(id, kind)),
                 None => self.any_broker.start_connection_attempt(&self.sockets, &self.nodes, &mut self.context),
             };

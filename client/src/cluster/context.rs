@@ -43,6 +43,11 @@ impl<'m> Context<'m> {
         self.wake_at = NEVER;
     }
 
+    /// Moves the clock on between two steps.
+    pub fn set_now(&mut self, now: u64) {
+        self.now = now;
+    }
+
     /// When the next step is due.
     pub(super) fn next_step_at(&self) -> u64 {
         self.wake_at.max(self.now)

@@ -1,7 +1,7 @@
 //! Sends Metadata requests, and applies their responses to the tables of brokers and topics.
 //!
-//! A request either refreshes the metadata, or checks the cluster ID of a new connection. Responses are decoded as they
-//! pass through the socket's window, so they can have any size.
+//! A request either refreshes the metadata, or checks the cluster ID of a new connection, or does both after the application has
+//! disconnected. Responses are decoded as they pass through the socket's window, so they can have any size.
 
 use super::brokers::Brokers;
 use super::nodes::{AdvertisedBroker, SocketPeer};
@@ -52,6 +52,8 @@ enum MetadataPurpose {
     Refresh,
     /// Only the cluster ID of the response is used.
     ClusterIdCheck,
+    /// A refresh that also checks the cluster ID. Its list of brokers is ignored, because that list comes before the ID.
+    CheckAndRefreshTopics,
 }
 
 impl MetadataUpdater {
@@ -64,7 +66,10 @@ impl MetadataUpdater {
     /// Reads the response of a refresh, and sends the refresh's next request.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
         self.read_refresh_response(brokers);
-        self.send_refresh_request(brokers);
+        if self.is_refresh_request_due(brokers) {
+            let Some(socket) = brokers.least_loaded_socket() else { return };
+            self.send_refresh_request(brokers, socket);
+        }
     }
 
     /// Forgets the request in flight, and lets the next one start at once.
@@ -73,14 +78,19 @@ impl MetadataUpdater {
     }
 
     fn read_refresh_response(&mut self, brokers: &mut Brokers<'_>) {
-        let response = self
-            .request
-            .poll_attempt(|sent_request| self.reader.poll_response(brokers, sent_request, MetadataPurpose::Refresh));
-        let Poll::Ready((_, has_succeeded)) = response else { return };
+        let response = self.request.poll_attempt(|sent_request| {
+            let is_check = brokers.sockets[sent_request.socket()].is_reopening();
+            let purpose = if is_check { MetadataPurpose::CheckAndRefreshTopics } else { MetadataPurpose::Refresh };
+            self.reader.poll_response(brokers, sent_request, purpose)
+        });
+        let Poll::Ready((socket, has_succeeded)) = response else { return };
         if !has_succeeded {
             brokers.refresh_schedule.on_request_failed();
             brokers.on_refresh_attempt_ended(self.request.backoff());
             return;
+        }
+        if brokers.sockets[socket].is_reopening() {
+            brokers.mark_socket_established(socket);
         }
         let now = brokers.context.now();
         let max_age_ms = brokers.context.config().metadata_max_age_ms;
@@ -91,17 +101,16 @@ impl MetadataUpdater {
         }
     }
 
-    fn send_refresh_request(&mut self, brokers: &mut Brokers<'_>) {
+    /// Whether a refresh is running, and its next request may be sent.
+    fn is_refresh_request_due(&self, brokers: &mut Brokers<'_>) -> bool {
         if self.request.sent_request().is_some() || !brokers.is_refreshing_metadata() {
-            return;
+            return false;
         }
         // Only the first request of a refresh waits for the backoff. Its other requests, and those for new topics, do not.
-        if brokers.refresh_schedule.awaits_first_response()
-            && self.request.poll_can_send(&mut brokers.context).is_pending()
-        {
-            return;
-        }
-        let Some(socket) = brokers.least_loaded_socket() else { return };
+        !brokers.refresh_schedule.awaits_first_response() || self.request.poll_can_send(&mut brokers.context).is_ready()
+    }
+
+    fn send_refresh_request(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         self.requested_topics = brokers.refresh_schedule.refreshed_topics();
         let sent_request = send_metadata_request(brokers, socket, &mut self.requested_topics);
         self.request.start_attempt(sent_request);
@@ -109,9 +118,18 @@ impl MetadataUpdater {
 
     /// Requests the cluster ID on a new connection, because another cluster may have taken over the address since the client
     /// learned it. Ready once the ID has matched. A different ID fails the connection.
+    ///
+    /// On a socket that is reopening, a refresh that is due serves as the check, unless it could create topics in another cluster.
+    /// This function then stays pending, and the refresh's response puts the socket into use.
     pub fn poll_cluster_id_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
+        let can_refresh = brokers.sockets[socket].is_reopening() && !brokers.context.config().create_topics;
         let sent_request = match SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
+            Some((sent_request, _)) if Some(sent_request) == self.request.sent_request() => None,
             Some((sent_request, _)) => Some(sent_request),
+            None if can_refresh && self.is_refresh_request_due(brokers) => {
+                self.send_refresh_request(brokers, socket);
+                None
+            }
             None => {
                 // The request starts after the last topic, so it lists none.
                 let mut next_topic = brokers.topics.topic_slot_count();
@@ -184,8 +202,9 @@ impl MetadataResponseReader {
         purpose: MetadataPurpose,
     ) -> Poll<Result<(), Error>> {
         let socket = sent_request.socket();
-        let is_refresh = purpose == MetadataPurpose::Refresh;
-        if is_refresh {
+        let stores_brokers = purpose == MetadataPurpose::Refresh;
+        let stores_topics = purpose != MetadataPurpose::ClusterIdCheck;
+        if stores_topics {
             brokers.on_metadata_arriving();
         }
         loop {
@@ -207,13 +226,14 @@ impl MetadataResponseReader {
                     if brokers.cluster_id().is_some_and(|known| known != id) {
                         return Poll::Ready(Err(OTHER_CLUSTER));
                     }
-                    if is_refresh {
+                    if stores_brokers {
                         brokers.apply_cluster_id_and_broker_list(id);
+                        brokers.identify_only_broker(socket);
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponseBroker(part)), _)) => {
                     let broker = part.whole().ok_or(MALFORMED)?;
-                    if is_refresh {
+                    if stores_brokers {
                         let id = broker.node_id;
                         let advertised = AdvertisedBroker { id, host: broker.host, port: broker.port };
                         let result = brokers.nodes.insert_or_update(&advertised, &brokers.topics);
@@ -222,7 +242,7 @@ impl MetadataResponseReader {
                     brokers.sockets[socket].on_broker_listed();
                 }
                 Ok((Next::Event(Event::MetadataResponseTopic(part)), _)) if part.is_start() => {
-                    let name = part.name().flatten().filter(|_| is_refresh && has_brokers);
+                    let name = part.name().flatten().filter(|_| stores_topics && has_brokers);
                     let topic = name.and_then(|name| brokers.topics.find_by_name(name.as_bytes()));
                     // The client may have stopped using the topic since its request.
                     self.current_topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));

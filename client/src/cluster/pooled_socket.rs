@@ -22,8 +22,8 @@ pub(crate) struct PooledSocket<'m> {
     is_wanted_in_this_step: bool,
     /// Whether closing the socket would release a share consumer's acquired records.
     is_pinned: bool,
-    /// Whether the socket's latest Metadata response has listed a broker.
-    has_listed_brokers: bool,
+    /// The number of brokers that the socket's latest Metadata response has listed. It saturates.
+    listed_broker_count: u8,
     /// When the socket may be given to another broker.
     reassignable_at: u64,
     /// When the connection was established, or last had work that an idle poll would have delayed. The quiet period before an
@@ -41,9 +41,13 @@ pub(crate) struct PooledSocket<'m> {
 enum SocketAvailability {
     /// The login is not complete, or the cluster ID has not been checked.
     Opening,
+    /// Like `Opening`, for the connection that replaces a suspended one to the same broker.
+    Reopening,
     Established,
     /// The socket accepts no more requests, because another broker is waiting for it.
     Draining,
+    /// The application has closed the connection while it was established and idle.
+    Suspended,
 }
 
 impl<'m> PooledSocket<'m> {
@@ -55,7 +59,7 @@ impl<'m> PooledSocket<'m> {
             is_for_any_broker: false,
             is_wanted_in_this_step: false,
             is_pinned: false,
-            has_listed_brokers: false,
+            listed_broker_count: 0,
             reassignable_at: 0,
             quiet_since: 0,
             idle_poll_id: None,
@@ -64,17 +68,48 @@ impl<'m> PooledSocket<'m> {
         }
     }
 
-    /// Starts to connect a closed socket.
+    /// Starts to connect a closed socket. If it was suspended with the same peer, it reuses that peer's API versions.
     pub(super) fn open(&mut self, peer: SocketPeer) {
         debug_assert!(self.connection.is_closed(), "the socket should be free");
+        if self.stage == SocketAvailability::Suspended && self.peer == peer {
+            self.stage = SocketAvailability::Reopening;
+            self.connection.open_with_known_versions();
+        } else {
+            self.stage = SocketAvailability::Opening;
+            self.connection.open();
+        }
         self.peer = peer;
-        self.stage = SocketAvailability::Opening;
         self.is_for_any_broker = false;
         self.is_wanted_in_this_step = false;
         self.is_pinned = false;
-        self.has_listed_brokers = false;
+        self.listed_broker_count = 0;
         self.metadata_decoder = None;
-        self.connection.open();
+    }
+
+    /// Closes the connection at the application's wish. If the connection was a working one to a known broker, the socket is
+    /// suspended.
+    pub(super) fn disconnect(&mut self) {
+        if self.is_established() && self.connection.is_idle() && matches!(self.peer, SocketPeer::Node(..)) {
+            self.stage = SocketAvailability::Suspended;
+        }
+        self.connection.close();
+    }
+
+    /// The broker whose connection was suspended, until the socket opens again.
+    pub(super) fn suspended_node(&self) -> Option<i32> {
+        match (self.stage, self.peer) {
+            (SocketAvailability::Suspended, SocketPeer::Node(id, _)) => Some(id),
+            _ => None,
+        }
+    }
+
+    /// Whether the connection replaces a suspended one, and is not yet in use.
+    pub(super) fn is_reopening(&self) -> bool {
+        self.stage == SocketAvailability::Reopening
+    }
+
+    fn is_opening(&self) -> bool {
+        matches!(self.stage, SocketAvailability::Opening | SocketAvailability::Reopening)
     }
 
     pub(super) fn peer(&self) -> SocketPeer {
@@ -116,7 +151,7 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the login is complete, and the socket is not yet in use.
     pub(super) fn has_just_logged_in(&self) -> bool {
-        self.stage == SocketAvailability::Opening && self.connection.phase() == ConnectionPhase::Ready
+        self.is_opening() && self.connection.phase() == ConnectionPhase::Ready
     }
 
     /// Puts the socket into use, and starts its turn.
@@ -137,7 +172,7 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the socket is open and has been put into use. It may be draining.
     pub(super) fn is_established(&self) -> bool {
-        self.connection.is_open() && self.stage != SocketAvailability::Opening
+        self.connection.is_open() && !self.is_opening()
     }
 
     /// Whether the socket accepts a request.
@@ -217,7 +252,7 @@ impl<'m> PooledSocket<'m> {
     pub(super) fn begin_metadata_response(&mut self, version: i16, len: usize) {
         if self.metadata_decoder.is_none() {
             self.metadata_decoder = chunked_response_decoder(len, version);
-            self.has_listed_brokers = false;
+            self.listed_broker_count = 0;
         }
     }
 
@@ -232,10 +267,15 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the socket's latest Metadata response has listed a broker.
     pub(super) fn has_listed_brokers(&self) -> bool {
-        self.has_listed_brokers
+        self.listed_broker_count > 0
+    }
+
+    /// Whether the socket's latest Metadata response has listed exactly one broker.
+    pub(super) fn has_listed_single_broker(&self) -> bool {
+        self.listed_broker_count == 1
     }
 
     pub(super) fn on_broker_listed(&mut self) {
-        self.has_listed_brokers = true;
+        self.listed_broker_count = self.listed_broker_count.saturating_add(1);
     }
 }

@@ -57,11 +57,9 @@ impl Login {
     /// Reads the latest response of a login, and sends the next request. It also starts a re-authentication.
     pub fn advance(&mut self, pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
         match (pipeline.phase(), &pipeline.config().sasl) {
-            // A resumed connection skips ApiVersions.
-            (ConnectionPhase::Negotiating, Some(sasl))
-                if pipeline.in_flight().is_empty() && self.versions.is_complete() =>
-            {
-                self.send_handshake(pipeline, sasl)
+            // A connection that knows the versions skips ApiVersions.
+            (ConnectionPhase::Negotiating, _) if pipeline.in_flight().is_empty() && self.versions.is_complete() => {
+                self.start_sasl_or_finish(pipeline)
             }
             (ConnectionPhase::Negotiating, _) => self.negotiate_versions(pipeline),
             (ConnectionPhase::Handshaking | ConnectionPhase::Authenticating, Some(sasl)) => {
@@ -78,7 +76,10 @@ impl Login {
     pub fn failure<'a>(&self, pipeline: &'a RequestPipeline<'_>) -> Option<LoginFailure<'a>> {
         let body = pipeline.incoming.body().ok().flatten().unwrap_or_default();
         match pipeline.login_progress() {
-            LoginProgress::NoResponse | LoginProgress::ApiVersionsAnswered | LoginProgress::NothingToExplain => None,
+            LoginProgress::NoResponse
+            | LoginProgress::NoResponseAfterSkip
+            | LoginProgress::ApiVersionsAnswered
+            | LoginProgress::NothingToExplain => None,
             LoginProgress::Rejected => {
                 let version =
                     self.versions.highest_common_version(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
@@ -118,6 +119,10 @@ impl Login {
             return Ok(());
         }
         finish_request(pipeline)?;
+        self.start_sasl_or_finish(pipeline)
+    }
+
+    fn start_sasl_or_finish(&mut self, pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
         match &pipeline.config().sasl {
             Some(sasl) => self.send_handshake(pipeline, sasl)?,
             None => self.mark_connection_ready(pipeline, 0),

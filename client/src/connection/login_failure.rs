@@ -63,6 +63,8 @@ impl fmt::Display for LoginFailure<'_> {
 pub(super) enum LoginProgress {
     /// Nothing has been answered.
     NoResponse,
+    /// Nothing has been answered, and ApiVersions is skipped. The same settings have worked before, so a close gives no hint.
+    NoResponseAfterSkip,
     /// Only ApiVersions has been answered.
     ApiVersionsAnswered,
     /// Another request has been answered, or the connection has failed for another reason.

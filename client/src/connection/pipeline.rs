@@ -137,6 +137,11 @@ impl<'m> RequestPipeline<'m> {
         self.login_progress = LoginProgress::NothingToExplain;
     }
 
+    /// Notes that the new connection's first request will not be ApiVersions.
+    pub fn on_api_versions_skipped(&mut self) {
+        self.login_progress = LoginProgress::NoResponseAfterSkip;
+    }
+
     #[inline(never)]
     pub fn close(&mut self) {
         if self.is_open() {
@@ -402,6 +407,8 @@ impl<'m> RequestPipeline<'m> {
     fn restart_timeout(&mut self) {
         let timeout_ms = match self.phase {
             ConnectionPhase::Connecting | ConnectionPhase::Negotiating => self.config.connect_timeout_ms,
+            // Until the first response, the network may still be connecting.
+            _ if self.login_progress == LoginProgress::NoResponseAfterSkip => self.config.connect_timeout_ms,
             _ => self.config.request_timeout_ms.saturating_add(self.in_flight.oldest().wait_ms),
         };
         self.timers.restart_timeout(timeout_ms);

@@ -48,10 +48,8 @@ impl<'m> Connection<'m> {
     /// Connects again, if the connection [is closed](Self::is_closed).
     pub fn open(&mut self) {
         if self.is_closed() {
-            self.generation = self.generation.wrapping_add(1);
-            self.was_long_poll_empty = false;
             self.login.restart();
-            self.pipeline.open();
+            self.start_connecting();
         }
     }
 
@@ -186,6 +184,21 @@ impl<'m> Connection<'m> {
     pub(crate) fn set_up(&mut self, config: &'m Config<'m>, memory: &'m mut [u8], seed: [u8; 16]) {
         self.pipeline.set_up(config, memory);
         self.login.set_nonce_seed(seed);
+    }
+
+    /// Connects a closed connection to the same broker again, and skips ApiVersions. The previous login must have completed.
+    ///
+    /// A broker closes the connection at a request whose version it no longer supports, so [`open`](Self::open) has to follow any
+    /// failure.
+    pub(crate) fn open_with_known_versions(&mut self) {
+        self.start_connecting();
+        self.pipeline.on_api_versions_skipped();
+    }
+
+    fn start_connecting(&mut self) {
+        self.generation = self.generation.wrapping_add(1);
+        self.was_long_poll_empty = false;
+        self.pipeline.open();
     }
 
     /// Moves on to the next response, continues the login or a re-authentication, and checks the timers.

@@ -106,7 +106,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     pub async fn send(&mut self, record: &Record<'_>, now: Time) -> Result<(), OutboxError<S::Error>> {
         let accepted_at = now.unix_ms.unwrap_or(-1).max(-1);
         let len = self.writer.check_record(record, accepted_at)?;
-        self.forwarder.producer.check_record_is_sendable(record.topic, record.content_len())?;
+        self.forwarder.producer.check_record_is_sendable(record.topic, record.content_len(), now)?;
         if !self.can_append_without_io(len) {
             self.run_storage_task(StorageTask::MakeRoom(len)).await?;
         }

@@ -137,6 +137,11 @@ impl ProducerIdManager {
 
 fn send_init_producer_id(brokers: &mut Brokers<'_>) -> Option<SentRequest> {
     let socket = brokers.least_loaded_socket()?;
+    // An ID is valid only in its own cluster. While the cluster is unknown, the request has to follow the Metadata request that
+    // identifies it.
+    if brokers.cluster_id().is_none() {
+        SentRequest::oldest_of_api(&brokers.sockets, socket, ApiKey::METADATA)?;
+    }
     let sender = RequestSender::for_api(&mut brokers.sockets, socket, API, 0..=4)?;
     sender.send(&mut brokers.sockets, &InitProducerIdRequest::idempotent(), 0)
 }

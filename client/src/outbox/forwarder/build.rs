@@ -55,6 +55,8 @@ impl OutboxForwarder<'_> {
         }
         self.phase = ForwarderPhase::Waiting(None);
         let brokers = &mut self.producer.cluster.brokers;
+        // The latest step may have been before a sleep. The round's topics would then look idle, and be forgotten at once.
+        brokers.context.set_now(now.uptime());
         brokers.expire_partition_counts(now.uptime());
         let Some(cluster) = brokers.cluster_id() else {
             brokers.request_metadata_refresh();

@@ -13,7 +13,8 @@ impl OutboxForwarder<'_> {
         let has_new_metadata_or_id = self.producer.begin_step(now);
         if !self.is_paused && !matches!(self.phase, ForwarderPhase::Idle) {
             let is_right_cluster = self.verify_cluster_or_rebootstrap();
-            if is_right_cluster {
+            // After a start, the request goes out together with Metadata. If that reveals another cluster, the ID is never used.
+            if is_right_cluster || self.producer.cluster.brokers.is_first_bootstrap() {
                 self.producer.request_producer_id();
             }
         }

@@ -10,6 +10,7 @@ use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::sequencer::PartitionSequencer;
 use crate::producer::window::MIN_WINDOW_LEN;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
+use crate::time::Time;
 
 /// A round with many partitions may exceed the send window, until its batches have this size on average. Smaller batches would
 /// spend too many bytes on headers.
@@ -21,7 +22,7 @@ const MAX_SEND_WINDOWS_PER_ROUND: usize = 4;
 impl OutboxProducer<'_> {
     /// Checks that the topic name is valid, and that the client's own limits will ever allow sending the record. Also gives the
     /// topic a slot if one is free.
-    pub fn check_record_is_sendable(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
+    pub fn check_record_is_sendable(&mut self, topic: &str, content_len: usize, now: Time) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
             return Err(Invalid::TopicName.into());
         }
@@ -30,7 +31,7 @@ impl OutboxProducer<'_> {
         // If no slot is free, the topic gets one when its record is about to be sent. Evicting another topic here could displace
         // the topic that a round is waiting for.
         match self.cluster.brokers.topics.find_or_add_topic(topic, PartitionScope::All) {
-            Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
+            Ok(slot) => self.cluster.brokers.topics.mark_used(slot, now.uptime()),
             Err(Error::TooSmall { .. }) => {}
             Err(error) => return Err(error),
         }

@@ -164,8 +164,9 @@ impl Cluster {
         1_800_000_000_000 + self.now as i64
     }
 
-    /// The running node that listens at an address.
+    /// The running node that listens at an address. The host `bootstrap` is another name of node 0, which no broker advertises.
     pub fn node_at(&self, host: &str, port: u16) -> Option<i32> {
+        let host = if host == "bootstrap" { &HOSTS[0] } else { host };
         let found =
             self.nodes.iter().zip(&*HOSTS).position(|(node, name)| node.is_up && name == host && node.port == port);
         let (other, until) = self.nodes[found?].detour;

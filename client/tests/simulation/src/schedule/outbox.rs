@@ -135,6 +135,10 @@ fn live(app: &mut OutboxApp<'_, '_>, plan: &mut Plan) {
             3..8 => (0..app.world.rng.choose(&[1, 1, 3, 9])).for_each(|_| _ = send(app, plan)),
             8..13 => _ = app.sync(),
             13 if forwards && app.world.rng.one_in(2) => pause(app),
+            14 if forwards && plan.is_stormy => {
+                event!("disconnected", "");
+                app.outbox.disconnect();
+            }
             _ if forwards => setting::pass_time(app),
             _ => {}
         }

@@ -81,6 +81,10 @@ pub fn run(world: &mut World) {
                 13 if app.blocks.1 >= 8 && app.world.rng.one_in(3) => send_large(app, partition),
                 14 if is_wide => send_burst(app),
                 15 if is_stormy && app.world.rng.one_in(2) => restart_leader(app, partition),
+                16 if is_stormy => {
+                    event!("disconnected", "");
+                    app.producer.disconnect();
+                }
                 _ => setting::pass_time(app),
             }
         }

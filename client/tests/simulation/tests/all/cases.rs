@@ -21,6 +21,7 @@ mod scale;
 mod share;
 mod split;
 mod streaming;
+mod wake;
 
 use client_simulation::World;
 use client_simulation::app::Size;

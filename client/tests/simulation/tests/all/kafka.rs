@@ -10,5 +10,6 @@ mod service;
 mod setup;
 mod share;
 mod split;
+mod wake;
 
 pub use setup::{create, leader};

@@ -24,7 +24,7 @@ fn run(client: Client, events: &[&str]) {
 fn producer() {
     let outcomes = ["stored", "refused", "unknown", "sent again"];
     let repeats = ["duplicate recognized", "duplicate not recognized", "producer expired"];
-    run(Client::Producer, &[&outcomes[..], &repeats, &["backpressure", "narrow link"]].concat());
+    run(Client::Producer, &[&outcomes[..], &repeats, &["backpressure", "narrow link", "disconnected"]].concat());
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn outbox() {
     let failures = ["storage failed", "call canceled", "damage", "unconfirmed", "full", "dropped", "stepped back"];
     let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient", "paused", "low limit"];
     let reads = ["read while busy", "misread"];
-    run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding, &["narrow link"]].concat());
+    run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding, &["narrow link", "disconnected"]].concat());
 }
 
 /// Runs the fuzz target on random input.
