@@ -74,7 +74,10 @@ pub use share::ShareConsumer;
 pub use std_network::{StdNetwork, StdStream};
 #[cfg(feature = "rustls")]
 pub use tls::Tls;
+#[cfg(feature = "rustls")]
+#[doc(hidden)]
+pub use tls::diagnosis as tls_diagnosis;
 #[cfg(feature = "properties")]
-pub(crate) use tls::read_file;
+pub(crate) use tls::{Pem, read_file};
 #[cfg(feature = "tokio")]
 pub use tokio_network::TokioNetwork;

@@ -121,6 +121,9 @@ mod services {}
 #[doc = include_str!("../../docs/testing.md")]
 mod testing {}
 
+#[doc = include_str!("../../docs/tls.md")]
+mod tls {}
+
 #[doc = include_str!("../../docs/wire-format.md")]
 mod wire_format {}
 

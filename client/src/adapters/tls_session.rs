@@ -1,6 +1,6 @@
 //! One TLS connection over a non-blocking stream.
 
-use super::tls::tls_error;
+use super::tls::{explain_handshake_error, tls_error};
 use rustls::ClientConnection;
 use std::boxed::Box;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
@@ -8,11 +8,15 @@ use std::io::{self, ErrorKind, IoSlice, Read, Write};
 /// Encrypts and decrypts the bytes of one stream. Both reads and writes advance the handshake.
 ///
 /// Unlike `rustls::Stream`, it can read while a write is blocked.
-pub(super) struct TlsSession(Box<ClientConnection>);
+pub(super) struct TlsSession {
+    connection: Box<ClientConnection>,
+    /// Whether the broker has sent data, which shows that it has accepted the handshake.
+    is_accepted: bool,
+}
 
 impl TlsSession {
     pub fn new(connection: ClientConnection) -> Self {
-        TlsSession(connection.into())
+        TlsSession { connection: connection.into(), is_accepted: false }
     }
 
     /// Fills `buffer` with as much decrypted data as has arrived. It also sends any TLS records that an earlier write left
@@ -21,8 +25,11 @@ impl TlsSession {
         let mut len = 0;
         while let Some(room @ [_, ..]) = buffer.get_mut(len..) {
             match self.read_plaintext(stream, room) {
-                Ok(count @ 1..) => len += count,
-                end if len == 0 => return end,
+                Ok(count @ 1..) => {
+                    self.is_accepted = true;
+                    len += count;
+                }
+                end if len == 0 => return end.map_err(|error| self.explain(error)),
                 _ => break, // the next read reports the end of the stream or the error
             }
         }
@@ -32,12 +39,27 @@ impl TlsSession {
     /// Encrypts and sends a prefix of `pieces`, and returns its length. Fails with `WouldBlock` until the handshake is complete
     /// and all earlier TLS records have been sent.
     pub fn write(&mut self, stream: &mut (impl Read + Write), pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        self.write_plaintext(stream, pieces).map_err(|error| self.explain(error))
+    }
+
+    /// Adds the cause and the remedy to an error that has ended the handshake. Other errors stay as they are.
+    fn explain(&self, error: io::Error) -> io::Error {
+        let has_ended_handshake = match error.kind() {
+            ErrorKind::WouldBlock | ErrorKind::Interrupted => false,
+            // In TLS 1.3, a broker refuses a client certificate only after the client has finished its handshake.
+            ErrorKind::InvalidData => !self.is_accepted,
+            _ => self.connection.is_handshaking(),
+        };
+        if has_ended_handshake { explain_handshake_error(error) } else { error }
+    }
+
+    fn write_plaintext(&mut self, stream: &mut (impl Read + Write), pieces: &[IoSlice<'_>]) -> io::Result<usize> {
         self.send_all_tls_records(stream)?;
-        while self.0.is_handshaking() {
+        while self.connection.is_handshaking() {
             self.receive_tls_records(stream)?;
             self.send_all_tls_records(stream)?;
         }
-        let len = self.0.writer().write_vectored(pieces)?;
+        let len = self.connection.writer().write_vectored(pieces)?;
         self.try_send_tls_records(stream)?;
         Ok(len)
     }
@@ -48,7 +70,7 @@ impl TlsSession {
             // A write error is reported only if there is nothing to read. If the broker has closed the connection, its TLS alert
             // explains more than the write error does.
             let sent = self.try_send_tls_records(stream);
-            match self.0.reader().read(buffer) {
+            match self.connection.reader().read(buffer) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 result => return result,
             }
@@ -61,8 +83,8 @@ impl TlsSession {
 
     /// Reads from the stream once, and decrypts the complete TLS records.
     fn receive_tls_records(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
-        let len = self.0.read_tls(stream);
-        if let Err(error) = self.0.process_new_packets() {
+        let len = self.connection.read_tls(stream);
+        if let Err(error) = self.connection.process_new_packets() {
             let _ = self.send_all_tls_records(stream); // sends the TLS alert, so that the broker can log the cause
             return Err(tls_error(error));
         }
@@ -71,8 +93,8 @@ impl TlsSession {
 
     /// Writes all queued TLS records to the stream, or fails with `WouldBlock`.
     fn send_all_tls_records(&mut self, stream: &mut impl Write) -> io::Result<()> {
-        while self.0.wants_write() {
-            if self.0.write_tls(stream)? == 0 {
+        while self.connection.wants_write() {
+            if self.connection.write_tls(stream)? == 0 {
                 return Err(ErrorKind::BrokenPipe.into());
             }
         }

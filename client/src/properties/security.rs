@@ -4,7 +4,7 @@ use super::error::PropertyError;
 use super::jaas::JaasConfig;
 use super::keys::{self, PropertyKey};
 use super::pairs::{PropertyPair, PropertyPairs};
-use crate::adapters::{Tls, read_file};
+use crate::adapters::{Pem, Tls};
 use crate::address::Address;
 use crate::sasl::{Sasl, TokenSource};
 use std::format;
@@ -120,7 +120,7 @@ impl SecuritySettings {
         match (certificate, key) {
             (None, None) => Ok(Some(tls)),
             (Some(certificate), Some(key)) => {
-                let tls = tls.with_identity_pem(&certificate.read()?, &key.read()?);
+                let tls = tls.with_identity(&certificate.read()?, &key.read()?);
                 tls.map(Some).map_err(|error| key.pair().error(format!("with {}: {error}", certificate.pair().name)))
             }
             (Some(alone), None) | (None, Some(alone)) => {
@@ -278,10 +278,10 @@ impl<'a> PemSource<'a> {
         pair
     }
 
-    fn read(self) -> Result<Vec<u8>, PropertyError> {
+    fn read(self) -> Result<Pem<'a>, PropertyError> {
         match self {
-            PemSource::Text(pair) => Ok(pair.value.into()),
-            PemSource::File(pair) => read_file(pair.value.as_ref()).map_err(|error| pair.error(error)),
+            PemSource::Text(pair) => Ok(Pem::from_text(pair.value.as_bytes())),
+            PemSource::File(pair) => Pem::from_file(pair.value.as_ref()).map_err(|error| pair.error(error)),
         }
     }
 }

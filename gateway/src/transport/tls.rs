@@ -4,10 +4,8 @@ mod acceptor;
 mod certificate;
 mod clients;
 mod connector;
-mod defect;
 mod handshake;
 mod pem;
-mod repair;
 mod socket;
 mod stream;
 
@@ -17,8 +15,7 @@ pub use connector::{Connector, connector};
 pub use handshake::{Peer, explain, late_alert};
 
 use crate::config::SecretError;
-use defect::Defect;
-use repair::Files;
+use kafka_view_client::adapters::tls_diagnosis::{Defect, Files, UNUSABLE_KEY, ec_key_advice, is_ec, reissue_advice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio_rustls::rustls;
@@ -43,17 +40,13 @@ pub enum Error {
     Pem(#[from] pem::Error),
     #[error(transparent)]
     Password(#[from] SecretError),
-    #[error("{}: the certificate {defect}{}", files.certificate.display(), repair::advice(defect, files))]
+    #[error("{}: the certificate {}{}", files.certificate.display(), defect.describe("the gateway"), reissue_advice(defect, files))]
     Certificate { files: Box<Files>, defect: Defect },
     #[error("{}: the key does not belong to the first certificate in {}, which must be the gateway's own", .0.key.display(), .0.certificate.display())]
     KeyMismatch(Files),
-    #[error("{}: the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519", .0.key.display())]
+    #[error("{}: {UNUSABLE_KEY}", .0.key.display())]
     KeyType(Files),
-    #[error(
-        "{}: an EC key must name the curve P-256 or P-384, and include its public key, which keytool omits; rewrite it: `{}`",
-        path.display(),
-        repair::complete_ec_key(path, *has_password)
-    )]
+    #[error("{}: {}", path.display(), ec_key_advice(path, *has_password))]
     EcKey { path: PathBuf, has_password: bool },
     #[error(
         "{}: a CRL is damaged, is a delta or indirect CRL, or is not version 2, which `openssl ca` writes only if crlnumber is set",
@@ -76,7 +69,7 @@ fn identity(
     let files = || Files { certificate: certificate.into(), key: key.into() };
     let defective = |defect| Error::Certificate { files: files().into(), defect };
     let (chain, key) = (pem::certificates(certificate)?, pem::private_key(key, password.as_deref())?);
-    let is_ec = pem::is_ec(&key);
+    let is_ec = is_ec(&key);
     let identity = CertifiedKey::from_der(chain, key, &provider()).map_err(|error| match error {
         rustls::Error::InvalidCertificate(reason) => defective(Defect::from(&reason)),
         rustls::Error::InconsistentKeys(_) => Error::KeyMismatch(files()),

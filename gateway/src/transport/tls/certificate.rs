@@ -1,14 +1,10 @@
 //! What a client's certificate says about itself. `clients.rs` decides whether to believe it.
 
 use super::CLOCK_CHECK_SECONDS;
+use kafka_view_client::adapters::tls_diagnosis::certificate_fields;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tracing::{Span, error_span};
-use x509_cert::certificate::{CertificateInner, Raw, TbsCertificateInner};
-use x509_cert::der::Decode;
 use x509_cert::name::Name;
-
-/// Larger certificates are verified, but not read here. Parsing a name takes quadratic time, and anyone can send one.
-const MAX_LEN: usize = 8 << 10;
 
 /// A client's certificate, and the intermediate ones that came with it.
 #[derive(Debug)]
@@ -24,12 +20,14 @@ impl Certificate {
     }
 
     pub(super) fn subject(&self) -> Option<Name> {
-        Some(fields(&self.own)?.subject)
+        Some(certificate_fields(&self.own)?.subject)
     }
 
     /// Names the certificate in log lines. It has the highest level, so that `--log warn` keeps it.
     pub fn span(&self) -> Span {
-        let Some(fields) = fields(&self.own) else { return error_span!("certificate", subject = "unreadable") };
+        let Some(fields) = certificate_fields(&self.own) else {
+            return error_span!("certificate", subject = "unreadable");
+        };
         let serial = fields.serial_number.as_bytes();
         // OpenSSL prints it like this, without the byte that keeps it positive.
         let serial = serial.strip_prefix(&[0]).filter(|rest| !rest.is_empty()).unwrap_or(serial);
@@ -39,7 +37,7 @@ impl Certificate {
 
     /// The last second, in Unix time, in which a verification at `verified` still holds.
     pub fn valid_until(&self, verified: u64) -> u64 {
-        let end = |certificate| match fields(certificate) {
+        let end = |certificate| match certificate_fields(certificate) {
             Some(fields) => fields.validity.not_after.to_unix_duration().as_secs(),
             None => verified + CLOCK_CHECK_SECONDS,
         };
@@ -47,10 +45,4 @@ impl Certificate {
         let ends = std::iter::once(&self.own).chain(&self.intermediates).map(end);
         ends.filter(|end| *end >= verified).min().unwrap_or(verified)
     }
-}
-
-/// Parses a certificate. Like the verifier, it accepts serial numbers of any length.
-pub(super) fn fields(certificate: &CertificateDer<'_>) -> Option<TbsCertificateInner<Raw>> {
-    let der = Some(certificate).filter(|der| der.len() <= MAX_LEN)?;
-    Some(CertificateInner::from_der(der).ok()?.tbs_certificate)
 }

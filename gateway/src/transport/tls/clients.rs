@@ -1,8 +1,9 @@
 //! Which client certificates a listener admits: `client_ca`, `client_crl` and `client_subjects`.
 
-use super::certificate::{Certificate, fields};
+use super::certificate::Certificate;
 use super::{Error, pem, provider};
 use crate::config::{ListenerTls, Subject};
+use kafka_view_client::adapters::tls_diagnosis::{CertificateFields, certificate_fields};
 use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
@@ -11,11 +12,10 @@ use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use tokio_rustls::rustls::{self, CertificateError, DistinguishedName};
 use tracing::warn;
-use x509_cert::certificate::{Raw, TbsCertificateInner};
 use x509_cert::crl::{CertificateList, TbsCertList};
 use x509_cert::der::Decode;
 
-type Authority = TbsCertificateInner<Raw>;
+type Authority = CertificateFields;
 
 /// The clients of a listener with mTLS.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ impl Clients {
     pub(super) fn new(config: &ListenerTls) -> Result<Option<Self>, Error> {
         let Some(path) = &config.client_ca else { return Ok(None) };
         let certificates = pem::certificates(path)?;
-        let authorities: Vec<_> = certificates.iter().filter_map(fields).collect();
+        let authorities: Vec<_> = certificates.iter().filter_map(certificate_fields).collect();
         let builder = WebPkiClientVerifier::builder_with_provider(pem::roots(path, certificates)?.into(), provider());
         let verifier = match &config.client_crl {
             None => builder.build()?,

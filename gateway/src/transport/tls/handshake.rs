@@ -1,9 +1,27 @@
-//! Says what a failed handshake means, and what to do.
+//! Says what a failed handshake means, in terms of the gateway's configuration.
 
-use super::defect::Defect;
-use super::repair::{self, Files};
-use std::{fmt, io};
-use tokio_rustls::rustls::{AlertDescription, Error};
+use kafka_view_client::adapters::tls_diagnosis::{self, Wording};
+use std::io;
+use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
+
+const CLIENT_WORDING: Wording = Wording {
+    peer: "the client",
+    peer_file_stem: "client",
+    to_trust: "add the authority to listener.tls.client_ca",
+    to_identify: None,
+    to_disable_tls: None,
+    ..CLUSTER_WORDING
+};
+
+const CLUSTER_WORDING: Wording = Wording {
+    program: "the gateway",
+    peer: "the cluster",
+    peer_file_stem: "broker",
+    to_trust: "set upstream.tls.ca",
+    to_match_host: "connect by one of its names, or set upstream.tls.server_name",
+    to_identify: Some("set upstream.tls.certificate and key"),
+    to_disable_tls: Some("remove [upstream.tls]"),
+};
 
 /// The other side of a handshake.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -12,39 +30,11 @@ pub enum Peer {
     Cluster,
 }
 
-impl fmt::Display for Peer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Peer::Client => "the client",
-            Peer::Cluster => "the cluster",
-        })
-    }
-}
-
 /// The message for an error of a handshake with `peer`.
 pub fn explain(error: &io::Error, peer: Peer) -> String {
-    match error.get_ref().and_then(|error| error.downcast_ref::<Error>()) {
-        Some(Error::InvalidMessage(_)) => format!("{peer} does not speak TLS on this port"),
-        Some(Error::InvalidCertificate(reason)) => {
-            let defect = Defect::from(reason);
-            format!("the certificate of {peer} {defect}{}", advice(&defect, peer))
-        }
-        Some(Error::InvalidCertRevocationList(reason)) => {
-            format!("the CRL in listener.tls.client_crl is not validly signed by the CA of {peer}: {reason:?}")
-        }
-        Some(Error::NoCertificatesPresented) if peer == Peer::Client => {
-            "the client has no certificate: give it one, or remove listener.tls.client_ca".into()
-        }
-        Some(Error::AlertReceived(alert)) => match complaint(*alert, peer) {
-            Some(complaint) => format!("{peer} {complaint}"),
-            None => format!("{peer} refuses the TLS handshake: {error}"),
-        },
-        // A broker's plaintext listener takes the ClientHello for an oversized request.
-        None if matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset) => {
-            let hint = if peer == Peer::Cluster { "; if this port has no TLS, remove [upstream.tls]" } else { "" };
-            format!("{peer} closed the connection during the TLS handshake{hint}")
-        }
-        _ => format!("the TLS handshake with {peer} failed: {error}"),
+    match peer {
+        Peer::Client => explain_listener_rule(error).unwrap_or_else(|| tls_diagnosis::explain(error, &CLIENT_WORDING)),
+        Peer::Cluster => tls_diagnosis::explain(error, &CLUSTER_WORDING),
     }
 }
 
@@ -57,39 +47,42 @@ pub fn late_alert(error: &io::Error) -> Option<io::Error> {
     }
 }
 
-fn advice(defect: &Defect, peer: Peer) -> String {
-    let reissue = |certificate: &str, key: &str| {
-        repair::advice(defect, &Files { certificate: certificate.into(), key: key.into() })
-    };
-    match (defect, peer) {
-        (Defect::UnknownIssuer, Peer::Client) => ": add the authority to listener.tls.client_ca".into(),
-        (Defect::UnknownIssuer, Peer::Cluster) => ": set upstream.tls.ca".into(),
-        (Defect::OtherHost { .. }, _) => "; connect by one of its names, or set upstream.tls.server_name".into(),
-        (_, Peer::Client) => reissue("client.pem", "client.key"),
-        (_, Peer::Cluster) => reissue("broker.pem", "broker.key"),
+/// Explains the failures that only a listener has.
+fn explain_listener_rule(error: &io::Error) -> Option<String> {
+    match error.get_ref()?.downcast_ref()? {
+        Error::InvalidCertificate(reason) => Some(format!("the certificate of the client {}", broken_rule(reason)?)),
+        Error::InvalidCertRevocationList(reason) => Some(format!(
+            "the CRL in listener.tls.client_crl is not validly signed by the CA of the client: {reason:?}"
+        )),
+        Error::NoCertificatesPresented => {
+            Some("the client has no certificate: give it one, or remove listener.tls.client_ca".into())
+        }
+        Error::AlertReceived(AlertDescription::RecordOverflow) => {
+            Some("the client has no room for a TLS record: set listener.tls.max_record_size".into())
+        }
+        _ => None,
     }
 }
 
-fn complaint(alert: AlertDescription, peer: Peer) -> Option<&'static str> {
-    use AlertDescription::*;
-    Some(match alert {
-        UnknownCA => "does not know the authority of the gateway's certificate",
-        CertificateRequired | BadCertificate if peer == Peer::Cluster => {
-            "wants another certificate from the gateway: set upstream.tls.certificate and key"
+/// Continues "the certificate", if a setting of the listener has refused it.
+fn broken_rule(reason: &CertificateError) -> Option<&'static str> {
+    match reason {
+        CertificateError::Revoked => {
+            Some("is revoked by listener.tls.client_crl, or one of its intermediate certificates is")
         }
-        BadCertificate => "does not accept the gateway's certificate",
-        CertificateUnknown => "does not trust the gateway's certificate",
-        CertificateExpired => "says that the gateway's certificate has expired",
-        ProtocolVersion => "has no version of TLS in common with the gateway",
-        RecordOverflow if peer == Peer::Client => "has no room for a TLS record: set listener.tls.max_record_size",
-        _ => return None,
-    })
+        CertificateError::UnknownRevocationStatus => {
+            Some("cannot be checked for revocation: listener.tls.client_crl needs a CRL from each CA in its chain")
+        }
+        CertificateError::ApplicationVerificationFailure => {
+            Some("has a subject that is not in listener.tls.client_subjects")
+        }
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tokio_rustls::rustls::CertificateError;
 
     #[test]
     fn messages_name_the_key_for_their_side() {

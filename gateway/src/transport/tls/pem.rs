@@ -1,9 +1,9 @@
 //! Reads certificates and keys from PEM files, and recognizes the other formats that they come in.
 
-use super::repair::{Content, Format, conversion};
 use crate::config::text::{FileError, Text, read_bytes};
+use kafka_view_client::adapters::tls_diagnosis::{Content, Format, conversion_advice};
 use pkcs8::der::{Decode, asn1::AnyRef};
-use pkcs8::{EncryptedPrivateKeyInfo, ObjectIdentifier, PrivateKeyInfo, pkcs5};
+use pkcs8::{EncryptedPrivateKeyInfo, pkcs5};
 use std::path::{Path, PathBuf};
 use tokio_rustls::rustls::RootCertStore;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
@@ -15,7 +15,7 @@ const BEGIN: &str = "-----BEGIN ";
 pub enum Error {
     #[error(transparent)]
     Read(#[from] FileError),
-    #[error("{}: {format}; `{}` {}", path.display(), conversion(path, *format, *content), format.remedy())]
+    #[error("{}: {}", path.display(), conversion_advice(path, *format, *content))]
     Format { path: PathBuf, format: Format, content: Content },
     #[error("{}: {problem}", path.display())]
     Content { path: PathBuf, problem: Problem },
@@ -65,13 +65,6 @@ pub fn private_key(path: &Path, password: Option<&str>) -> Result<PrivateKeyDer<
         Err(pem::Error::NoItemsFound) => file.decrypt(password),
         result => result.map_err(|error| file.explain(&error)),
     }
-}
-
-/// Whether a key is for ECDSA.
-pub fn is_ec(key: &PrivateKeyDer<'_>) -> bool {
-    const EC_PUBLIC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
-    matches!(key, PrivateKeyDer::Sec1(_))
-        || PrivateKeyInfo::from_der(key.secret_der()).is_ok_and(|key| key.algorithm.oid == EC_PUBLIC_KEY)
 }
 
 struct File<'a> {
@@ -143,13 +136,8 @@ impl<'a> File<'a> {
             Content::RevocationLists => "CRL",
         };
         let label = self.text.lines().find_map(|line| Some(line.strip_prefix(BEGIN)?.split_once('-')?.0));
-        match (self.bytes.as_slice(), label, self.content) {
-            ([0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..], ..) => self.foreign(Format::Jks),
-            // An ASN.1 sequence, its length, and version 3.
-            ([0x30, 0x80, 2, 1, 3, ..] | [0x30, 0x82, _, _, 2, 1, 3, ..] | [0x30, 0x83, _, _, _, 2, 1, 3, ..], ..) => {
-                self.foreign(Format::Pkcs12)
-            }
-            ([0x30, ..], ..) if AnyRef::from_der(&self.bytes).is_ok() => self.foreign(Format::Der),
+        match (Format::of_binary(&self.bytes), label, self.content) {
+            (Some(format), ..) => self.foreign(format),
             (_, Some("PKCS7"), Content::Certificates) => self.foreign(Format::Pkcs7),
             (_, Some(label), _) => self.problem(Problem::OtherLabel { wanted, label: label.into() }),
             (_, None, _) => self.problem(Problem::Missing(wanted)),

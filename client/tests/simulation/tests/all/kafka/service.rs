@@ -118,7 +118,7 @@ async fn a_shared_producer_logs_in_over_tls_from_properties() {
     let connect =
         async |it: Properties| SharedProducer::connect(it.tokio_network().unwrap(), &it.producer().unwrap(), LEN).await;
     let error = connect(properties.clone().unwrap().without("ssl.ca.location")).await.unwrap_err().to_string();
-    assert!(error.starts_with("TLS failed") && error.contains("UnknownIssuer"), "{error}");
+    assert!(error.starts_with("TLS failed") && error.contains("unknown authority"), "{error}");
     let producer = connect(properties.unwrap()).await.unwrap();
     for number in (0..50_000).map(|number| number.to_string()) {
         producer.send(topic, Some(number.as_bytes()), number.as_bytes()).await.unwrap();

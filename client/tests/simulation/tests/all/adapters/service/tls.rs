@@ -1,12 +1,18 @@
 //! Both networks against a TLS server that echoes.
 
+mod self_signed;
+mod tools;
+
 use kafka_view_client::adapters::{Network, StdNetwork, Tls, TokioNetwork, block_on};
 use kafka_view_client::{Address, NetworkError, Properties};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use rustls::pki_types::PrivateKeyDer;
-use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned, server::WebPkiClientVerifier};
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use rustls::server::WebPkiClientVerifier;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned, SupportedProtocolVersion};
 use std::io::{Read, Write};
-use std::net::TcpListener;
+use std::net::{Shutdown, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -33,38 +39,53 @@ impl Authority {
 
     /// Starts a server with a certificate for `name`, and returns its port.
     fn serve(&self, name: &str, needs_identity: bool) -> u16 {
-        #[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
         let mut roots = RootCertStore::empty();
         roots.add(self.0.der().clone()).unwrap();
-        let clients = WebPkiClientVerifier::builder_with_provider(roots.into(), Arc::clone(&provider));
+        let clients = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
         let clients = if needs_identity { clients } else { clients.allow_unauthenticated() }.build().unwrap();
         let (certificate, key) = self.issue(name);
-        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+        let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
         let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-        let config = Arc::new(
-            config.with_client_cert_verifier(clients).with_single_cert(vec![certificate.into()], key).unwrap(),
-        );
-        let listener = TcpListener::bind((HOST, 0)).unwrap();
-        let port = listener.local_addr().unwrap().port();
-        std::thread::spawn(move || {
-            for tcp in listener.incoming() {
-                let mut stream = StreamOwned::new(ServerConnection::new(Arc::clone(&config)).unwrap(), tcp.unwrap());
-                let mut buffer = [0; 10_000];
-                while stream.read(&mut buffer).is_ok_and(|len| len > 0 && stream.write_all(&buffer[..len]).is_ok()) {}
-                // Closing with unread bytes would reset the connection, and lose the alert.
-                let _ = std::io::copy(&mut stream.sock, &mut std::io::sink());
-            }
-        });
-        port
+        serve_echo(config.with_client_cert_verifier(clients).with_single_cert(vec![certificate.into()], key).unwrap())
     }
 }
 
+#[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// Starts a server that presents this certificate and signs with this key, even if the two do not belong together.
+fn serve_identity(certificate: &str, key: &str, version: &'static SupportedProtocolVersion) -> u16 {
+    let chain = vec![CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap()];
+    let key = provider().key_provider.load_private_key(PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap()).unwrap();
+    let identity = SingleCertAndKey::from(CertifiedKey::new(chain, key));
+    let config = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[version]).unwrap();
+    serve_echo(config.with_no_client_auth().with_cert_resolver(Arc::new(identity)))
+}
+
+/// Starts a server that echoes, and returns its port.
+fn serve_echo(config: ServerConfig) -> u16 {
+    let config = Arc::new(config);
+    let listener = TcpListener::bind((HOST, 0)).unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for tcp in listener.incoming() {
+            let mut stream = StreamOwned::new(ServerConnection::new(Arc::clone(&config)).unwrap(), tcp.unwrap());
+            let mut buffer = [0; 10_000];
+            while stream.read(&mut buffer).is_ok_and(|len| len > 0 && stream.write_all(&buffer[..len]).is_ok()) {}
+            // Closing with unread bytes would reset the connection, and lose the alert.
+            let _ = std::io::copy(&mut stream.sock, &mut std::io::sink());
+        }
+    });
+    port
+}
+
 /// Writes until the socket is full before it reads, so that both directions get blocked.
-async fn echo(network: &mut impl Network, port: u16, len: usize) -> Result<(), NetworkError> {
+async fn echo(network: &mut impl Network, address: Address<'_>, len: usize) -> Result<(), NetworkError> {
     let sent = Vec::from_iter((0..len).map(|at| (at % 251) as u8));
     let (mut written, mut received, mut buffer) = (0, Vec::<u8>::new(), vec![0; 50_000]);
-    network.connect(0, Address { host: HOST, port }, u64::MAX >> 2).await?;
+    network.connect(0, address, u64::MAX >> 2).await?;
     while received.len() < len {
         let (first, second) = sent[written..].split_at((len - written) / 2);
         let accepted = if written < len { network.write(0, &[first, second], u64::MAX).await? } else { 0 };
@@ -82,16 +103,20 @@ async fn echo(network: &mut impl Network, port: u16, len: usize) -> Result<(), N
 
 /// The result on both networks, which must agree, with the details of an error.
 fn on_both(tls: &Tls, port: u16, len: usize) -> Result<(), String> {
+    on_both_at(tls, Address { host: HOST, port }, len)
+}
+
+fn on_both_at(tls: &Tls, address: Address<'_>, len: usize) -> Result<(), String> {
     let explain = |result: Result<(), NetworkError>, details: Option<&std::io::Error>| {
         result.map_err(|error| format!("{error}: {}", details.unwrap()))
     };
     let mut network: StdNetwork = StdNetwork::new().unwrap().with_tls(tls.clone());
-    let blocking = explain(block_on(echo(&mut network, port, len)), network.last_error());
+    let blocking = explain(block_on(echo(&mut network, address, len)), network.last_error());
     assert!(network.take_stream(0).is_none());
     drop(network);
     let mut network: TokioNetwork = TokioNetwork::new().unwrap().with_tls(tls.clone());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    assert_eq!(explain(runtime.block_on(echo(&mut network, port, len)), network.last_error()), blocking);
+    assert_eq!(explain(runtime.block_on(echo(&mut network, address, len)), network.last_error()), blocking);
     blocking
 }
 
@@ -134,13 +159,36 @@ fn bytes_arrive_although_both_directions_are_blocked() {
 fn a_stranger_another_name_and_a_missing_identity_fail() {
     let authority = Authority::new();
     let cases = [
-        (Authority::new().serve(HOST, false), "invalid peer certificate"),
-        (authority.serve("other.example", false), "not valid for name"),
-        (authority.serve(HOST, true), "CertificateRequired"),
+        (Authority::new().serve(HOST, false), "another authority of the same name signed it"),
+        (authority.serve("other.example", false), "has other.example, but not 127.0.0.1; use one of its names"),
+        (authority.serve(HOST, true), "wants another certificate from the client: set ssl.certificate.location"),
     ];
     for (port, cause) in cases {
         let error = on_both(&authority.trusted(), port, 1).unwrap_err();
         assert!(error.starts_with("TLS failed") && error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn a_port_without_tls_is_explained() {
+    let cases = [
+        ("", "the broker closed the connection during the TLS handshake; if this port has no TLS"),
+        ("HTTP/1.1 400 Bad Request\r\n\r\n", "the broker does not speak TLS on this port"),
+    ];
+    for (answer, cause) in cases {
+        let listener = TcpListener::bind((HOST, 0)).unwrap();
+        let port = listener.local_addr().unwrap().port();
+        std::thread::spawn(move || {
+            for mut tcp in listener.incoming().flatten() {
+                tcp.write_all(answer.as_bytes()).unwrap();
+                tcp.shutdown(Shutdown::Write).unwrap();
+                let _ = std::io::copy(&mut tcp, &mut std::io::sink());
+            }
+        });
+        let error = on_both(&Authority::new().trusted(), port, 1).unwrap_err();
+        assert!(error.contains(cause), "{error}");
+        // Only a peer that has answered is known not to be a broker that is restarting.
+        assert_eq!(error.starts_with("TLS failed"), !answer.is_empty(), "{error}");
     }
 }
 
@@ -196,9 +244,10 @@ fn unusable_files_are_explained_without_the_key() {
         (format!("ssl.ca.location={ca}.missing"), "ca.pem.missing: No such file"),
         (
             format!("ssl.truststore.location={}", folder.file("jks", b"\xfe\xed\xfe\xed")),
-            "no certificate in PEM format",
+            "jks: this is a Java keystore, not PEM; `keytool -importkeystore",
         ),
         (format!("ssl.ca.location={ca}\nssl.truststore.location={ca}"), "contradicts ssl.ca.location"),
+        (format!("ssl.ca.location={}", folder.file("empty", "")), "empty: no certificate in PEM format"),
         (identity.clone(), "needs a certificate and its key"),
         (with_key("other", &other.serialize_pem()), "does not belong"),
         (with_key("cut", &key[..120]), "no complete private key"),
