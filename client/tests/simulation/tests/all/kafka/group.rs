@@ -4,7 +4,7 @@ mod crew;
 
 mod members {
     use super::super::setup::{Listener::*, *};
-    use super::crew::{Crew, Kind, Order};
+    use super::crew::{Crew, Kind, Order, PARTITIONS};
     use std::collections::BTreeMap;
 
     #[test]
@@ -62,6 +62,44 @@ mod members {
                 BTreeMap::from_iter(crew.describe().into_iter().map(|row| (row.partition, row.member))),
                 crew.owners()
             );
+        }
+
+        #[test]
+        #[ignore = "needs Kafka 4: tests/kafka/run client"]
+        fn concurrent_jobs_miss_no_record_beside_other_clients_through_long_jobs_and_crashes() {
+            let mut crew = Crew::new("mixed-jobs");
+
+            // Every partition has a long job, so the new member has to wait for some of them.
+            let first = crew.join(Kind::Jobs);
+            let long_jobs = crew.start_long_jobs(first, PARTITIONS as usize);
+            let java = crew.join(Kind::Java);
+            let second = crew.join(Kind::Jobs);
+            crew.leave(first);
+            crew.audit();
+            assert!(long_jobs.iter().all(|number| crew.count_of(*number) == 1));
+            assert_eq!(crew.repeats(), 0);
+
+            let [go, librdkafka, third] = [Kind::FranzGo, Kind::Librdkafka, Kind::Jobs].map(|kind| crew.join(kind));
+            assert_eq!(crew.member_count(), 5);
+            crew.leave(go);
+            crew.crash(librdkafka);
+
+            let (port, coordinator) = (port().to_string(), crew.coordinator());
+            crew.meanwhile(|| cluster(&["kill", &port, &coordinator.to_string()]));
+            crew.crash(second);
+            let go = crew.join(Kind::FranzGo);
+            assert_ne!(crew.coordinator(), coordinator);
+            crew.meanwhile(|| cluster(&["restart", &port, &coordinator.to_string()]));
+
+            // This member crashes during a long job, after several commits that have to leave out the job's record.
+            crew.start_long_jobs(third, 1);
+            crew.meanwhile(|| std::thread::sleep(std::time::Duration::from_secs(10)));
+            crew.crash(third);
+            crew.join(Kind::Jobs);
+            crew.crash(go);
+            crew.crash(java);
+            crew.audit();
+            println!("{} records were repeated", crew.repeats());
         }
     }
 }

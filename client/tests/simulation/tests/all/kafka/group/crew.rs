@@ -8,11 +8,12 @@ use kafka_view::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use kafka_view_client::Config;
-use kafka_view_client::adapters::StdNetwork;
+use kafka_view_client::adapters::{self, StdNetwork, TokioNetwork};
 use kafka_view_client::blocking::{Cluster, GroupConsumer, Producer};
 use kafka_view_client::cluster::{self, Target};
-use kafka_view_client::group::{GroupConfig, Memory};
+use kafka_view_client::group::{Fetched, GroupConfig, Memory};
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
@@ -20,9 +21,12 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 use test_support::{java, project};
 
-const PARTITIONS: i32 = 6;
+pub const PARTITIONS: i32 = 6;
 const SESSION_TIMEOUT_MS: u32 = 20_000;
 const STEP: Duration = Duration::from_millis(100);
+const SHORT_JOB: Duration = Duration::from_millis(2);
+/// It lasts for three sessions.
+const LONG_JOB: Duration = Duration::from_secs(60);
 
 pub struct Crew {
     pub topic: &'static str,
@@ -38,6 +42,8 @@ pub enum Kind {
     Host,
     /// Our client with one socket and small buffers.
     Device,
+    /// Our client on tokio, which runs concurrent jobs with `serve`.
+    Jobs,
     Java,
     FranzGo,
     Librdkafka,
@@ -70,6 +76,10 @@ struct Shared {
     obeyed: Order,
     /// The partitions of our member, each with its ID.
     owned: Vec<(i32, String)>,
+    /// Whether a `Jobs` member is to run one long job in each partition.
+    wants_long_jobs: bool,
+    /// The partitions that have had their long job, each with the job's number.
+    long_jobs: BTreeMap<i32, u32>,
 }
 
 /// A row of `kafka-consumer-groups --describe`.
@@ -120,6 +130,21 @@ impl Crew {
         self.end(member, Order::Crash, "-KILL");
     }
 
+    /// Makes a `Jobs` member start a long job in each of its partitions. Waits until `count` of them run, and returns their numbers.
+    pub fn start_long_jobs(&mut self, member: usize, count: usize) -> Vec<u32> {
+        let shared = self.members[member].shared.clone();
+        shared.lock().unwrap().wants_long_jobs = true;
+        self.produce_until("the long jobs run", |_| shared.lock().unwrap().long_jobs.len() >= count);
+        let mut shared = shared.lock().unwrap();
+        shared.wants_long_jobs = false;
+        std::mem::take(&mut shared.long_jobs).into_values().collect()
+    }
+
+    /// How often the members have processed a number.
+    pub fn count_of(&self, number: u32) -> usize {
+        self.numbers().into_iter().filter(|processed| *processed == number).count()
+    }
+
     /// Goes on producing while `work` runs.
     pub fn meanwhile<T: Send>(&mut self, work: impl FnOnce() -> T + Send) {
         thread::scope(|scope| {
@@ -131,6 +156,11 @@ impl Crew {
     /// Stops producing, and waits until Kafka's tool shows our members without lag. Every number must have arrived by then.
     pub fn drain(&mut self) {
         self.produce_until("our members have all partitions", |crew| crew.owners().len() == PARTITIONS as usize);
+        self.audit();
+    }
+
+    /// Stops producing, and waits until Kafka's tool shows no lag. Every number must have arrived by then.
+    pub fn audit(&mut self) {
         self.producer.flush().unwrap();
         let all = BTreeSet::from_iter(0..self.sent);
         self.wait_until("the group has no lag", Self::has_no_lag);
@@ -191,7 +221,7 @@ impl Crew {
     fn command(&self, kind: Kind) -> Option<Command> {
         let (bootstrap, topic) = (self.bootstrap, self.topic);
         let (program, arguments) = match kind {
-            Kind::Host | Kind::Device => return None,
+            Kind::Host | Kind::Device | Kind::Jobs => return None,
             Kind::Java => (
                 project("tests/kafka/cluster"),
                 format!(
@@ -283,8 +313,12 @@ impl Drop for Member {
     }
 }
 
-fn run_ours(kind: Kind, mut config: GroupConfig<'_>, shared: &Mutex<Shared>) {
+fn run_ours(kind: Kind, mut config: GroupConfig<'_>, shared: &Arc<Mutex<Shared>>) {
     (config.session_timeout_ms, config.auto_commit_ms) = (SESSION_TIMEOUT_MS, Some(2000));
+    if let Kind::Jobs = kind {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+        return runtime.block_on(serve(&config, shared));
+    }
     if let Kind::Host = kind {
         return work(GroupConsumer::new(tcp(), &config, &mut Memory::on_heap(4 << 20)).unwrap(), shared);
     }
@@ -306,6 +340,57 @@ fn work(mut consumer: GroupConsumer<'_, StdNetwork>, shared: &Mutex<Shared>) {
         shared.numbers.extend(received);
         shared.owned = machine.partitions().map(|status| (status.partition, machine.member_id().into())).collect();
         shared.obeyed = order;
+    }
+}
+
+/// Runs jobs until the member is to leave or to crash. A crash drops the consumer and its jobs, and sends nothing more.
+async fn serve(config: &GroupConfig<'_>, shared: &Arc<Mutex<Shared>>) {
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut consumer = adapters::GroupConsumer::new(TokioNetwork::new().unwrap(), config, &mut memory).unwrap();
+    let wait_for = async |order| {
+        while shared.lock().unwrap().order != order {
+            tokio::time::sleep(STEP).await;
+        }
+    };
+    let busy_partitions = Arc::new(Mutex::new(BTreeSet::new()));
+    let start = |record: Fetched<'_>| {
+        let claim = PartitionClaim::new(&busy_partitions, record.partition);
+        run_job(claim, number(record.value), shared.clone())
+    };
+    tokio::select! {
+        result = consumer.serve(8, wait_for(Order::Leave), start) => result.unwrap(),
+        () = wait_for(Order::Crash) => return,
+    }
+    consumer.close().await.unwrap();
+}
+
+/// A number counts as processed only at the end of its job.
+async fn run_job(claim: PartitionClaim, number: u32, shared: Arc<Mutex<Shared>>) -> Result<(), Infallible> {
+    let is_long = {
+        let mut shared = shared.lock().unwrap();
+        shared.wants_long_jobs && *shared.long_jobs.entry(claim.partition).or_insert(number) == number
+    };
+    tokio::time::sleep(if is_long { LONG_JOB } else { SHORT_JOB }).await;
+    shared.lock().unwrap().numbers.push(number);
+    Ok(())
+}
+
+/// Checks that a member runs only one job of a partition at a time.
+struct PartitionClaim {
+    busy_partitions: Arc<Mutex<BTreeSet<i32>>>,
+    partition: i32,
+}
+
+impl PartitionClaim {
+    fn new(busy_partitions: &Arc<Mutex<BTreeSet<i32>>>, partition: i32) -> Self {
+        assert!(busy_partitions.lock().unwrap().insert(partition), "partition {partition} has two jobs");
+        PartitionClaim { busy_partitions: busy_partitions.clone(), partition }
+    }
+}
+
+impl Drop for PartitionClaim {
+    fn drop(&mut self) {
+        self.busy_partitions.lock().unwrap().remove(&self.partition);
     }
 }
 
