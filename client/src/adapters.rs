@@ -18,6 +18,7 @@
 mod cluster;
 mod connection;
 mod consumer;
+mod consumer_wait;
 mod driver;
 #[cfg(feature = "embassy-net")]
 mod embassy;

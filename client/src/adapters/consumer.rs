@@ -1,13 +1,11 @@
 //! The async partition consumer. Each call drives the sans-IO consumer until a condition holds.
 
-use super::driver::drive;
+use super::consumer_wait::{RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout};
 use super::network::Network;
-use crate::cluster::Context;
 use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::Error;
 use crate::time::{NEVER, millis};
 use core::time::Duration;
-use kafka_view::ApiKey;
 use kafka_view::compression::Decompressor;
 
 /// An async consumer of assigned partitions. It works only during its calls.
@@ -16,9 +14,6 @@ pub struct Consumer<'m, N> {
     pub(crate) machine: consumer::Consumer<'m>,
     network: N,
 }
-
-/// What a call waits for. The function returns the call's result once there is one.
-type ConsumerWaitCondition<'m> = fn(&mut consumer::Consumer<'m>) -> Option<Result<(), Error>>;
 
 impl<'m, N: Network> Consumer<'m, N> {
     /// Creates a consumer without partitions, which connects on demand.
@@ -69,7 +64,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// There is no group, the broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.drive_until_result(commit_result).await
+        drive_until_committed(&mut self.network, &mut self.machine).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): the next one to process.
@@ -79,7 +74,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// The errors of `commit`, the offset is negative, or the partition is not assigned.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.drive_until_result(commit_result).await
+        drive_until_committed(&mut self.network, &mut self.machine).await
     }
 
     /// Looks up the committed offset and the end of each assigned partition. Canceling it loses nothing.
@@ -89,8 +84,10 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// A topic does not exist, a broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn offsets(&mut self) -> Result<impl Iterator<Item = PartitionStatus<'_>>, Error> {
         self.machine.query_offsets();
-        self.drive_until_result(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err)))
-            .await?;
+        drive_until_result(&mut self.network, &mut self.machine, RETRY_TIMEOUT_FACTOR, |machine| {
+            machine.query_result().or_else(|| machine.context().take_error().map(Err))
+        })
+        .await?;
         Ok(self.machine.partitions())
     }
 
@@ -166,37 +163,8 @@ impl<'m, N: Network> Consumer<'m, N> {
 
     /// Drives the consumer until a record or an error is ready, or until the timeout.
     pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future {
-        self.drive_with_timeout(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
+        drive_with_timeout(&mut self.network, &mut self.machine, timeout_ms, |machine| {
+            machine.poll_ready().is_ready().then_some(Ok(()))
+        })
     }
-
-    /// Drives the consumer until `condition` returns a request's result. Fails after twice `request_timeout_ms`, which leaves
-    /// time to retry one lost request.
-    async fn drive_until_result(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
-        let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.drive_with_timeout(timeout_ms, condition)
-            .await
-            .unwrap_or(Err(self.machine.context().last_error_or_timeout()))
-    }
-
-    /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
-    fn drive_with_timeout(
-        &mut self,
-        timeout_ms: u64,
-        condition: ConsumerWaitCondition<'m>,
-    ) -> impl Future<Output = Option<Result<(), Error>>> {
-        let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        drive(&mut self.network, &mut self.machine, deadline, condition)
-    }
-}
-
-fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Error>> {
-    machine.commit_result().or_else(|| take_commit_error(machine.context()).map(Err))
-}
-
-/// Removes the client's error, and returns it if it should end a commit.
-///
-/// A topic's Metadata error does not end a commit, and is discarded. It is not lost, because the next Metadata response raises it
-/// again.
-pub(super) fn take_commit_error(context: &mut Context<'_>) -> Option<Error> {
-    context.take_error().filter(|error| !matches!(error, Error::Broker(ApiKey::METADATA, _)))
 }

@@ -1,7 +1,8 @@
 //! The async group consumer. Each call drives the sans-IO consumer until a condition holds.
 
-use super::consumer::take_commit_error;
-use super::driver::drive;
+use super::consumer_wait::{
+    JOIN_TIMEOUT_FACTOR, RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout,
+};
 use super::network::Network;
 use crate::error::Error;
 use crate::group::{self, ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
@@ -13,11 +14,6 @@ use kafka_view::compression::Decompressor;
 /// While the application receives buffered records, which needs no I/O, the consumer still runs a step this often, so that
 /// heartbeats and commits are sent.
 const MAX_STEP_INTERVAL_MS: u64 = 10;
-
-/// The timeout for joining the group, as a multiple of `request_timeout_ms`.
-const JOIN_TIMEOUT_FACTOR: u64 = 1;
-/// The timeout for committing and closing, as a multiple of `request_timeout_ms`. It leaves time to retry one lost request.
-const COMMIT_TIMEOUT_FACTOR: u64 = 2;
 
 /// An async member of a consumer group.
 ///
@@ -32,9 +28,6 @@ pub struct GroupConsumer<'m, N> {
     pub(crate) machine: group::GroupConsumer<'m>,
     pub(crate) network: N,
 }
-
-/// What a call waits for. The function returns the call's result once there is one.
-type GroupWaitCondition<'m> = fn(&mut group::GroupConsumer<'m>) -> Option<Result<(), Error>>;
 
 impl<'m, N: Network> GroupConsumer<'m, N> {
     /// Creates a member, which joins its group during the first call.
@@ -74,9 +67,11 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The login fails, the broker lacks KIP-848 or refuses the member, or it takes longer than
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        self.drive_until_result(JOIN_TIMEOUT_FACTOR, |machine| match machine.member_epoch() {
-            0 => machine.context().take_error().map(Err),
-            _ => Some(Ok(())),
+        drive_until_result(&mut self.network, &mut self.machine, JOIN_TIMEOUT_FACTOR, |machine| {
+            match machine.member_epoch() {
+                0 => machine.context().take_error().map(Err),
+                _ => Some(Ok(())),
+            }
         })
         .await
     }
@@ -140,14 +135,14 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// closed, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        drive_until_committed(&mut self.network, &mut self.machine).await
     }
 
     /// Like [`commit`](Self::commit), but does not count the latest record as finished.
     #[cfg(feature = "alloc")]
     pub(crate) async fn commit_finished(&mut self) -> Result<(), Error> {
         self.machine.commit_finished()?;
-        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        drive_until_committed(&mut self.network, &mut self.machine).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](group::GroupConsumer::commit_offset): the next one to process.
@@ -157,7 +152,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The errors of `commit`, the offset is negative, or the member does not own the partition.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, commit_result).await
+        drive_until_committed(&mut self.network, &mut self.machine).await
     }
 
     /// Sends heartbeats and commits for a time, and asks for no records. The latest record stays unfinished, and a revoked
@@ -168,9 +163,11 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.stop_fetching();
-        self.drive_with_timeout(millis(duration), |machine| machine.context().take_error().map(Err))
-            .await
-            .unwrap_or(Ok(()))
+        drive_with_timeout(&mut self.network, &mut self.machine, millis(duration), |machine| {
+            machine.context().take_error().map(Err)
+        })
+        .await
+        .unwrap_or(Ok(()))
     }
 
     /// Commits the finished records, unless commits are manual, and leaves the group. A canceled call can be repeated.
@@ -183,7 +180,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The commit has failed, or it takes longer than twice `request_timeout_ms`.
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
-        self.drive_until_result(COMMIT_TIMEOUT_FACTOR, close_result).await
+        drive_until_result(&mut self.network, &mut self.machine, RETRY_TIMEOUT_FACTOR, close_result).await
     }
 
     /// Continues a partition at another position. See [`group::GroupConsumer::seek`].
@@ -251,33 +248,15 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     }
 
     pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.drive_with_timeout(timeout_ms, |machine| ok_if_ready(machine.poll_record_ready()))
+        drive_with_timeout(&mut self.network, &mut self.machine, timeout_ms, |machine| {
+            ok_if_ready(machine.poll_record_ready())
+        })
     }
 
     pub(crate) fn wait_for_event(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.drive_with_timeout(timeout_ms, |machine| ok_if_ready(machine.poll_ready()))
-    }
-
-    /// Drives the consumer until the condition holds, for at most `timeout_factor` times `request_timeout_ms`.
-    async fn drive_until_result(
-        &mut self,
-        timeout_factor: u64,
-        condition: GroupWaitCondition<'m>,
-    ) -> Result<(), Error> {
-        let timeout_ms = timeout_factor * u64::from(self.machine.context().config().request_timeout_ms);
-        self.drive_with_timeout(timeout_ms, condition)
-            .await
-            .unwrap_or(Err(self.machine.context().last_error_or_timeout()))
-    }
-
-    /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
-    fn drive_with_timeout(
-        &mut self,
-        timeout_ms: u64,
-        condition: GroupWaitCondition<'m>,
-    ) -> impl Future<Output = Option<Result<(), Error>>> {
-        let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        drive(&mut self.network, &mut self.machine, deadline, condition)
+        drive_with_timeout(&mut self.network, &mut self.machine, timeout_ms, |machine| {
+            ok_if_ready(machine.poll_ready())
+        })
     }
 }
 
@@ -288,8 +267,4 @@ fn ok_if_ready(poll: Poll<()>) -> Option<Result<(), Error>> {
 /// The result of the last commit, once the member has left its group.
 fn close_result(machine: &mut group::GroupConsumer<'_>) -> Option<Result<(), Error>> {
     machine.is_closed().then(|| machine.commit_result().unwrap_or(Ok(())))
-}
-
-fn commit_result(machine: &mut group::GroupConsumer<'_>) -> Option<Result<(), Error>> {
-    machine.commit_result().or_else(|| take_commit_error(machine.context()).map(Err))
 }
