@@ -1,5 +1,6 @@
 //! Turns files and pasted text into bytes.
 
+pub(crate) mod dropped;
 pub(crate) mod files;
 pub(crate) mod folder;
 pub(crate) mod json;

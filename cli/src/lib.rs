@@ -106,7 +106,7 @@ fn dispatch(
         Command::Diff(args) => diff::run(args, shared, stdin, text, notes),
         Command::Json(args) if args.lines => Ok(lines::decode_all(shared.secrets, stdin, text.out, notes)?),
         Command::Json(args) => json::run(args, shared, stdin, text, notes),
-        Command::Encode(args) if args.lines => Ok(lines::run(stdin, text.out, lines::encode)?),
+        Command::Encode(args) if args.lines => Ok(lines::encode_all(stdin, text.out, notes)?),
         Command::Encode(args) => encode::run(args, stdin, text, notes),
         Command::Records(args) => records::run(args, shared, stdin, text, notes),
         Command::Schema { name, version } => schema::run(name, *version, text),

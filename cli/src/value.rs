@@ -1,6 +1,6 @@
-//! Formats values as short text on one line, safe to print on a terminal.
+//! Formats values as short text on one line, safe to print on a terminal, and reads UUIDs back.
 
-use kafka_view::{ApiKey, ErrorCode, schema::FieldType};
+use kafka_view::{ApiKey, ErrorCode, Uuid, schema::FieldType};
 use std::borrow::Cow;
 
 /// Maximum number of characters to show of a string. In hex, half as many bytes are shown.
@@ -133,6 +133,16 @@ pub fn date(milliseconds: i64) -> Option<String> {
 #[must_use]
 pub fn time(milliseconds: i64) -> Option<String> {
     (milliseconds != -1).then(|| date(milliseconds).unwrap_or_else(|| milliseconds.to_string()))
+}
+
+/// Reads a UUID in either form that the command prints: Kafka's 22 characters, or hex with hyphens.
+pub(crate) fn parse_uuid(text: &str) -> Option<Uuid> {
+    if !text.split('-').map(str::len).eq([8, 4, 4, 4, 12]) {
+        return text.parse().ok();
+    }
+    let mut bytes = [0; 16];
+    hex::decode_to_slice(text.replace('-', ""), &mut bytes).ok()?;
+    Some(Uuid(bytes))
 }
 
 /// `1 element`, `2 elements`.

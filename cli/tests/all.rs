@@ -8,6 +8,7 @@ mod command;
 mod compat;
 mod conversation;
 mod diff;
+mod encode;
 mod folders;
 mod html;
 mod lines;

@@ -162,7 +162,7 @@ fn bad_input() {
         (
             &["encode", "ShareFetchRequest", "--version", "1"],
             "{\"topics\": [{\"topicId\": \"x\"}]}",
-            "topics[0].topicId: expected a UUID of 22 characters, found \"x\"",
+            "topics[0].topicId: expected a UUID of 22 characters, or in hex with hyphens, found \"x\"",
         ),
         (
             &["encode", "ShareFetchRequest", "--version", "0"],

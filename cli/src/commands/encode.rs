@@ -4,7 +4,7 @@ pub use crate::input::json::{Unknown, encode};
 
 use super::coding::Coding;
 use crate::error::Error;
-use crate::input;
+use crate::input::{self, json::encode_with_dropped};
 use crate::output::text::Text;
 use std::io::{BufRead, Write};
 
@@ -18,7 +18,10 @@ pub(crate) fn run(
     let message = args.message()?;
     let version = args.required_version(message)?;
     let json = input::read_json(&args.input, stdin, notes)?;
-    let bytes = encode(message, version, &json, &[]).map_err(Error::input)?;
+    let (bytes, dropped) = encode_with_dropped(message, version, &json, &[]).map_err(Error::input)?;
+    for field in dropped {
+        writeln!(notes, "kafka-view: note: {field}")?;
+    }
     if args.hex {
         writeln!(text.out, "{}", hex::encode(bytes))?;
     } else {

@@ -2,8 +2,9 @@
 
 mod limits;
 
-use super::json;
 use crate::error::Fault;
+use crate::input::dropped::Dropped;
+use crate::input::json::encode_with_dropped;
 use crate::input::to_utf8;
 use crate::inspect::budget::{self, Budget};
 use crate::inspect::embedded::is_embedded;
@@ -24,6 +25,7 @@ use limits::{MAX_LINE, Values};
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::io::{self, BufRead, Read, Write};
 
 /// Answers each line, in order.
@@ -45,6 +47,20 @@ pub(crate) fn decode_all(
     answer_all(input, out, |line| {
         let answer = try_decode(line, &mask).unwrap_or_else(|fault| failure(&fault));
         mask.report(notes).map(|()| answer)
+    })
+}
+
+/// Runs `encode --lines`. Each dropped field gets one note, because a program may never read the notes.
+pub(crate) fn encode_all(input: &mut dyn BufRead, out: &mut dyn Write, notes: &mut dyn Write) -> io::Result<()> {
+    let mut reported = BTreeSet::new();
+    let mut number = 0_u64;
+    answer_all(input, out, |line| {
+        number += 1;
+        let (answer, dropped) = try_encode(line).unwrap_or_else(|fault| (failure(&fault), Vec::new()));
+        for dropped in dropped.iter().filter(|dropped| reported.insert(dropped.field)) {
+            writeln!(notes, "kafka-view: note: line {number}: {dropped}")?;
+        }
+        Ok(answer)
     })
 }
 
@@ -95,7 +111,7 @@ pub fn decode(line: &[u8]) -> Value {
 /// Converts JSON to bytes: `{"message","version","json","unknown"?}` to `{"ok","hex"}`.
 #[must_use]
 pub fn encode(line: &[u8]) -> Value {
-    try_encode(line).unwrap_or_else(|fault| failure(&fault))
+    try_encode(line).map_or_else(|fault| failure(&fault), |(answer, _)| answer)
 }
 
 /// The answer to an invalid line: `{"ok","kind","incomplete","missing","offset","path"}`.
@@ -441,7 +457,7 @@ fn number<T: Into<Value>>(read: Result<(T, usize), DecodeError>, len: usize) -> 
     Ok(Decoded { json: value.into(), unknown: Vec::new(), rest: len.saturating_sub(size) })
 }
 
-fn try_encode(line: &[u8]) -> Result<Value, Fault> {
+fn try_encode(line: &[u8]) -> Result<(Value, Vec<Dropped>), Fault> {
     let line = Line::parse(line)?;
     let (message, version, json) = (line.message()?, line.version()?, line.get("json")?);
     check_version(message, version)?;
@@ -450,8 +466,8 @@ fn try_encode(line: &[u8]) -> Result<Value, Fault> {
         Some(Value::Null) | None => Vec::new(),
         Some(_) => return Err(Fault::new("\"unknown\" must be an array")),
     };
-    let bytes = json::encode(message, version, json, &unknown)?;
-    Ok(json!({ "ok": true, "hex": hex::encode(bytes) }))
+    let (bytes, dropped) = encode_with_dropped(message, version, json, &unknown)?;
+    Ok((json!({ "ok": true, "hex": hex::encode(bytes) }), dropped))
 }
 
 fn parse_unknown(value: &Value) -> Result<Unknown, Fault> {

@@ -1,12 +1,14 @@
 //! Converts JSON to a message body. [`crate::output::json`] describes the format and does the reverse.
 
+use super::dropped::Dropped;
 use super::tree::Node;
 use crate::error::{Fault, FaultKind};
 use crate::names::{self, camel_case};
+use crate::value::parse_uuid;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
-use kafka_view::schema::{Field, FieldType};
-use kafka_view::{NamedEncodeError, TaggedField};
+use kafka_view::schema::{DefaultValue, Field, FieldInfo, FieldType};
+use kafka_view::{NamedEncodeError, TaggedField, Uuid};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -33,11 +35,21 @@ impl Unknown {
 /// # Errors
 /// Fails if the JSON does not match the schema or the version.
 pub fn encode(message: Message, version: i16, json: &Value, unknown: &[Unknown]) -> Result<Vec<u8>, Fault> {
+    encode_with_dropped(message, version, json, unknown).map(|(bytes, _)| bytes)
+}
+
+/// Like [`encode`], but also returns the fields whose values the version has no place for.
+pub(crate) fn encode_with_dropped(
+    message: Message,
+    version: i16,
+    json: &Value,
+    unknown: &[Unknown],
+) -> Result<(Vec<u8>, Vec<Dropped>), Fault> {
     let mut by_path: BTreeMap<&str, Vec<TaggedField<'_>>> = BTreeMap::new();
     for field in unknown {
         by_path.entry(&field.path).or_default().push(TaggedField { tag: field.tag, bytes: &field.bytes });
     }
-    let mut parser = Parser { message, unknown: by_path };
+    let mut parser = Parser { message, version, unknown: by_path, dropped: Vec::new() };
     let tree = parser.parse_struct(0, json, String::new())?;
     if let Some(path) = parser.unknown.keys().next() {
         return Err(mismatch((*path).to_owned(), "unknown tagged fields are given for a struct that does not exist"));
@@ -48,7 +60,7 @@ pub fn encode(message: Message, version: i16, json: &Value, unknown: &[Unknown])
         let path = field.map_or_else(String::new, |(of, name)| format!("{of}.{name}"));
         Fault::new(error.kind).in_field(path)
     })?;
-    Ok(bytes)
+    Ok((bytes, parser.dropped))
 }
 
 fn mismatch(path: String, reason: impl Into<FaultKind>) -> Fault {
@@ -58,7 +70,9 @@ fn mismatch(path: String, reason: impl Into<FaultKind>) -> Fault {
 /// Converts JSON to the tree of values that the schema describes.
 struct Parser<'u> {
     message: Message,
+    version: i16,
     unknown: BTreeMap<&'u str, Vec<TaggedField<'u>>>,
+    dropped: Vec<Dropped>,
 }
 
 impl<'u> Parser<'u> {
@@ -68,17 +82,66 @@ impl<'u> Parser<'u> {
         };
         let message = self.message;
         let known = |name: &str| names::fields(message, node).find(|(_, info)| camel_case(info.name) == name);
+        let of = message.names().struct_info(node).map_or("the message", |of| of.name);
         let mut parsed = BTreeMap::new();
         for (name, value) in object {
             let inner = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
             let Some((field, info)) = known(name) else {
-                let of = message.names().struct_info(node).map_or("the message", |of| of.name);
                 return Err(mismatch(inner, format!("{of} has no such field")));
             };
-            parsed.insert(info.name, self.parse_field(field, value, inner)?);
+            let value = if field.is_in(self.version) {
+                self.parse_field(field, value, inner)?
+            } else {
+                self.parse_absent_field(of, field, info, value, inner)?
+            };
+            parsed.insert(info.name, value);
         }
         let unknown = self.unknown.remove(path.as_str()).unwrap_or_default();
         Ok(Node::Struct { fields: parsed, unknown })
+    }
+
+    /// Parses a field of the struct `of` that the version lacks, and records the loss of its value.
+    fn parse_absent_field(
+        &mut self,
+        of: &'static str,
+        field: &Field,
+        info: &FieldInfo,
+        json: &Value,
+        path: String,
+    ) -> Result<Node<'u>, Fault> {
+        // The fields within it are not reported on their own.
+        let outer = std::mem::take(&mut self.dropped);
+        let node = self.parse_field(field, json, path.clone())?;
+        self.dropped = outer;
+        if !self.is_default(field, info, &node) {
+            Dropped::add(&mut self.dropped, (of, info.name), field, self.version, path);
+        }
+        Ok(node)
+    }
+
+    /// Whether a value is what a reader assumes in a version without the field.
+    fn is_default(&self, field: &Field, info: &FieldInfo, node: &Node<'_>) -> bool {
+        let number = match info.default {
+            DefaultValue::Null => return matches!(node, Node::Null),
+            DefaultValue::Int(number) => number,
+            _ => 0,
+        };
+        match node {
+            Node::Null => false,
+            Node::Bool(value) => i64::from(*value) == number,
+            Node::Int(value) => *value == number,
+            Node::Float(value) => *value == 0.0,
+            Node::Uuid(value) => *value == Uuid::ZERO,
+            Node::String(bytes) | Node::Bytes(bytes) => bytes.is_empty(),
+            Node::Array(items) => items.is_empty(),
+            Node::Struct { fields, unknown } => {
+                let mut declared = field.struct_id().into_iter().flat_map(|id| names::fields(self.message, id));
+                let has_default = |(field, info): (&Field, &FieldInfo)| {
+                    fields.get(info.name).is_none_or(|node| self.is_default(field, info, node))
+                };
+                unknown.is_empty() && declared.all(has_default)
+            }
+        }
     }
 
     fn parse_field(&mut self, field: &Field, json: &Value, path: String) -> Result<Node<'u>, Fault> {
@@ -109,7 +172,7 @@ impl<'u> Parser<'u> {
                 Some("-Infinity") => Some(Node::Float(f64::NEG_INFINITY)),
                 _ => json.as_f64().map(Node::Float),
             },
-            FieldType::Uuid => text.and_then(|text| text.parse().ok()).map(Node::Uuid),
+            FieldType::Uuid => text.and_then(parse_uuid).map(Node::Uuid),
             FieldType::String | FieldType::ClassicString => text.map(|text| Node::String(text.into())),
             FieldType::Bytes | FieldType::Records => {
                 text.and_then(|text| BASE64_STANDARD.decode(text).ok()).map(Node::Bytes)
@@ -118,7 +181,7 @@ impl<'u> Parser<'u> {
         };
         let expected = match of {
             FieldType::Bytes | FieldType::Records => "a base64 string".to_owned(),
-            FieldType::Uuid => "a UUID of 22 characters".to_owned(),
+            FieldType::Uuid => "a UUID of 22 characters, or in hex with hyphens".to_owned(),
             _ if of.name().starts_with('i') => format!("an {}", of.name()),
             _ => format!("a {}", of.name()),
         };

@@ -1,6 +1,7 @@
 //! Learns the names of topics, because newer messages contain only topic IDs.
 
 use crate::inspect::rows::Row;
+use crate::value::parse_uuid;
 use crate::value::quoted;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Entity, Event, Step, Value};
@@ -23,7 +24,7 @@ pub struct Topics {
 impl Topics {
     /// Looks for messages with one of these topics, given by name or ID.
     pub(super) fn looking_for(wanted: &[String]) -> Self {
-        let wanted_ids = wanted.iter().filter_map(|wanted| wanted.parse().ok()).collect();
+        let wanted_ids = wanted.iter().filter_map(|wanted| parse_uuid(wanted)).collect();
         Topics { names: HashMap::new(), wanted: wanted.to_vec(), wanted_ids }
     }
 
