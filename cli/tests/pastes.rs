@@ -165,3 +165,98 @@ fn json_from_editors_and_web_pages() {
     let output = kafka_view(&["json", "--lines"], &utf16(&lines, u16::to_le_bytes));
     assert_eq!(output.text(), "{\"ok\":true,\"json\":7,\"rest\":0}\n".repeat(2));
 }
+
+/// Returns the field that a text holds as a string, and the notes.
+fn read_text(text: &str) -> (Option<String>, String) {
+    let (field, notes) = read(text.as_bytes());
+    (field.map(|field| String::from_utf8(field).unwrap()), notes)
+}
+
+#[test]
+fn an_excerpt_does_not_spoil_a_dump() {
+    let field = "a value of more than one row";
+    for notation in 8..12 {
+        let dump = print(notation, &body(field.as_bytes()));
+        let (first, second) = dump.split_once('\n').unwrap();
+        let prefixed: String = dump.lines().map(|line| format!("[test] {line}\n")).collect();
+        for (text, line) in [
+            (format!("{dump}the fault is near:\n61 20 76 61 6c | a val\nfailed"), "line 4"),
+            (format!("{dump}near: 61 20 76 61 6c"), "line 3"),
+            (format!("{dump}\n6120 7661 6c75 6520\n6f66 206d 6f72 6520"), "line 4 and 1 more"),
+            (format!("near:\n61 20 76 61 6c\nin this message:\n{dump}"), "line 2"),
+            (format!("{first}\nnear:\n61 20 76 61 6c\n{second}"), "line 3"),
+            (format!("{prefixed}[test] near:\n[test] 61 20 76 61 6c | a val"), "line 4"),
+        ] {
+            let (found, notes) = read_text(&text);
+            assert_eq!(found.as_deref(), Some(field), "{text}\n{notes}");
+            assert!(notes.contains(&format!("ignored the bytes without offsets in {line}\n")), "{text}\n{notes}");
+        }
+    }
+}
+
+#[test]
+fn a_row_without_its_offset_is_no_excerpt() {
+    for (text, line) in [
+        ("0000: 00 00 00 04\n61 62 63 64", 2),
+        ("0000: 00 00 00 04\nzz04: 61 62 63 64", 2),
+        ("sent:\n00 00 00 08\n0004: 61 62 63 64\n0008: 61 62 63 64", 2),
+    ] {
+        let (found, notes) = read_text(text);
+        assert!(found.is_none() && notes.contains(&format!("line {line} of the dump")), "{text}\n{notes}");
+    }
+}
+
+#[test]
+fn escapes_without_quotes_are_found_after_words() {
+    for (text, field) in [
+        (r"sent \x00\x00\x00\x02ab", "ab"),
+        (r"12:30:45 DEBUG [main] payload: \x00\x00\x00\x03a b", "a b"),
+        (r"data=\x00\x00\x00\x03a b, size=7", "a b"),
+        (r"wrote \0\0\0\2ab (6 bytes)", "ab"),
+        (r"got Bytes(\u0000\u0000\u0000\u0002ab)", "ab"),
+        (r#"can't send "it" from C:\users: \x00\x00\x00\x04\"a\"b"#, "\"a\"b"),
+        (r"value: \x000000026162", "ab"),
+        ("connected\npayload:\n  \\x00\\x00\\x00\\x02ab\nclosed", "ab"),
+        ("unexpected \\x00 in the header\nsent: 00 00 00 02 61 62", "ab"),
+        (r"sent b'\x00\x00\x00\x04a \x00b' again", "a \0b"),
+    ] {
+        let (found, notes) = read_text(text);
+        assert_eq!(found.as_deref(), Some(field), "{text}\n{notes}");
+    }
+}
+
+#[test]
+fn escapes_without_quotes_have_directions() {
+    let escaped = |hex: &str| hex::decode(hex).unwrap().escape_ascii().to_string();
+    let log = format!("sent {}\nreceived {}\n", escaped(HEARTBEAT), escaped("0000000c000000070000000000001b00"));
+    let file = Temporary::new(log.as_bytes());
+    let output = kafka_view(&["conversation", "--hex", file.path(), file.path()], b"");
+    assert!(
+        output.status == 0 && output.text().contains("REBALANCE_IN_PROGRESS"),
+        "{}{}",
+        output.text(),
+        output.stderr
+    );
+}
+
+#[test]
+fn an_ellipsis_in_a_string_is_data_only_if_the_message_needs_it() {
+    let (found, notes) = read_text(r"b'\x00\x00\x00\x05a...b'");
+    assert!(found.as_deref() == Some("a...b") && notes.contains("read \"...\" in the string as data"), "{notes}");
+    for (text, cause) in [
+        (r"b'\x00\x00\x00\x09a...b'", "seems to mark missing bytes"),
+        (r"b'\x00\x00\x00\x02a...b'", "seems to mark missing bytes"),
+        (r#"log: "\x00\x00\x00\x09a…b" (13 bytes)"#, "seems to mark missing bytes"),
+        (r"sent \x00\x00\x00\x09a[...]b", "seems to mark missing bytes"),
+        (r#"{"log": "got b'\\x00\\x00\\x00\\x09a...b'"}"#, "seems to mark missing bytes"),
+        (r"b'\x00\x00\x00\x09ab...'", "at least 7 bytes are missing"),
+        (r"b'\x00\x00\x00\x03ab…'", "the text is truncated"),
+    ] {
+        let (found, notes) = read_text(text);
+        assert!(found.is_none() && notes.contains(cause), "{text}\n{notes}");
+    }
+    // The form that the error names reads it as data.
+    let args = ["json", "SaslAuthenticateRequest", "--version", "0", "--from", "string"];
+    let output = kafka_view(&args, br"b'\x00\x00\x00\x02a...b'");
+    assert!(output.status == 0 && output.stderr.contains("3 bytes after the body"), "{}", output.stderr);
+}

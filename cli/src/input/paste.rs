@@ -7,6 +7,7 @@ mod blocks;
 mod candidate;
 mod digits;
 mod dump;
+mod ellipsis;
 mod lists;
 mod log;
 mod packets;
@@ -15,6 +16,7 @@ mod runs;
 mod sides;
 mod stray;
 mod strings;
+mod unquoted;
 mod whole;
 mod wireshark;
 mod words;
@@ -43,7 +45,7 @@ pub(super) fn parse(input: &[u8], reading: Reading<'_>) -> Result<Pasted, String
     }
     let text = String::from_utf8_lossy(&input);
     let read = if text.len() > whole::MAX_TEXT { whole::read } else { document };
-    let Candidate { form, bytes, mut remarks, .. } = read(&text, reading)?;
+    let Candidate { form, bytes, mut remarks, .. } = ellipsis::resolve(read(&text, reading)?, reading)?;
     if form != Form::Hex || !remarks.is_empty() {
         remarks.insert(0, format!("read {} from {}", count(bytes.len(), "byte", "bytes"), form.describe()));
     }

@@ -21,13 +21,15 @@ pub(super) struct Candidate {
     pub(super) splits: Vec<usize>,
     /// Whether such a text usually means this. It decides if the content does not.
     pub(super) is_usual: bool,
+    /// Whether it comes from a string with `...`, which `bytes` includes as data.
+    pub(super) has_ellipsis: bool,
     /// What was assumed or ignored.
     pub(super) remarks: Vec<String>,
 }
 
 impl Candidate {
     pub(super) fn new(form: Form, bytes: Vec<u8>) -> Self {
-        Candidate { form, bytes, splits: Vec::new(), is_usual: false, remarks: Vec::new() }
+        Candidate { form, bytes, splits: Vec::new(), is_usual: false, has_ellipsis: false, remarks: Vec::new() }
     }
 
     pub(super) fn usual(self, is_usual: bool) -> Self {

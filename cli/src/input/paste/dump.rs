@@ -22,7 +22,11 @@ enum Line<'a> {
     End(&'a str),
     /// A heading or a line of a log.
     Text,
-    /// Bytes that do not form a row.
+    /// Bytes without an offset: an excerpt, or a row that has lost its offset.
+    Bytes {
+        has_label: bool,
+    },
+    /// An offset, and something other than bytes.
     Damaged,
 }
 
@@ -37,7 +41,7 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
 
     let (mut found, mut errors) = (Vec::new(), Vec::new());
     for form in forced.map_or_else(|| forms(&first), |form| vec![form]) {
-        let read = |radix| Assembly::new(form, radix).read(text);
+        let read = |radix| Assembly::new(form, radix).read(text, is_evident);
         // Old versions of librdkafka print decimal offsets.
         let assembly = match form {
             Form::Od => read(8),
@@ -117,8 +121,9 @@ fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
         match (words.next(), words.next()) {
             (Some("*" | "•"), None) => Line::Repeat,
             (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),
+            (Some(word), Some(next)) if is_offset(word, offset_len) && !are_cells(word, next) => Line::Damaged,
+            (first, _) if has_bytes(line) => Line::Bytes { has_label: first.is_some_and(is_label) },
             (Some(word), Some(_)) if is_offset(word, offset_len) => Line::Damaged,
-            _ if has_bytes(line) => Line::Damaged,
             _ => Line::Text,
         }
     };
@@ -133,6 +138,17 @@ fn is_offset(word: &str, len: usize) -> bool {
     is_hex(digits) && (digits.len() == len || (digits.starts_with("0000") && digits != word))
 }
 
+/// Whether two words are alike, so that the first is no offset.
+fn are_cells(word: &str, next: &str) -> bool {
+    is_hex(word) && is_hex(next) && word.len() == next.len()
+}
+
+/// Whether a word is neither a number nor a damaged one.
+fn is_label(word: &str) -> bool {
+    let word = word.trim_end_matches([':', '=']);
+    word.len() > 2 && word.chars().all(char::is_alphabetic) && !is_hex(word)
+}
+
 /// Whether a line has bytes in hex, other than the numbers of the columns.
 fn has_bytes(line: &str) -> bool {
     let words = || line.split_whitespace();
@@ -143,6 +159,19 @@ fn has_bytes(line: &str) -> bool {
         run == 4
     });
     (has_cells || words().all(is_hex)) && !numbers.eq(0..16)
+}
+
+const NOT_A_ROW: &str = "expected an offset and bytes";
+
+/// What the previous line of a text was.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Previous {
+    /// Words, or nothing.
+    Text,
+    /// A part of a dump, with this line number.
+    Dump(usize),
+    /// Bytes without offsets, which begin in this line.
+    Excerpt(usize),
 }
 
 struct Damage {
@@ -171,6 +200,8 @@ struct Assembly {
     has_ended: bool,
     repeated: usize,
     ignored: usize,
+    /// The first line with bytes that belong to no dump, and the number of such lines.
+    excerpts: Option<(usize, usize)>,
     /// The lines whose text column does not show their bytes.
     differing: Vec<usize>,
     /// The number of lines whose text column has every character in the right place.
@@ -190,15 +221,29 @@ impl Assembly {
             has_ended: false,
             repeated: 0,
             ignored: 0,
+            excerpts: None,
             differing: Vec::new(),
             exact: 0,
         }
     }
 
-    fn read(mut self, text: &str) -> Result<Self, Damage> {
+    /// `is_evident` means that the text is clearly a dump, so that other bytes in it are only excerpts.
+    fn read(mut self, text: &str, is_evident: bool) -> Result<Self, Damage> {
         let mut last = 0;
+        let mut previous = Previous::Text;
         for (number, line) in lines(text) {
             last = number;
+            // Bytes that touch a dump are one of its rows, whose offset is damaged.
+            let follows_dump = previous == Previous::Dump(number - 1);
+            previous = match (&line, previous) {
+                (Line::Row(row), Previous::Excerpt(first)) if !row.is_at_zero() && !self.is_next(row) => {
+                    return Err(Damage { line: first, cause: NOT_A_ROW.to_owned() });
+                }
+                (Line::Text, _) => Previous::Text,
+                (Line::Bytes { .. }, Previous::Excerpt(first)) => Previous::Excerpt(first),
+                (Line::Bytes { .. }, _) => Previous::Excerpt(number),
+                _ => Previous::Dump(number),
+            };
             let added = match line {
                 Line::Row(row) => self.row(&row, number),
                 Line::End(offset) => self.end(offset),
@@ -206,7 +251,12 @@ impl Assembly {
                     self.ignored += 1;
                     Ok(())
                 }
-                Line::Damaged => Err("expected an offset and bytes".to_owned()),
+                Line::Bytes { has_label } if is_evident && (has_label || !follows_dump) => {
+                    let (_, count) = self.excerpts.get_or_insert((number, 0));
+                    *count += 1;
+                    Ok(())
+                }
+                Line::Bytes { .. } | Line::Damaged => Err(NOT_A_ROW.to_owned()),
                 Line::Repeat => {
                     self.is_repeating = true;
                     Ok(())
@@ -218,6 +268,11 @@ impl Assembly {
             return Err(Damage { line: last, cause: "no offset follows the repeat mark".to_owned() });
         }
         Ok(self)
+    }
+
+    /// Whether a row begins where the previous one ended.
+    fn is_next(&self, row: &Row<'_>) -> bool {
+        self.offset(row.offset).is_ok_and(|offset| self.next == Some(offset))
     }
 
     /// How well the text column supports this reading.
@@ -294,6 +349,10 @@ impl Assembly {
         let mut result = self.result;
         if let Some(line) = self.differing.first() {
             result = result.remark(format!("the text column in line {line} does not match the bytes"));
+        }
+        if let Some((line, lines)) = self.excerpts {
+            let others = if lines > 1 { format!(" and {} more", lines - 1) } else { String::new() };
+            result = result.remark(format!("ignored the bytes without offsets in line {line}{others}"));
         }
         result
             .remark_if(self.repeated > 0, format!("repeat marks stand for {} bytes", self.repeated))

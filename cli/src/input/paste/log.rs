@@ -4,7 +4,7 @@ use super::candidate::{Candidate, TRUNCATED};
 use super::pieces::{self, Piece};
 use super::runs::{self, LONG, Run};
 use super::sides::Side;
-use super::whole;
+use super::{unquoted, whole};
 use crate::input::reading::Reading;
 use crate::input::unicode;
 
@@ -92,8 +92,11 @@ struct Rank {
 
 /// Returns the likeliest value of an entry.
 fn value(entry: &str, reading: Reading<'_>) -> Option<Value> {
-    let embedded = whole::embedded(entry, reading).transpose().map(|found| {
-        let before = before_embedded(entry);
+    let embedded = match unquoted::split(entry) {
+        Some((before, string)) => Some((before, unquoted::read(string, reading))),
+        None => whole::embedded(entry, reading).transpose().map(|found| (before_embedded(entry), found)),
+    };
+    let embedded = embedded.map(|(before, found)| {
         let rank = rank(&found, before, true, reading);
         Value { label: label(before), found, is_marked: true, lines_before: 0, rank }
     });

@@ -101,6 +101,7 @@ fn concatenate(pieces: Vec<Piece>) -> Result<Option<Candidate>, String> {
         truncated = found.remarks.iter().any(|remark| remark == TRUNCATED).then_some(line);
         let joined = joined.get_or_insert_with(|| Candidate::new(found.form, Vec::new()));
         joined.bytes.extend(found.bytes);
+        joined.has_ellipsis |= found.has_ellipsis;
         for remark in found.remarks {
             if !joined.remarks.contains(&remark) && (joined.remarks.len() < MAX_REMARKS || remark == TRUNCATED) {
                 joined.remarks.push(remark);

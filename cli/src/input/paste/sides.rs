@@ -1,7 +1,7 @@
 //! Separates the two directions of a connection, and chooses one.
 
 use super::candidate::Candidate;
-use super::dump;
+use super::{dump, unquoted};
 use crate::input::reading::Reading;
 use crate::value::count;
 use kafka_view::frame::{self, FrameKind};
@@ -34,6 +34,7 @@ impl Side {
         // The words in an escaped string, in a comment and after the bytes belong to the message.
         let before_escape = line.split_once('\\').map(|(before, _)| before);
         let label = before_escape.map_or(line, |it| it.rsplit_once(['"', '\'']).map_or("", |(label, _)| label));
+        let label = unquoted::split(line).map_or(label, |(before, _)| before);
         let label = ["//", "/*", "# "].iter().fold(label, |label, mark| label.split(mark).next().unwrap_or(label));
         let first = label.split_whitespace().next()?;
         let begins_with_bytes = first.len() % 2 == 0 && first.bytes().all(|byte| byte.is_ascii_hexdigit());

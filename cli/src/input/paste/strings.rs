@@ -1,6 +1,7 @@
 //! Reads escaped strings, as programming languages and strace print them.
 
 use super::candidate::{Candidate, Parsed, TRUNCATED};
+use super::ellipsis;
 use crate::input::reading::Form;
 use crate::input::unicode::plain;
 
@@ -26,6 +27,16 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
         return Ok(Vec::new());
     }
     Ok(readings(&all)?.into_iter().map(|it| it.remark("the string was escaped twice")).collect())
+}
+
+/// Whether a text begins with a numeric escape.
+pub(super) fn begins_with_byte(text: &str) -> bool {
+    matches!(text.as_bytes(), [b'\\', b'x' | b'0'..=b'7', ..] | [b'\\', b'u', b'0', b'0', ..])
+}
+
+/// Whether the last quoted string of a text is still open at its end.
+pub(super) fn ends_within_quotes(text: &str) -> bool {
+    literals(text).is_ok_and(|all| all.last().is_some_and(|last| last.after.is_none()))
 }
 
 /// Whether each character or escape stands alone, as in the output of `od -A n -c`.
@@ -160,10 +171,12 @@ fn readings(all: &[Literal<'_>]) -> Parsed {
                 bytes.truncate(start.saturating_add(len));
             }
         }
-        let candidate = Candidate::new(form, bytes)
+        let mut candidate = Candidate::new(form, bytes)
             .remark_if(strings.len() > 1, format!("joined {} system calls", strings.len()))
             .remark_if(pieces().any(|it| it.content.contains('\n')), "ignored the line breaks in the string")
             .remark_if(pieces().any(Literal::is_truncated), TRUNCATED);
+        // A printer that marks a cut after the string has not marked one within it.
+        candidate.has_ellipsis = pieces().any(|it| ellipsis::is_in(it.content)) && !pieces().any(Literal::is_truncated);
         Ok::<_, String>(candidate)
     };
     let may_be_rust = pieces().all(|it| it.quote == '"') && first_call.is_none();
