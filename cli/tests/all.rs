@@ -3,6 +3,7 @@
 
 mod common;
 
+mod advice;
 mod bombs;
 mod command;
 mod compat;

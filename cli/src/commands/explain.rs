@@ -10,7 +10,8 @@ use crate::error::{Error, Faults};
 use crate::input::{self, Reading};
 use crate::inspect::budget::Budget;
 use crate::inspect::prefix::Layout;
-use crate::inspect::{explain_stored, secrets::Mask, shape, strict};
+use crate::inspect::shape::{self, Advice};
+use crate::inspect::{explain_stored, secrets::Mask, strict};
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
@@ -129,7 +130,7 @@ pub(crate) fn run(
     faults.into_result()
 }
 
-/// Reads the input, and gives a hint if it does not start with what the command line says.
+/// Reads the input, and gives advice if it does not start with what the command line says.
 pub(super) fn read(
     args: &Explain,
     shared: &Shared,
@@ -142,8 +143,10 @@ pub(super) fn read(
     let is_stream = starts_with == StartsWith::Frame;
     let reading = Reading { is_response, is_stream, fits: &fits, ..shared.reading(args.hex) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
-    if let Some(hint) = shape::hint(&bytes, what, starts_with) {
-        writeln!(notes, "kafka-view: hint: {hint}")?;
+    match shape::advice(&bytes, what, starts_with) {
+        Some(Advice::Refusal(reason)) => return Err(Error::input(reason)),
+        Some(Advice::Hint(hint)) => writeln!(notes, "kafka-view: hint: {hint}")?,
+        None => {}
     }
     Ok(bytes)
 }

@@ -9,12 +9,12 @@ use crate::input::outbox::Image;
 use crate::input::{self, Form, Reading};
 use crate::inspect::index::Index;
 use crate::inspect::secrets::Mask;
+use crate::inspect::shape::begins_with_batch;
 use crate::output;
 use crate::output::records::{Source, print_from};
 use crate::output::text::Text;
 use crate::value::safe;
 use clap::{Args, ValueEnum};
-use kafka_view::records::Batches;
 use kafka_view::storage::Topic;
 use std::fs::File;
 use std::io::{BufRead, Cursor, Read, Write};
@@ -248,8 +248,4 @@ impl Files<'_> {
         }
         index.faults.into_result()
     }
-}
-
-fn begins_with_batch(bytes: &[u8]) -> bool {
-    Batches::new(bytes).next().is_some_and(|batch| batch.and_then(|batch| batch.verify_crc()).is_ok())
 }

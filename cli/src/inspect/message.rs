@@ -168,16 +168,7 @@ impl<'a> Explaining<'a> {
     }
 
     fn message(&mut self, what: What, starts_with: StartsWith) -> Result<(), Failed> {
-        let mut cut = None;
-        if starts_with == StartsWith::Frame {
-            let has_header = what == What::Requests && RequestHeaderView::split(self.rest()).is_ok();
-            cut = self.frame(what.frame_kind())?;
-            if cut.is_some() && has_header {
-                self.rows
-                    .notes
-                    .push("the input also looks like a header without a frame: then use --unframed".to_owned());
-            }
-        }
+        let cut = if starts_with == StartsWith::Frame { self.frame(what.frame_kind())? } else { None };
         let (kind, api, version) = match what {
             What::Known { kind, api, version } => (kind, api, version),
             What::Requests => self.preamble()?,

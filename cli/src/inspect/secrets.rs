@@ -69,6 +69,11 @@ impl Mask {
         }
         let has_requests = what.frame_kind() == FrameKind::Request;
         self.apply(bytes, |found| {
+            // If the length prefix is missing, the API key reads as the start of a length beyond the input.
+            let is_cut = !bytes.starts_with(&[0, 0]) && scan::frame_content(bytes, what).is_none();
+            if has_requests && is_cut && RequestHeaderView::split(bytes).is_ok() {
+                found.message(0..bytes.len(), what, StartsWith::Header);
+            }
             let (mut at, mut follows_secret) = (0, false);
             let looks_secret = LazyCell::new(|| rules::looks_secret(bytes));
             while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {

@@ -1,8 +1,27 @@
 //! Checks whether bytes are what the command line says, and suggests what else they are.
 
+use super::cut::CutBatch;
 use super::message::{Explained, StartsWith, What, explain};
-use kafka_view::messages::Message;
+use super::prefix::Layout;
+use kafka_view::frame::{self, FrameKind};
+use kafka_view::messages::{Message, header::RequestHeaderView};
+use kafka_view::records::Batches;
 use kafka_view::schema::{MessageKind, Walk};
+
+const BATCH_ADVICE: &str = "a record batch, not a message: use `kafka-view records`";
+
+/// What to do about an input that is not what the command line says.
+pub(crate) enum Advice {
+    /// The input may be something else. It is still read as the command line says.
+    Hint(String),
+    /// The input is certainly something else, so its tree and its errors would only mislead.
+    Refusal(String),
+}
+
+/// Whether the bytes begin with a record batch whose checksum is correct.
+pub(crate) fn begins_with_batch(bytes: &[u8]) -> bool {
+    Batches::new(bytes).next().is_some_and(|batch| batch.and_then(|batch| batch.verify_crc()).is_ok())
+}
 
 /// Whether the bytes are exactly one body.
 fn is_body(bytes: &[u8], message: Message, version: i16) -> bool {
@@ -19,10 +38,13 @@ fn is_exact(message: &Explained) -> bool {
     message.faults.is_empty() && message.parts.last().is_some_and(|body| body.end == message.end)
 }
 
-/// Returns a hint if bytes that are given as a body have something before the body.
+/// Returns a hint if bytes that are given as a body are a batch, or have something before the body.
 pub(crate) fn body_hint(bytes: &[u8], message: Message, version: i16) -> Option<String> {
     if is_body(bytes, message, version) {
         return None;
+    }
+    if begins_with_batch(bytes) {
+        return Some(format!("the input begins with {BATCH_ADVICE}"));
     }
     let kind = message.schema().kind;
     let option = match kind {
@@ -44,14 +66,54 @@ pub(crate) fn body_hint(bytes: &[u8], message: Message, version: i16) -> Option<
 }
 
 /// Like [`body_hint`], for the options of `explain` and `diff`.
-pub(crate) fn hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
+pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<Advice> {
+    if begins_with_batch(bytes) && has_faults(bytes, what, starts_with) {
+        return Some(Advice::Refusal(format!("the input begins with {BATCH_ADVICE}")));
+    }
     match (what, starts_with) {
-        (What::Known { kind, api, version }, StartsWith::Body) => body_hint(bytes, Message::of(api, kind)?, version),
+        (What::Known { kind, api, version }, StartsWith::Body) => {
+            body_hint(bytes, Message::of(api, kind)?, version).map(Advice::Hint)
+        }
         (_, StartsWith::Header)
             if is_message(bytes, what, StartsWith::Frame) && !is_message(bytes, what, starts_with) =>
         {
-            Some("the input seems to begin with a frame length: omit --unframed".to_owned())
+            Some(Advice::Hint("the input seems to begin with a frame length: omit --unframed".to_owned()))
         }
+        (_, StartsWith::Frame) if has_faults(bytes, what, starts_with) => frame_advice(bytes, what),
         _ => None,
     }
+}
+
+fn has_faults(bytes: &[u8], what: What, starts_with: StartsWith) -> bool {
+    !explain(bytes, 0, what, starts_with).faults.is_empty()
+}
+
+/// Returns advice for bytes that do not begin with a valid frame.
+fn frame_advice(bytes: &[u8], what: What) -> Option<Advice> {
+    // `explain` recognizes a stored message by itself.
+    if what == What::Requests && !Layout::guesses(bytes).is_empty() {
+        return None;
+    }
+    let is_request = what.frame_kind() == FrameKind::Request;
+    let has_header = is_request && RequestHeaderView::split(bytes).is_ok();
+    let unframed = explain(bytes, 0, what, StartsWith::Header);
+    if is_exact(&unframed) {
+        let advice = format!("{} v{} without its length prefix: add --unframed", unframed.name, unframed.version?);
+        // The header of a response is any number, so a damaged frame may pass for one.
+        return Some(if has_header {
+            Advice::Refusal(format!("the input is {advice}"))
+        } else {
+            Advice::Hint(format!("the input seems to be {advice}"))
+        });
+    }
+    // The upper half of a batch's base offset reads as a frame of length 0.
+    if bytes.starts_with(&[0; frame::PREFIX]) && CutBatch::new(bytes).is_some_and(|cut| cut.header().is_some()) {
+        return Some(Advice::Hint(format!("the input seems to begin with {BATCH_ADVICE}")));
+    }
+    // The key and version of an unframed request read as a length. It is tiny for Produce, whose key is 0.
+    let is_unframed = match frame::split(bytes, FrameKind::Raw, usize::MAX) {
+        Ok((content, rest)) => has_header && !rest.is_empty() && RequestHeaderView::split(content).is_err(),
+        Err(_) => has_header && !bytes.starts_with(&[0, 0]),
+    };
+    is_unframed.then(|| Advice::Hint("the input seems to begin with a header: add --unframed".to_owned()))
 }

@@ -1,0 +1,88 @@
+//! Input that is not what the command line says.
+
+use crate::common::{Temporary, kafka_view, span};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kafka_view::messages::Message;
+use serde_json::json;
+
+/// A Produce request of version 8 without its length prefix.
+fn unframed_produce() -> Vec<u8> {
+    let records = BASE64_STANDARD.encode(span("m2-none-create-1"));
+    let json = json!({ "acks": -1, "topicData": [{ "name": "t", "partitionData": [{ "records": records }] }] });
+    let body = kafka_view_cli::json::encode(Message::from_name("ProduceRequest").unwrap(), 8, &json, &[]).unwrap();
+    [&b"\0\0\0\x08\0\0\0\x02\0\x04demo"[..], &body].concat()
+}
+
+#[test]
+fn a_batch_is_sent_to_records() {
+    let empty = Temporary::new(b"");
+    for name in ["m2-none-create-1", "m2-control-commit-0", "m0-none-1", "m1-none-create-2"] {
+        for args in [
+            &["explain", "-"][..],
+            &["explain", "--response", "Fetch", "--version", "4", "-"],
+            &["diff", "-", empty.path()],
+        ] {
+            let output = kafka_view(args, &span(name));
+            let advice = "kafka-view: the input begins with a record batch, not a message: use `kafka-view records`\n";
+            assert_eq!((output.status, output.text(), output.stderr.as_str()), (1, "", advice), "{name} {args:?}");
+        }
+    }
+    let batch = span("m2-none-create-1");
+    for (args, bytes) in [
+        (&["explain", "-"][..], &batch[..batch.len() - 1]),
+        (&["explain", "--unframed", "-"], &batch),
+        (&["explain", "--response", "Heartbeat", "--version", "0", "--body", "-"], &batch),
+        (&["json", "FetchResponse", "--version", "4"], &batch),
+    ] {
+        let output = kafka_view(args, bytes);
+        assert!(output.stderr.contains("use `kafka-view records`"), "{args:?}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn a_request_without_its_length_is_recognized() {
+    for (bytes, name) in [
+        (unframed_produce(), "ProduceRequest v8"),
+        (b"\0\x24\0\x01\0\0\0\x02\0\x01c\0\0\0\x0c\0user\0secret".to_vec(), "SaslAuthenticateRequest v1"),
+        (b"\0\x24\0\x02\0\0\0\x02\0\x01c\0\x0d\0user\0secret\0".to_vec(), "SaslAuthenticateRequest v2"),
+        (b"\0\x12\0\0\0\0\0\x07\0\x01c".to_vec(), "ApiVersionsRequest v0"),
+    ] {
+        let output = kafka_view(&["explain", "-"], &bytes);
+        let advice = format!("kafka-view: the input is {name} without its length prefix: add --unframed\n");
+        assert_eq!((output.status, output.text(), output.stderr.as_str()), (1, "", advice.as_str()));
+        assert_eq!(kafka_view(&["explain", "--unframed", "-"], &bytes).status, 0);
+    }
+}
+
+#[test]
+fn a_guess_does_not_replace_the_tree() {
+    let produce = unframed_produce();
+    let sasl = b"\0\x24\0\x01\0\0\0\x02\0\x01c\0\0\0\x0c\0user\0secr";
+    for (args, bytes) in [
+        (&["explain", "-"][..], &produce[..produce.len() - 1]),
+        (&["explain", "-"], sasl),
+        (&["explain", "--response", "Heartbeat", "--version", "1", "-"], b"\0\0\0\x07\0\0\0\0\0\x1b"),
+    ] {
+        let output = kafka_view(args, bytes);
+        let hint = output.stderr.lines().find(|line| line.starts_with("kafka-view: hint:")).unwrap_or_default();
+        assert!(hint.ends_with("add --unframed"), "{args:?}: {}", output.stderr);
+        assert!(output.status == 1 && output.text().contains("Frame"), "{}", output.text());
+    }
+}
+
+#[test]
+fn a_secret_stays_masked_in_a_cut_request_without_its_length() {
+    let output = kafka_view(&["explain", "-"], b"\0\x24\0\x01\0\0\0\x02\0\x01c\0\0\0\x0e\0user\0secret");
+    let shown = format!("{}{}", output.text(), output.stderr);
+    assert!(shown.contains("add --unframed") && !shown.contains("user") && !shown.contains("73 65 63"), "{shown}");
+}
+
+#[test]
+fn a_damaged_frame_gets_no_advice() {
+    let produce = unframed_produce();
+    let frame = [&u32::try_from(produce.len()).unwrap().to_be_bytes()[..], &produce].concat();
+    for len in [3, 12, 20, frame.len() - 1] {
+        let output = kafka_view(&["explain", "-"], &frame[..len]);
+        assert!(output.status == 1 && !output.stderr.contains("unframed"), "{len}: {}", output.stderr);
+    }
+}
