@@ -106,6 +106,31 @@ fn unusual_names() {
 }
 
 #[test]
+fn text_is_not_taken_for_batches() {
+    let folder = Folder::new("text");
+    let (offsets, properties) = ("0\n2\norders 0 41\norders 1 7\n", "#\ncluster.id=c\nnode.id=1\nversion=1\n");
+    for (name, content) in [
+        ("replication-offset-checkpoint", offsets),
+        ("recovery-point-offset-checkpoint.tmp", offsets),
+        ("cleaner-offset-checkpoint", offsets),
+        ("log-start-offset-checkpoint", "0\n0\n"),
+        ("meta.properties", properties),
+        (".kafka_cleanshutdown", r#"{"version":0,"brokerEpoch":7}"#),
+    ] {
+        let path = format!("{}/{name}", folder.0);
+        fs::write(&path, content).unwrap();
+        let output = kafka_view(&["records", "--verify", &path], b"");
+        assert_eq!((output.status, output.text()), (0, ""), "{name}");
+        assert_eq!(output.stderr, format!("kafka-view: note: {path} is a text file without records\n"));
+
+        // Without its name, the content tells.
+        let output = kafka_view(&["records", "--from", "binary", "-"], content.as_bytes());
+        let note = format!("kafka-view: note: the input is {} bytes of text, not record batches\n", content.len());
+        assert_eq!(output.stderr, note);
+    }
+}
+
+#[test]
 fn an_index_beyond_the_limit_is_refused() {
     let folder = Folder::new("large");
     fs::File::create(folder.file("index")).unwrap().set_len(257 << 20).unwrap();

@@ -5,7 +5,7 @@ use crate::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A kind of file that a broker keeps for a partition.
+/// A kind of file that a broker keeps for a partition or a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     /// A log segment, or a snapshot of the metadata log.
@@ -24,10 +24,25 @@ pub(crate) enum IndexKind {
     Producers,
 }
 
+/// The text files in the folder of a partition, and in the log directory around it.
+const TEXT_FILES: [&str; 10] = [
+    ".kafka_cleanshutdown",
+    ".lock",
+    "cleaner-offset-checkpoint",
+    "leader-epoch-checkpoint",
+    "log-start-offset-checkpoint",
+    "meta.properties",
+    "partition.metadata",
+    "quorum-state",
+    "recovery-point-offset-checkpoint",
+    "replication-offset-checkpoint",
+];
+
 /// Classifies a file by its name, as Kafka does.
 pub(crate) fn kind(path: &str) -> Option<Kind> {
     let name = Path::new(path).file_name()?.to_str()?;
-    if matches!(name, "leader-epoch-checkpoint" | "partition.metadata" | "quorum-state") {
+    // A broker writes a text file under a temporary name first.
+    if TEXT_FILES.contains(&name.strip_suffix(".tmp").unwrap_or(name)) {
         return Some(Kind::Text);
     }
     // Retention and compaction add a suffix while they work.

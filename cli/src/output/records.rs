@@ -269,6 +269,10 @@ impl Printer<'_> {
                 }
                 what += &format!(": an incomplete batch that declares {} bytes", batch.size);
             }
+            TailKind::Text if self.position == 0 => {
+                what = format!("the input is {} of text, not record batches", count(tail.len, "byte", "bytes"));
+            }
+            TailKind::Text => what += ": text, not a batch",
             TailKind::Other if self.options.verify => {}
             TailKind::Other => what += ": an incomplete batch",
         }

@@ -200,11 +200,12 @@ impl<'i> Entries<'i> {
 
     /// Skips an entry without loading it.
     fn skip(&mut self, error: DecodeError, size: usize) -> io::Result<Entry<'static>> {
+        let kind = TailKind::of_unknown(self.bytes());
         let buffered = self.bytes().len().min(size);
         self.start += buffered;
         let skipped = io::copy(&mut self.input.take((size - buffered) as u64), &mut io::sink())?;
         Ok(match usize::try_from(skipped).map_or(size, |skipped| buffered + skipped) {
-            len if len < size => Entry::End { error: None, tail: Tail { len, kind: TailKind::Other } },
+            len if len < size => Entry::End { error: None, tail: Tail { len, kind } },
             _ => Entry::Unknown { error, size },
         })
     }

@@ -1,5 +1,6 @@
 //! Classifies the bytes after the last whole batch of a segment.
 
+use crate::input::is_text;
 use crate::inspect::cut::CutBatch;
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -13,13 +14,22 @@ pub(super) enum TailKind {
     Zeros,
     /// A batch that declares more bytes than there are.
     Cut(CutBatch),
+    /// Text, whereas a batch begins with the zeros of its offset.
+    Text,
     Other,
+}
+
+impl TailKind {
+    /// Classifies bytes that do not begin with a batch header.
+    pub(super) fn of_unknown(bytes: &[u8]) -> Self {
+        if bytes.is_ascii() && is_text(bytes) { TailKind::Text } else { TailKind::Other }
+    }
 }
 
 impl Tail {
     /// The input ends inside `entry`.
     pub(super) fn incomplete(entry: &[u8]) -> Self {
-        Tail { len: entry.len(), kind: CutBatch::new(entry).map_or(TailKind::Other, TailKind::Cut) }
+        Tail { len: entry.len(), kind: CutBatch::new(entry).map_or_else(|| TailKind::of_unknown(entry), TailKind::Cut) }
     }
 
     /// `entry` has an invalid length, so the `rest` of the input cannot be split.
