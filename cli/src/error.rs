@@ -122,6 +122,18 @@ impl Fault {
         Fault { path: path.into(), ..self }
     }
 
+    /// The same error in a record of a batch. `field` is `None` if the error concerns the record as a whole.
+    pub(crate) fn in_record(self, index: usize, field: Option<String>) -> Self {
+        let parts = [self.path.clone(), format!("{RECORD}{index}"), field.unwrap_or_default()];
+        self.in_field(join_path(parts.iter().map(String::as_str)))
+    }
+
+    /// The same error within an outer field, such as the records field around a record.
+    pub(crate) fn within(self, outer: &str) -> Self {
+        let path = join_path([outer, &self.path]);
+        self.in_field(path)
+    }
+
     pub(crate) fn expected(self, expected: impl Into<String>) -> Self {
         Fault { expected: expected.into(), ..self }
     }
@@ -135,10 +147,13 @@ impl Fault {
     }
 
     /// `{"kind","incomplete","missing","offset","path"}`
+    ///
+    /// Programs rely on `path` being a field of the message, so it ends before a record.
     pub(crate) fn json(&self) -> Value {
+        let path = join_path(self.path.split(", ").take_while(|part| !part.starts_with(RECORD)));
         json!({
             "kind": self.what(), "incomplete": self.missing.is_some(), "missing": self.missing.unwrap_or(0),
-            "offset": self.offset.unwrap_or(0), "path": self.path,
+            "offset": self.offset.unwrap_or(0), "path": path,
         })
     }
 
@@ -167,6 +182,13 @@ impl Fault {
         let batch = self.offset.unwrap_or(0);
         format!("{} at byte {inner} of the {state} records of the batch at byte {batch}", self.kind)
     }
+}
+
+/// The word before the index of a record in a path.
+const RECORD: &str = "record ";
+
+fn join_path<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
 impl fmt::Display for Fault {

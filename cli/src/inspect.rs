@@ -3,6 +3,7 @@
 mod batches;
 pub(crate) mod budget;
 pub(crate) mod changes;
+pub(crate) mod control;
 pub(crate) mod cut;
 pub(crate) mod embedded;
 pub(crate) mod error_message;
@@ -14,6 +15,7 @@ pub(crate) mod part;
 pub(crate) mod payload;
 pub(crate) mod prefix;
 mod record;
+mod record_field;
 pub mod rows;
 pub(crate) mod secrets;
 pub(crate) mod shape;

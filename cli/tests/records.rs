@@ -1,7 +1,7 @@
 //! `records`: the table and the JSON for batches that Kafka wrote, and errors for damaged ones.
 
 use crate::common::cases::one_of;
-use crate::common::{Temporary, golden, kafka_view, project, span, spans};
+use crate::common::{Temporary, golden, kafka_view, lines, project, span, spans};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder, crc32};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -439,4 +439,107 @@ fn a_wrong_length_does_not_load_the_segment() {
 fn a_very_large_batch_is_read() {
     let output = kafka_view(&["records", "-"], &[large(16 << 20), large(1)].concat());
     assert_eq!((output.status, output.text().lines().count()), (0, 3), "{}", output.stderr);
+}
+
+/// A batch of magic 2 with this payload. `codec` is the number in its attributes.
+fn with_payload(codec: u8, count: u8, payload: &[u8]) -> Vec<u8> {
+    let mut batch = [&timed(0, &[0])[..61], payload].concat();
+    let length = u32::try_from(batch.len() - 12).unwrap();
+    batch[8..12].copy_from_slice(&length.to_be_bytes());
+    batch[22] = codec;
+    batch[60] = count;
+    let crc = kafka_view::records::crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    batch
+}
+
+/// Compresses 1 to 60 bytes with snappy, as one literal.
+fn short_snappy(bytes: &[u8]) -> Vec<u8> {
+    let size = u8::try_from(bytes.len()).unwrap();
+    [&[size, (size - 1) << 2], bytes].concat()
+}
+
+/// A Produce request of version 3, with its frame.
+fn produce(records: &[u8]) -> Vec<u8> {
+    let front = b"\0\0\0\x03\0\0\0\x01\0\0\xff\xff\0\x01\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
+    let length = |len: usize| u32::try_from(len).unwrap().to_be_bytes();
+    [&length(front.len() + 4 + records.len())[..], front, &length(records.len()), records].concat()
+}
+
+/// Checks that every subcommand with errors for people names this place, and that `path` in JSON does not.
+fn assert_error_in(records: &[u8], place: &str) {
+    let empty = Temporary::new(b"");
+    let request = produce(records);
+    for (args, bytes) in [
+        (&["records", "--records", "-"][..], records),
+        (&["explain", "-"], &request),
+        (&["conversation", "-", empty.path()], &request),
+    ] {
+        let output = kafka_view(args, bytes);
+        let is_named = output.stderr.lines().any(|line| line.ends_with(place));
+        assert!(output.status == 1 && is_named, "{args:?} {place}: {}", output.stderr);
+    }
+    let output = kafka_view(&["conversation", "--json", "-", empty.path()], &request);
+    assert_eq!(lines(&output)[0]["errors"][0]["path"], "topicData[0].partitionData[0].records");
+}
+
+#[test]
+fn an_error_in_a_record_names_its_field() {
+    let valid = b"\x0c\0\0\0\x01\x01\0";
+    for (record, field) in [
+        (&b"\x01"[..], "length"),
+        (b"\x7e\0\0\0\x01\x01\0", "length"),
+        (b"\x0e\0\0\0\x01\x01\0\0", "length"),
+        (b"\0", "attributes"),
+        (b"\x04\0\x80", "timestampDelta"),
+        (b"\x0e\0\0\xff\xff\xff\xff\x7f", "offsetDelta"),
+        (b"\x0c\0\0\0\x7e\x01\0", "key"),
+        (b"\x0c\0\0\0\x01\x7e\0", "value"),
+        (b"\x0a\0\0\0\x01\x01", "headers.length"),
+        (b"\x0c\0\0\0\x01\x01\x01", "headers.length"),
+        (b"\x10\0\0\0\x01\x01\x02\x01\x01", "header[0].key"),
+        (b"\x14\0\0\0\x01\x01\x04\0\x01\0\x7e", "header[1].value"),
+    ] {
+        // The record after it must not be taken for its rest.
+        let payload = [&valid[..], record, valid].concat();
+        let place = format!("record 1, {field}");
+        assert_error_in(&with_payload(0, 3, &payload), &place);
+        assert_error_in(&with_payload(2, 3, &short_snappy(&payload)), &place);
+    }
+}
+
+#[test]
+fn an_error_in_an_old_message_names_its_field() {
+    for (at, field) in [(26, "key"), (30, "value")] {
+        let mut invalid = message(1, 0, &[b'v'; 30]);
+        invalid[at] = 0x7f;
+        let crc = crc32(&invalid[16..]);
+        invalid[12..16].copy_from_slice(&crc.to_be_bytes());
+        assert_error_in(&invalid, &format!(", {field}"));
+        let inner = [message(0, 0, &[b'v'; 30]), invalid].concat();
+        assert_error_in(&message(1, 2, &snappy(&inner)), &format!("record 1, {field}"));
+    }
+}
+
+#[test]
+fn control_records_are_printed_in_words() {
+    let names =
+        ["abort-0", "commit-0", "leader-change", "snapshot-header", "snapshot-footer", "kraft-version", "voters"];
+    let mut bytes = names.map(|name| span(&format!("m2-control-{name}"))).concat();
+    // An unknown type, a key that is too short, and a marker without a value.
+    for record in [&b"\x14\0\0\0\x08\0\0\0\x63\x01\0"[..], b"\x0e\0\0\0\x02\0\x01\0", b"\x14\0\0\0\x08\0\0\0\x01\x01\0"]
+    {
+        const CONTROL: u8 = 0x20;
+        bytes.extend(with_payload(CONTROL, 1, record));
+    }
+    let output = kafka_view(&["records", "--records", "-"], &bytes);
+    let records: String = output.text().split_inclusive('\n').filter(|line| line.starts_with("            ")).collect();
+    golden("control-records.txt", &records);
+
+    let verified = kafka_view(&["records", "--verify", "-"], &bytes);
+    for field in ["key", "value"] {
+        assert!(verified.stderr.contains(&format!("in the {field} of the control record")), "{}", verified.stderr);
+    }
+    let explained = kafka_view(&["explain", "-"], &produce(&span("m2-control-kraft-version")));
+    assert!(explained.text().contains("A control record: KRAFT_VERSION, kraft.version 1"), "{}", explained.text());
 }

@@ -3,6 +3,7 @@
 use super::cut::CutBatch;
 use super::payload::{decompress, in_payload, in_records};
 use super::record::{self, Cursor};
+use super::record_field;
 use super::rows::{Region, Row, Rows};
 use crate::error::Fault;
 use crate::value::{blob, count, date};
@@ -59,14 +60,26 @@ struct FaultLocation<'p> {
     at: usize,
     /// The path of the field, or of a batch in it.
     path: &'p dyn Fn() -> String,
-    /// The batch, if the errors are in its decompressed records.
-    wrapper: Option<&'p RecordBatch<'p>>,
+    /// The batch and its decompressed records, if the errors are in those.
+    wrapper: Option<(&'p RecordBatch<'p>, &'p [u8])>,
 }
 
 impl FaultLocation<'_> {
     fn fault(self, error: DecodeError) -> Fault {
-        let fault = self.wrapper.map_or_else(|| in_records(error), |batch| in_payload(batch, error));
+        let fault = self.wrapper.map_or_else(|| in_records(error), |(batch, _)| in_payload(batch, error));
         fault.shifted(self.at as u64).in_field((self.path)()).expected(expected(error.kind))
+    }
+
+    /// The error in record `index` of a batch.
+    fn record_fault(self, batch: &RecordBatch<'_>, index: usize, error: DecodeError) -> Fault {
+        let decompressed = self.wrapper.map(|(_, records)| records);
+        self.fault(error).in_record(index, record_field::of_error(batch, decompressed, index, error))
+    }
+
+    /// The error in a message of magic 0 or 1, which is its own record.
+    fn message_fault(self, message: &RecordBatch<'_>, error: DecodeError) -> Fault {
+        let field = record_field::of_error(message, None, 0, error).unwrap_or_default();
+        self.fault(error).in_field(field).within(&(self.path)())
     }
 
     /// The error for a wrong checksum. `crc` is the correct one.
@@ -193,8 +206,7 @@ fn add_records(
                 hidden = hidden.saturating_add(1);
             }
             Err(error) => {
-                let path = || format!("{}, record {i}", (place.path)());
-                fault = Some(FaultLocation { path: &path, ..place }.fault(error));
+                fault = Some(place.record_fault(batch, i, error));
                 break;
             }
         }
@@ -220,11 +232,12 @@ fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, 
     let size = count(payload.len(), "byte", "bytes");
     rows.open(row.about(format!("Decompresses to {size}, whose offsets begin at +0000.")));
     rows.decompressed = true;
-    let inner_place = FaultLocation { wrapper: Some(batch), ..place };
+    let inner_place = FaultLocation { wrapper: Some((batch, &payload)), ..place };
     let (fault, end) = match batch.records_in(&payload) {
         Ok(records) if batch.magic() < 2 => {
             let end = add_inner_messages(rows, &payload, inner_place);
-            (records.filter_map(Result::err).next().map(|error| inner_place.fault(error)), end)
+            let invalid = records.enumerate().find_map(|(i, record)| Some((i, record.err()?)));
+            (invalid.map(|(i, error)| inner_place.record_fault(batch, i, error)), end)
         }
         Ok(records) => {
             let mut cursor = Cursor::new(&payload, 0);
@@ -351,7 +364,7 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, pla
     match batch.records().and_then(|mut records| records.next().transpose()) {
         Err(error) if !matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
             rows.add(Row::opaque("unread", "bytes", from..span.end));
-            rows.faults.push(place.fault(error));
+            rows.faults.push(place.message_fault(batch, error));
         }
         _ => {
             let bytes = batch.as_bytes().get(from.saturating_sub(span.start)..).unwrap_or_default();

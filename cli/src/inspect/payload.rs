@@ -1,6 +1,7 @@
 //! Reads the records of a batch, and decompresses them if necessary. No other file calls decompressors.
 
 use super::budget::Budget;
+use super::record_field;
 use crate::error::{Fault, Inner};
 use kafka_view::compression::{Codec, DecompressError, DecompressErrorKind, Decompressor};
 use kafka_view::records::{Batches, Record, RecordBatch};
@@ -17,28 +18,39 @@ pub(crate) fn each_record(
 ) -> Result<usize, Fault> {
     match batch.records() {
         Ok(records) => {
-            for record in records {
-                see(&record?);
+            for (index, record) in records.enumerate() {
+                see(&record.map_err(|error| in_record(batch, None, index, error))?);
             }
             return Ok(0);
         }
         Err(DecodeError { kind: DecodeErrorKind::Compressed(codec), .. }) if !matches!(codec, Codec::Unknown(_)) => {}
-        Err(error) => return Err(error.into()),
+        Err(error) => return Err(in_record(batch, None, 0, error)),
     }
     let (payload, codec_fault) = decompress(batch, budget);
     // If decompression fails, the missing records are not a second error.
     let fault = |error| codec_fault.clone().unwrap_or_else(|| in_payload(batch, error));
+    let record_fault =
+        |index, error| codec_fault.clone().unwrap_or_else(|| in_record(batch, Some(&payload), index, error));
     // Each message in an old batch has its own checksum.
     let mut messages = Batches::new(&payload);
-    for record in batch.records_in(&payload).map_err(fault)? {
-        let record = record.map_err(fault)?;
+    for (index, record) in batch.records_in(&payload).map_err(fault)?.enumerate() {
+        let record = record.map_err(|error| record_fault(index, error))?;
         if let (true, Some(Ok(message))) = (batch.magic() < 2, messages.next()) {
-            message.verify_crc().map_err(fault)?;
+            message.verify_crc().map_err(|error| record_fault(index, error))?;
         }
         see(&record);
     }
     let rest = if batch.magic() < 2 { messages.rest().len() } else { 0 };
     codec_fault.map_or(Ok(rest), Err)
+}
+
+/// An error that reading record `index` returned, with the record's field if it concerns one.
+fn in_record(batch: &RecordBatch<'_>, decompressed: Option<&[u8]>, index: usize, error: DecodeError) -> Fault {
+    let fault = if decompressed.is_some() { in_payload(batch, error) } else { error.into() };
+    match record_field::of_error(batch, decompressed, index, error) {
+        None => fault,
+        field => fault.in_record(index, field),
+    }
 }
 
 /// An error in a records field that is complete, so that more bytes cannot help.

@@ -1,5 +1,6 @@
 //! Turns a record of magic 2 into rows, and finds the offsets of its fields.
 
+use super::control;
 use super::rows::{Region, Row, Rows};
 use crate::value::{blob, count, date, quoted};
 use kafka_view::records::{Record, RecordBatch};
@@ -67,6 +68,12 @@ impl<'a> Cursor<'a> {
         self.bytes();
     }
 
+    /// Steps over a whole message of magic 0 or 1: its offset, its size and its content.
+    pub(super) fn skip_message(&mut self) {
+        self.take(8);
+        self.classic_bytes();
+    }
+
     fn number_text(&mut self) -> String {
         self.number().value.to_string()
     }
@@ -89,9 +96,9 @@ pub(super) fn add(
     cursor: &mut Cursor<'_>,
 ) {
     let about = match record.value {
-        None if batch.is_control() => "A control record.",
-        None => "A tombstone: the value is null.",
-        Some(_) => "",
+        _ if batch.is_control() => format!("A control record: {}", control::describe(record)),
+        None => "A tombstone: the value is null.".to_owned(),
+        Some(_) => String::new(),
     };
     rows.count_element();
     let row = Row::new(format!("Record[{index}]"), "record", cursor.at..cursor.at, Region::Record);

@@ -4,6 +4,7 @@ use super::budget::Budget;
 use super::message::{Decoded, Explained};
 use super::payload::decompress;
 use super::record::{Cursor, Number};
+use super::record_field;
 use crate::error::{Fault, Faults, Inner};
 use kafka_view::Records;
 use kafka_view::compression::Codec;
@@ -59,13 +60,15 @@ fn check_batches(budget: &Budget, records: Records<'_>, at: usize, path: &str, r
         if batch.codec() == Codec::None {
             let from = start.saturating_add(batch.size()).saturating_sub(batch.payload().len());
             check_batch(&batch, Cursor::new(batch.payload(), from), batch.payload(), &mut |what, at, record| {
-                report(&|| Fault::at(at, what).in_field(format!("{path}, record {record}")));
+                let field = || record_field::name(batch.magic(), batch.payload(), record, at.saturating_sub(from));
+                report(&|| Fault::at(at, what).in_field(&path).in_record(record, Some(field())));
             });
         } else {
             let (payload, _) = decompress(&batch, budget);
             check_batch(&batch, Cursor::new(&payload, 0), &payload, &mut |what, at, record| {
                 let inner = Inner::Decompressed(at as u64);
-                report(&|| Fault::at(start, what).inside(inner).in_field(format!("{path}, record {record}")));
+                let field = || record_field::name(batch.magic(), &payload, record, at);
+                report(&|| Fault::at(start, what).inside(inner).in_field(&path).in_record(record, Some(field())));
             });
         }
     }

@@ -9,6 +9,7 @@ use super::batch_json::{Shape, batch_json, record_json};
 use super::text::Text;
 use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
+use crate::inspect::control;
 use crate::inspect::payload::each_record;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::value::{count, safe};
@@ -206,7 +207,9 @@ impl Printer<'_> {
     fn check_record<'a>(&mut self, batch: &RecordBatch<'_>, record: &Record<'a>) -> Option<Stored<'a>> {
         if batch.is_control() {
             if let (true, Err(error)) = (self.options.verify, record.control()) {
-                self.batch_fault(&format!("{} of the control record at offset {}", error.kind, record.offset));
+                let field = control::invalid_field(error.kind);
+                let offset = record.offset;
+                self.batch_fault(&format!("{} in the {field} of the control record at offset {offset}", error.kind));
             }
             return None;
         }

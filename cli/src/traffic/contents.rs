@@ -283,7 +283,7 @@ impl<'a> Contents<'a> {
             let in_header = batch.records_count().map(|count| usize::try_from(count).unwrap_or(0));
             self.facts.records = self.facts.records.saturating_add(in_header.unwrap_or(read));
             if let Err(fault) = result {
-                self.faults.push(fault.shifted(at as u64).in_field(path()));
+                self.faults.push(fault.shifted(at as u64).within(&path()));
             }
         }
     }

@@ -1,11 +1,12 @@
 //! Formats batches and records as lines of a table.
 
 use super::stored::Stored;
+use crate::inspect::control;
 use crate::inspect::cut::CutBatch;
 use crate::output::batch_json::control_type;
 use crate::value::{blob, quoted, time};
 use kafka_view::compression::Codec;
-use kafka_view::records::{ControlRecordView, Record, RecordBatch, RecordHeaders, TimestampType};
+use kafka_view::records::{Record, RecordBatch, RecordHeaders, TimestampType};
 use std::fmt;
 
 /// The columns of a batch.
@@ -166,7 +167,7 @@ pub(super) fn record(
         line += &format!("  {time}");
     }
     if batch.is_control() {
-        return line + "  " + &control(record);
+        return line + "  " + &control::describe(record);
     }
     line += &match stored {
         Some(stored) => stored.titles(),
@@ -192,13 +193,4 @@ pub(crate) fn headers(headers: RecordHeaders<'_>) -> String {
 
 fn shown(bytes: Option<&[u8]>) -> String {
     bytes.map_or_else(|| "null".to_owned(), blob)
-}
-
-fn control(record: &Record<'_>) -> String {
-    match record.control() {
-        Ok(ControlRecordView::Abort(marker)) => format!("ABORT, coordinator epoch {}", marker.coordinator_epoch),
-        Ok(ControlRecordView::Commit(marker)) => format!("COMMIT, coordinator epoch {}", marker.coordinator_epoch),
-        Ok(control) => format!("{}: {control:?}", control.control_type()),
-        Err(error) => format!("{error} of the key or value"),
-    }
 }
