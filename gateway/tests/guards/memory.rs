@@ -15,12 +15,12 @@ use std::io::Write;
 fn assert_bounded(broker: &Broker, settings: &str, request: &impl Request, version: i16) {
     let gateway = Gateway::start(&broker.address, settings);
     gateway.wait_for("the node has a new address");
-    let before = gateway.peak_memory().unwrap();
+    let before = gateway.peak_memory();
     let mut client = gateway.client();
     // A debug build on a busy machine needs long for so many elements.
     client.stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
     client.call(request, version, |_| ());
-    let growth = gateway.peak_memory().unwrap() - before;
+    let growth = gateway.peak_memory() - before;
     assert!(growth < 9000, "{growth} KB");
 }
 
@@ -109,7 +109,7 @@ fn compressing_with_zstd_for_many_clients() {
     let (broker, batch) = (Broker::start(), batch(2_000_000));
     let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
     gateway.wait_for("the node has a new address");
-    let before = gateway.peak_memory().unwrap();
+    let before = gateway.peak_memory();
     let produce = || {
         let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
         let topics =
@@ -126,7 +126,7 @@ fn compressing_with_zstd_for_many_clients() {
     // The pool has room for two at once. The others do not wait for it.
     assert!(compressed > 0);
     // The default of `limits.memory`.
-    let growth = gateway.peak_memory().unwrap() - before;
+    let growth = gateway.peak_memory() - before;
     assert!(growth < 24 << 10, "{growth} KB");
 }
 

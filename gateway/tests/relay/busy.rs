@@ -92,7 +92,7 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
         let passed: usize = line.rsplit(' ').next().unwrap().parse().unwrap();
         assert!(passed < 59 * len, "the connections are not stuck: {line}");
     }
-    let [(Some(before), ..), (Some(after), ..)] = peaks else { return };
+    let [(before, ..), (after, ..)] = peaks;
     let result = (after - before) / MEASURED;
     println!("{result} KB for each connection: {case}, {} {prefix}", if has_tls { "TLS" } else { "plaintext" });
     assert!(result <= LIMIT);

@@ -64,7 +64,7 @@ fn run(cluster: &str, [listener_tls, upstream_tls]: [String; 2], tls: Option<&Ar
             }
             (sockets, wave.join().unwrap())
         });
-        let peak = gateway.peak_memory().unwrap();
+        let peak = gateway.peak_memory();
         println!("{manners:?}: peaks of {peak} KB resident and {sockets} KB in sockets");
         println!("  at worst {list:.1?} to list, {produce:.1?} to produce, {fetch:.1?} to fetch");
         assert!(sockets > 0, "ss found none of the gateway's sockets");

@@ -32,7 +32,7 @@ fn messages_can_be_larger_than_memory() {
         assert!(body.ends_with(&[&records[..], &[0; 3]].concat()));
 
         let peak = gateway.peak_memory();
-        assert!(peak.is_none_or(|kilobytes| kilobytes < 20_000), "{peak:?}");
+        assert!(peak < 20_000, "{peak} KB");
     }
 }
 
@@ -54,7 +54,7 @@ fn large_messages_share_memory() {
     });
     assert_eq!(broker.requests_to(ApiKey::PRODUCE).len(), 20);
     let peak = gateway.peak_memory();
-    assert!(peak.is_none_or(|kilobytes| kilobytes < 32_000), "{peak:?}");
+    assert!(peak < 32_000, "{peak} KB");
 }
 
 /// A message that streams does not wait for the memory of those that have to be seen whole.
@@ -212,5 +212,5 @@ fn refusing_takes_little_memory() {
     }
     clients.iter_mut().for_each(|client| (0..21).for_each(|_| _ = client.receive()));
     let peak = gateway.peak_memory();
-    assert!(peak.is_none_or(|kilobytes| kilobytes < 24_000), "{peak:?}");
+    assert!(peak < 24_000, "{peak} KB");
 }

@@ -59,7 +59,7 @@ fn a_backlog_of_several_topics_passes_in_little_memory() {
         broker.requests.lock().unwrap().clear();
     }
     let peak = gateway.peak_memory();
-    assert!(peak.is_none_or(|kilobytes| kilobytes < 20_000), "{peak:?}");
+    assert!(peak < 20_000, "{peak} KB");
 }
 
 /// The gateway has not seen any of the IDs before.

@@ -108,11 +108,12 @@ impl Gateway {
         (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
     }
 
-    /// Maximum memory that the process has used so far, in KB. `None` where the system does not say.
-    pub fn peak_memory(&self) -> Option<u32> {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).ok()?;
+    /// Maximum memory that the process has used so far, in KB.
+    pub fn peak_memory(&self) -> u32 {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("this test needs Linux");
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap().trim();
-        Some(peak.strip_suffix(" kB").unwrap().parse().unwrap())
+        peak.strip_suffix(" kB").unwrap().parse().unwrap()
     }
 
     pub fn signal(&self, name: &str) {

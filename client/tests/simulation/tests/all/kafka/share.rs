@@ -96,10 +96,7 @@ fn a_group_is_shared_with_a_java_member() {
 fn the_idle_polls_of_closed_members_use_up_no_delivery() {
     let mut broker = connection(tcp(), config(Plain));
     broker.call(&ApiVersionsRequest::new("test", "1")).unwrap();
-    let has_idle_polls = *broker.machine().versions(ApiKey::SHARE_FETCH).end() >= 2;
-    if !has_idle_polls || std::env::var("KAFKA_VERSION").is_ok_and(|broker| broker == "kfake") {
-        return;
-    }
+    assert!(*broker.machine().versions(ApiKey::SHARE_FETCH).end() >= 2, "idle polls need Kafka 4.2");
     client_simulation::trace::enable();
     let topic = create_with_group("idle");
     let mut producer = producer(tcp(), config(Plain), |_| ());
