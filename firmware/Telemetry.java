@@ -1,4 +1,4 @@
-// The Java side of `try`.
+// The Java side of `try` and `sensor/try`.
 //
 // Telemetry BOOTSTRAP produce: creates the topic, configures the group, and writes records. For each record it prints
 // what the firmware must also print: partition, offset, key, and the length and hash of the value.
@@ -7,7 +7,7 @@
 //
 // Telemetry BOOTSTRAP create: creates the topic for the firmware's readings, led by two brokers.
 //
-// Telemetry BOOTSTRAP read: prints the partition, offset, timestamp, key and value of each reading.
+// Telemetry BOOTSTRAP read [TOPIC]: prints the partition, offset, timestamp, key and value of each reading.
 //
 // Telemetry BOOTSTRAP sent FILE..: counts the repeated batches and the oversized ones in recorded requests.
 
@@ -36,7 +36,7 @@ public class Telemetry {
         if (args[1].equals("create")) {
             create(common);
         } else if (args[1].equals("read")) {
-            read(common);
+            read(common, args.length > 2 ? args[2] : READINGS);
         } else if (args[1].equals("sent")) {
             sent(Arrays.copyOfRange(args, 2, args.length));
         } else if (args[1].equals("produce")) {
@@ -184,11 +184,11 @@ public class Telemetry {
         System.out.println(repeated + " " + oversized);
     }
 
-    static void read(Map<String, Object> common) {
+    static void read(Map<String, Object> common, String topic) {
         try (Consumer<String, String> consumer =
                 new KafkaConsumer<>(common, new StringDeserializer(), new StringDeserializer())) {
             List<TopicPartition> partitions =
-                consumer.partitionsFor(READINGS).stream().map(p -> new TopicPartition(READINGS, p.partition())).toList();
+                consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList();
             consumer.assign(partitions);
             consumer.seekToBeginning(partitions);
             Map<TopicPartition, Long> ends = consumer.endOffsets(partitions);

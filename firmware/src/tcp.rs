@@ -1,12 +1,13 @@
 //! One TCP socket of smoltcp, as the [`Connector`] of a client. It polls instead of using interrupts.
 
 use crate::nic::{MAC, MAX_WINDOW, Nic};
-use crate::{clock, place, say};
+use crate::{clock, place};
 use core::cell::RefCell;
 use core::net::Ipv4Addr;
 use cortex_m::Peripherals;
 use embassy_futures::yield_now;
 use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
+use emulator::say;
 use heapless::{String, format};
 use kafka_view_client::adapters::Connector;
 use kafka_view_client::{Address, NetworkError};

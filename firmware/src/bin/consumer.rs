@@ -6,10 +6,10 @@
 
 use core::ptr::NonNull;
 use core::time::Duration;
+use emulator::{console::argument, say};
 use firmware::clock::{SysTickClock, uptime_ms};
-use firmware::console::argument;
+use firmware::place;
 use firmware::tcp::{self, Tcp};
-use firmware::{board, place, say};
 use heapless::{String, Vec};
 use kafka_view::compression::{DecompressError, DecompressErrorKind, Decompressor};
 use kafka_view::{ErrorCode, ReadError, Str};
@@ -71,7 +71,7 @@ fn main() -> ! {
     let tcp = Tcp::start(place!([u8; 1024]), place!([u8; 512]));
     match create(tcp, port) {
         Ok(consumer) => run(consumer, patience_ms.into()),
-        Err(error) => board::exit(Err(error)),
+        Err(error) => emulator::exit(Err(error)),
     }
 }
 
@@ -80,7 +80,7 @@ fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Error> {
     let config = place!(ShareConfig<'static> = CONFIG);
     config.client.bootstrap = place!(String<24> = tcp::bootstrap(port));
 
-    let network = EmbeddedNetwork::new(tcp, SysTickClock { start_unix_ms: None }, board::entropy());
+    let network = EmbeddedNetwork::new(tcp, SysTickClock { start_unix_ms: None }, emulator::entropy());
     let bytes: &mut [u8] = place!([u8; MEMORY_LEN]);
     let memory = place!(Memory<'static, &mut [u8], 1, PARTITIONS> = Memory::new(bytes));
     let consumer: Consumer = ShareConsumer::new(network, config, memory)?.on_acknowledged(print_result);
@@ -95,7 +95,7 @@ fn run(consumer: &mut Consumer, patience_ms: u64) -> ! {
         // SAFETY: this function neither returns nor uses the decompressor again, and a panic does not unwind.
         consumer.set_decompressor(unsafe { NonNull::from(&mut decompressor).as_mut() });
     }
-    board::exit(consume(consumer, patience_ms))
+    emulator::exit(consume(consumer, patience_ms))
 }
 
 /// Consumes until no record has come for `patience_ms`, and leaves the group.

@@ -1,9 +1,5 @@
 //! `EmbassyConnector` on embassy-net. Two stacks are joined in memory: a device, and a host with DNS and the model's brokers.
 
-#[allow(unused_attributes, reason = "it is the root of a no_std crate")]
-#[path = "../../../../../../firmware/examples/embassy.rs"]
-mod example;
-
 use super::{TOPIC, answer, assert_stored, cluster};
 use client_simulation::model::{self, Fault};
 use embassy_futures::join::{join, join_array};
@@ -198,15 +194,6 @@ fn run_producer(bootstrap: &str, script: impl AsyncFnOnce(&mut Producer<'_, Netw
 async fn store(producer: &mut Producer<'_, Network<'_, '_>>, number: u32, partition: u32) {
     producer.send_record(&Record::new(TOPIC, &number.to_be_bytes()).partition(partition as i32)).await.unwrap();
     producer.flush().await.unwrap();
-}
-
-#[test]
-fn the_example_stores_its_reading_and_hangs_up() {
-    run(async |stack, host| {
-        example::report(stack, "192.0.2.1", [7; 32], BOOT_UNIX_MS).await.unwrap();
-        let cluster = host.cluster.borrow();
-        assert!(cluster.partitions.iter().flat_map(|it| it.log.entries()).map(|it| &it.value).eq([b"21.5"]));
-    });
 }
 
 #[test]

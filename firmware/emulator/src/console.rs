@@ -9,7 +9,6 @@ use semihosting::{experimental::env, println, process};
 macro_rules! say {
     ($($arguments:tt)*) => { $crate::console::print(format_args!($($arguments)*)) };
 }
-pub use say;
 
 /// Prints a line. What does not fit into 200 bytes is left out.
 #[inline(never)]
@@ -22,7 +21,7 @@ pub fn print(line: Arguments<'_>) {
 /// Parses an argument, counted from 1. If it is missing or invalid, this prints `usage` and exits.
 #[inline(never)] // its buffer must not stay on the stack
 pub fn argument<T: FromStr>(position: usize, usage: &str) -> T {
-    let parse = || (&env::args::<256>().ok()?).nth(position)?.ok()?.parse().ok();
+    let parse = || (&env::args::<1024>().ok()?).nth(position)?.ok()?.parse().ok();
     parse().unwrap_or_else(|| {
         say!("usage: {usage}");
         process::exit(1)

@@ -3,9 +3,10 @@
 //! It panics when a rule of flash with ECC is broken. It writes and erases in slow steps, so killing QEMU leaves what a power
 //! cut would: words with only some of their bits, and pages that are half erased.
 
-use crate::{board, clock};
+use crate::clock;
 use core::ffi::CStr;
 use embedded_storage::nor_flash::{self, ErrorType, NorFlash, NorFlashErrorKind, ReadNorFlash};
+use emulator::entropy;
 use semihosting::fs::File;
 use semihosting::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 
@@ -82,13 +83,13 @@ impl FileFlash {
         // Until the erase is complete, not even a word that reads as erased can be trusted.
         self.put(marks, &[USED; (PAGE_LEN / WORD_LEN) as usize]);
         self.put(counter, &(u32::from_le_bytes(self.get(counter)) + 1).to_le_bytes());
-        let [first] = noise();
+        let [first] = entropy();
         for is_complete in [false, true] {
             for offset in (0..PAGE_LEN).step_by(ERASE_STEP) {
                 let at = start + (offset + u32::from(first) * ERASE_STEP as u32) % PAGE_LEN;
                 let bytes = if is_complete { [ERASED; ERASE_STEP] } else { weaken(&self.get::<ERASE_STEP>(at)) };
                 self.put(at, &bytes);
-                pause();
+                clock::idle();
             }
         }
         self.put(marks, &[WRITABLE; (PAGE_LEN / WORD_LEN) as usize]);
@@ -157,7 +158,7 @@ impl NorFlash for FileFlash {
         self.note(Operation::Write);
         for (bytes, at) in bytes.chunks(WRITE_STEP).zip((address..).step_by(WRITE_STEP)) {
             self.put(at, &weaken::<WRITE_STEP>(bytes)[..bytes.len()]);
-            pause();
+            clock::idle();
             self.put(at, bytes);
             self.put(MARKS + at / WORD_LEN, &[USED; WRITE_STEP][..bytes.len() / Self::WRITE_SIZE]);
         }
@@ -175,20 +176,9 @@ fn obey(check: Result<(), NorFlashErrorKind>, operation: &str, address: u32) {
 
 /// Bytes on their way from or to the erased state, with about half of their zeros.
 fn weaken<const N: usize>(bytes: &[u8]) -> [u8; N] {
-    let mut weak = noise();
+    let mut weak = entropy();
     for (weak, byte) in weak.iter_mut().zip(bytes) {
         *weak |= byte;
     }
     weak
-}
-
-fn noise<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    board::fill_random(&mut bytes);
-    bytes
-}
-
-fn pause() {
-    let now = clock::uptime_ms();
-    while clock::uptime_ms() == now {}
 }

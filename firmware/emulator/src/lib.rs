@@ -1,0 +1,26 @@
+//! What all programs for a Cortex-M in QEMU share: a console, entropy, and a report of their stack use.
+#![no_std]
+
+pub mod console;
+mod stack;
+
+use core::fmt::Display;
+use semihosting::{experimental::random, process};
+
+/// Takes random bytes from the computer that runs QEMU. A real device needs a hardware generator, which these boards lack.
+pub fn entropy<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    assert!(random::fill_bytes(&mut bytes).is_ok(), "the debugger supplies no entropy");
+    bytes
+}
+
+/// Prints the error and the peak stack use, and stops QEMU.
+pub fn exit(result: Result<(), impl Display>) -> ! {
+    if let Err(error) = &result {
+        say!("gives up: {error}");
+    }
+    let (size, used) = stack::sizes();
+    say!("stack: {used} of {size} bytes");
+    assert!(used < size, "the stack has overflowed into the statics");
+    process::exit(i32::from(result.is_err()))
+}

@@ -1,0 +1,113 @@
+# shellcheck shell=bash
+# Sourced by `try` and `measure`, in this folder. It sets up what the sensor finds in a hosted cluster: a name in DNS, a chain of
+# certificates, and a SASL_SSL listener. The script sets $out to the folder for its files.
+
+# shellcheck source=tests/kafka/harness.sh
+source ../../tests/kafka/harness.sh
+# shellcheck source=.ci/toolchain
+source ../../.ci/toolchain
+
+fail() { echo "$(basename "$0"): $*" >&2; exit 1; }
+: "${out:?}"
+port=${PORT:-29540}
+host=broker.kafka.test
+unset KAFKA_BOOTSTRAP KAFKA_ROOT_CA "${!SENSOR_@}"
+export KAFKA_MECHANISM=PLAIN KAFKA_USER=sensor KAFKA_PASSWORD=sensor-secret
+
+for tool in dnsmasq ip java openssl qemu-system-arm unshare; do
+  command -v $tool >/dev/null || fail "$tool is not installed"
+done
+
+# Runs the script again, with a network of its own. QEMU passes DNS queries on to the server in /etc/resolv.conf, which has to be
+# on port 53. Nothing can be downloaded from there.
+enter_namespace() {
+  "$cluster" jars >/dev/null
+  IN_NAMESPACE=1 exec unshare --map-root-user --net --mount "./$(basename "$0")"
+}
+
+# Resolves all names in kafka.test to 10.0.2.2, the host's address in QEMU's network.
+start_dns() {
+  ip link set lo up
+  echo "nameserver 127.0.0.1" >"$out/resolv.conf"
+  mount --bind "$out/resolv.conf" /etc/resolv.conf
+  dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --address=/kafka.test/10.0.2.2 2>"$out/dnsmasq.log" &
+  defer kill $!
+}
+
+# NAME KEY ISSUER EXTENSION...: creates a key and a certificate. KEY is a curve or a number of bits. A root is its own issuer.
+certify() {
+  local name=$1 issuer=$3 options extension
+  case $2 in
+  P-*) options=(-newkey ec -pkeyopt "ec_paramgen_curve:$2") ;;
+  *) options=(-newkey "rsa:$2") ;;
+  esac
+  if [ "$issuer" != "$name" ]; then
+    options+=(-CA "$out/$issuer.crt" -CAkey "$out/$issuer.key")
+    # As public CAs do, a P-384 key signs with SHA-384.
+    [[ $(openssl pkey -in "$out/$issuer.key" -noout -text_pub) != *P-384* ]] || options+=(-sha384)
+  fi
+  for extension in "${@:4}"; do options+=(-addext "$extension"); done
+  openssl req -x509 -config /dev/null -nodes -days 2 -subj "/CN=$name" "${options[@]}" \
+    -keyout "$out/$name.key" -out "$out/$name.crt" 2>>"$out/openssl.log"
+}
+
+# NAME ROOT_KEY INTERMEDIATE_KEY BROKER_KEY: creates a chain. NAME.der is its root, and NAME.pem the broker's key store.
+make_chain() {
+  local ca=("basicConstraints=critical,CA:TRUE" keyUsage=keyCertSign)
+  certify "$1-root" "$2" "$1-root" "${ca[@]}"
+  certify "$1-intermediate" "$3" "$1-root" "${ca[@]}"
+  certify "$1-broker" "$4" "$1-intermediate" "subjectAltName=DNS:$host" extendedKeyUsage=serverAuth
+  openssl x509 -in "$out/$1-root.crt" -outform der -out "$out/$1.der"
+  cat "$out/$1-broker.key" "$out/$1-broker.crt" "$out/$1-intermediate.crt" >"$out/$1.pem"
+}
+
+# Creates the chains `ec`, as from a private CA; `rsa` and `secp`, like the RSA and ECDSA chains of Let's Encrypt; and `slow`, which
+# has P-384 keys below an RSA root.
+make_chains() {
+  make_chain ec P-256 P-256 P-256
+  make_chain rsa 4096 2048 2048
+  make_chain secp P-384 P-384 P-256
+  make_chain slow 4096 P-384 P-384
+}
+
+# The port of each chain's listener. The listener `relayed` has the chain `ec`, and advertises the port of a relay.
+declare -A ports=([ec]=$((port + 2)) [rsa]=$((port + 3)) [secp]=$((port + 4)) [slow]=$((port + 5)) [relayed]=$((port + 6)))
+relay_port=$((port + 7))
+
+# Starts a broker with these listeners, and a plaintext one for the tools.
+start_broker() {
+  local listeners=PLAINTEXT://127.0.0.1:$port protocols=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT name properties=()
+  local advertised=$listeners security=org.apache.kafka.common.security
+  for name in "${!ports[@]}"; do
+    listeners+=,${name^^}://127.0.0.1:${ports[$name]}
+    advertised+=,${name^^}://$host:$([ "$name" = relayed ] && echo $relay_port || echo "${ports[$name]}")
+    protocols+=,${name^^}:SASL_SSL
+    properties+=(
+      "listener.name.$name.ssl.keystore.location=$out/${name/relayed/ec}.pem"
+      "listener.name.$name.plain.sasl.jaas.config=$security.plain.PlainLoginModule required user_sensor=\"sensor-secret\";"
+      "listener.name.$name.scram-sha-"{256,512}".sasl.jaas.config=$security.scram.ScramLoginModule required;"
+    )
+  done
+  start_cluster "$port" 1 "listeners=$listeners,CONTROLLER://127.0.0.1:@CONTROLLER" "advertised.listeners=$advertised" \
+    "listener.security.protocol.map=$protocols" sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 \
+    ssl.keystore.type=PEM "${properties[@]}"
+  for name in SCRAM-SHA-256 SCRAM-SHA-512; do
+    kafka configs --alter --user sensor --add-config "$name=[password=sensor-secret]"
+  done
+}
+
+# TOOL ARGUMENT...: runs one of Kafka's tools.
+kafka() { "$cluster" tool "$1" --bootstrap-server "$KAFKA_BROKER" "${@:2}" >/dev/null; }
+
+# ELF CHAIN [QEMU_OPTION...]: starts the sensor with a blank flash, and stops it after one forward to the topic `dateless`. The
+# environment can override the bootstrap list and the root CA.
+forward_once() {
+  rm -f "$out/once.flash"
+  KAFKA_BOOTSTRAP=${KAFKA_BOOTSTRAP:-$host:${ports[$2]}} KAFKA_ROOT_CA=${KAFKA_ROOT_CA:-$out/$2.der} \
+    SENSOR_FLASH=$out/once.flash SENSOR_TOPIC=dateless SENSOR_FORWARDS=1 \
+    timeout 300 qemu/run "$1" "${@:3}" >"$out/printed" || { cat "$out/printed" >&2; fail "the sensor failed"; }
+}
+
+# PATTERN: fails unless the sensor has printed a line that matches.
+expect_line() { grep -q "$1" "$out/printed" || { cat "$out/printed" >&2; fail "the sensor did not print: $1"; }; }
+expect_forwarded() { expect_line ' outbox: .* 0 waiting, 0 possible duplicates, 0 refused, 0 damaged$'; }

@@ -1,0 +1,21 @@
+//! A battery sensor that keeps its readings on flash, and forwards them to Kafka over TLS. docs/embedded.md explains it.
+//!
+//! [`run`] is the sensor. Each board's `main` gives it a network stack, flash, a random seed and a [`Board`].
+#![no_std]
+
+mod board;
+mod failure;
+mod report;
+mod sensor;
+mod settings;
+
+pub use board::Board;
+pub use failure::Failure;
+pub use sensor::run;
+pub use settings::{Settings, sasl};
+
+/// The sockets that the stack needs: DHCP, DNS and Kafka.
+pub const SOCKETS: usize = 3;
+
+/// A heap that is large enough to verify RSA signatures of up to 4,096 bits.
+pub const RSA_HEAP_LEN: usize = 32 << 10;

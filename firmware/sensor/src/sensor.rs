@@ -1,0 +1,60 @@
+//! The sensor: it wakes, stores a reading, sometimes forwards, and sleeps.
+
+use crate::{Board, Failure, Settings, report};
+use core::convert::Infallible;
+use embassy_net::{Stack, tcp::TcpSocket};
+use embassy_time::{Timer, with_timeout};
+use embedded_storage::nor_flash::NorFlash;
+use kafka_view_client::adapters::{BlockingFlash, EmbassyConnector, EmbeddedNetwork, Outbox};
+use kafka_view_client::outbox::OutboxError;
+use kafka_view_client::producer::{Memory, Record};
+use kafka_view_tls::{BUFFER_LEN, TlsConfig, TlsConnector};
+use rand_chacha::{ChaCha20Rng, rand_core::RngCore, rand_core::SeedableRng};
+
+/// Runs the sensor. The secrecy of TLS depends on `seed`, which must be truly random at each start.
+pub async fn run<F: NorFlash>(
+    mut board: impl Board,
+    stack: Stack<'_>,
+    flash: BlockingFlash<F>,
+    seed: [u8; 32],
+    settings: &Settings<'_>,
+) -> Result<Infallible, Failure<F::Error>> {
+    let mut generator = ChaCha20Rng::from_seed(seed);
+    let mut entropy = [0; 32];
+    generator.fill_bytes(&mut entropy);
+    let mut received = [0; 4096];
+    let mut sent = [0; 1024];
+    let mut records = [0; BUFFER_LEN];
+    let tcp = EmbassyConnector::new(stack, [TcpSocket::new(stack, &mut received, &mut sent)]);
+    let trust = TlsConfig::new(settings.root_cas).ignore_expiry_without_date();
+    let tls = TlsConnector::new(&tcp, trust, settings.clock, |bytes| generator.fill_bytes(bytes), [&mut records])?;
+    let network = EmbeddedNetwork::<_, _>::new(tls, settings.clock, entropy);
+    let config = settings.outbox_config();
+    let mut memory = Memory::<_>::new([0; 4096]);
+    let mut outbox = Outbox::open(flash, network, &config, &mut memory).await?;
+
+    loop {
+        for wake in 0..settings.wakes_per_forward.get() {
+            let number = outbox.status().accepted;
+            let value = heapless::format!(64; r#"{{"number":{number},"millicelsius":{}}}"#, board.millicelsius());
+            let value = value.expect("it fits");
+            match outbox.try_send(&Record::new(settings.topic, value.as_bytes()).key(settings.name.as_bytes())).await {
+                Ok(()) => outbox.sync().await.inspect(|()| log::info!("confirmed {} {value}", settings.name))?,
+                Err(OutboxError::Full) => log::warn!("the flash is full, so a reading is skipped"),
+                Err(error) => return Err(error.into()),
+            }
+            if wake == 0 {
+                let forward = async || {
+                    if with_timeout(settings.link_limit, stack.wait_config_up()).await.is_err() {
+                        return log::warn!("not forwarded: the link is down, or DHCP does not answer");
+                    }
+                    let outcome = outbox.flush_timeout(settings.link_limit.into()).await;
+                    report::forward(outcome, &outbox.status());
+                    outbox.disconnect().await;
+                };
+                board.with_link(forward).await;
+            }
+            Timer::after(settings.interval).await;
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Where the readings go, and how often.
+
+use core::num::NonZeroU32;
+use embassy_time::Duration;
+use kafka_view_client::Sasl;
+use kafka_view_client::adapters::{Clock, EmbassyClock};
+use kafka_view_client::outbox::OutboxConfig;
+
+/// The settings of a sensor.
+pub struct Settings<'a> {
+    /// The bootstrap servers, such as `a:9093,b:9093`.
+    pub bootstrap: &'a str,
+    /// The login.
+    pub sasl: Sasl<'a>,
+    /// The root CAs to trust, each a certificate in DER.
+    pub root_cas: &'a [&'a [u8]],
+    /// The topic. Default: `readings`.
+    pub topic: &'a str,
+    /// The key of the records, which selects their partition. Default: `sensor-1`.
+    pub name: &'a str,
+    /// Default: a clock without a date.
+    ///
+    /// Without a date, the expiry of certificates goes unchecked, and the topic needs `message.timestamp.type=LogAppendTime`.
+    pub clock: EmbassyClock,
+    /// The time between two readings. Default: 10 s.
+    pub interval: Duration,
+    /// The sensor forwards at its first wake, and then once in this many. Default: 6.
+    pub wakes_per_forward: NonZeroU32,
+    /// How long joining the network may take, and then how long forwarding may. Default: 30 s.
+    pub link_limit: Duration,
+    /// How long DNS, TCP and the TLS handshake may take together. Default: 10 s.
+    pub connect_timeout_ms: u32,
+}
+
+impl<'a> Settings<'a> {
+    /// The default settings for a cluster.
+    pub const fn new(bootstrap: &'a str, sasl: Sasl<'a>, root_cas: &'a [&'a [u8]]) -> Self {
+        Settings {
+            bootstrap,
+            sasl,
+            root_cas,
+            topic: "readings",
+            name: "sensor-1",
+            clock: EmbassyClock::new(),
+            interval: Duration::from_secs(10),
+            wakes_per_forward: NonZeroU32::new(6).expect("it is not 0"),
+            link_limit: Duration::from_secs(30),
+            connect_timeout_ms: 10_000,
+        }
+    }
+
+    pub(crate) fn outbox_config(&self) -> OutboxConfig<'a> {
+        let mut clock = self.clock;
+        let mut config = OutboxConfig::new(self.bootstrap);
+        config.producer.client.client_id = self.name;
+        config.producer.client.sasl = Some(self.sasl);
+        config.producer.client.connect_timeout_ms = self.connect_timeout_ms;
+        config.producer.log_append_time = clock.now().unix_ms.is_none();
+        config
+    }
+}
+
+/// The login for a mechanism, as Kafka spells it. Returns `None` for any but PLAIN and SCRAM.
+pub const fn sasl<'a>(mechanism: &str, user: &'a str, password: &'a str) -> Option<Sasl<'a>> {
+    match mechanism.as_bytes() {
+        b"PLAIN" => Some(Sasl::plain(user, password)),
+        b"SCRAM-SHA-256" => Some(Sasl::scram_sha_256(user, password)),
+        b"SCRAM-SHA-512" => Some(Sasl::scram_sha_512(user, password)),
+        _ => None,
+    }
+}
+
+/// The [`Settings`] for the cluster that the environment names at build time.
+#[macro_export]
+macro_rules! settings_from_env {
+    () => {
+        $crate::Settings::new(
+            env!("KAFKA_BOOTSTRAP", "set KAFKA_BOOTSTRAP to the cluster's HOST:PORT"),
+            $crate::sasl(
+                env!("KAFKA_MECHANISM", "set KAFKA_MECHANISM to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"),
+                env!("KAFKA_USER", "set KAFKA_USER to the user name or API key"),
+                env!("KAFKA_PASSWORD", "set KAFKA_PASSWORD to the password or API secret"),
+            )
+            .expect("KAFKA_MECHANISM must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"),
+            &[include_bytes!(env!("KAFKA_ROOT_CA", "set KAFKA_ROOT_CA to the absolute path of the root CA, in DER"))],
+        )
+    };
+}
