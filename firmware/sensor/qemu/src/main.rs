@@ -11,10 +11,10 @@ mod nic;
 mod register;
 
 use arguments::Arguments;
+use core::pin::pin;
 use core::sync::atomic::{AtomicBool, Ordering};
-use embassy_executor::raw::Executor;
-use embassy_futures::select::{Either, select};
-use embassy_net::{Config, StackResources};
+use embassy_executor::{Spawner, raw::Executor};
+use embassy_net::{Config, Runner, StackResources};
 use emulator::{entropy, say};
 use flash::FileFlash;
 use kafka_view_client::adapters::{BlockingFlash, block_on};
@@ -37,7 +37,8 @@ fn main() -> ! {
     }
     let executor = cortex_m::singleton!(: Executor = Executor::new(core::ptr::null_mut())).expect("placed once");
     let executor: &'static Executor = executor;
-    executor.spawner().spawn(run(inspect_flash()).expect("spawned once"));
+    let spawner = executor.spawner();
+    spawner.spawn(run(spawner, inspect_flash()).expect("spawned once"));
     // The drivers are polled each millisecond, so that they need no interrupts.
     loop {
         HAS_WORK.store(false, Ordering::Relaxed);
@@ -58,18 +59,26 @@ fn pend(_: *mut ()) {
 }
 
 #[embassy_executor::task]
-async fn run(flash: FileFlash) {
+async fn run(spawner: Spawner, flash: FileFlash) {
     let arguments = Arguments::read();
     let root_cas = [arguments.root_ca()];
     let settings = arguments.settings(&root_cas);
-    let mut resources = StackResources::<{ sensor::SOCKETS }>::new();
+    let resources = cortex_m::singleton!(: StackResources<{ sensor::SOCKETS }> = StackResources::new());
+    let resources = resources.expect("placed once");
     let dhcp = Config::dhcpv4(Default::default());
-    let (stack, mut runner) = embassy_net::new(Nic::start(), dhcp, &mut resources, u64::from_le_bytes(entropy()));
+    let (stack, runner) = embassy_net::new(Nic::start(), dhcp, resources, u64::from_le_bytes(entropy()));
+    spawner.spawn(run_network(runner).expect("spawned once"));
     let board = Qemu { forwards_left: arguments::forwards().checked_sub(1) };
     let storage = BlockingFlash::new(flash, 0..flash::LEN);
-    let Either::First(Err(error)) =
-        select(sensor::run(board, stack, storage, entropy(), &settings), runner.run()).await;
+    // Without `pin!`, the compiler copies the future through 16 KB of stack.
+    let Err(error) = pin!(sensor::run(board, stack, storage, entropy(), &settings)).await;
     emulator::exit(Err(error))
+}
+
+/// Polling a socket wakes the runner. If it shared the sensor's task, that task would wake itself, and never sleep.
+#[embassy_executor::task]
+async fn run_network(mut runner: Runner<'static, Nic>) {
+    runner.run().await
 }
 
 /// Opens the flash, and prints what the last power cut has left. The test checks that its cuts hit all that matters.
