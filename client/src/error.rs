@@ -79,17 +79,18 @@ impl fmt::Display for Error {
             Error::Broker(api, code) => write!(f, "{api} failed with {code}"),
             Error::TooSmall { resource, needed } => {
                 write!(f, "{resource} must be at least {needed}")?;
-match resource.heap_limit() {
- Some(limit) if *needed > limit => write!(f, "; Memory::on_heap has room for {limit}"),
- _ => Ok(()),
-}
+                match resource.heap_limit() {
+                    Some(limit) if *needed > limit => write!(f, "; Memory::on_heap has room for {limit}"),
+                    _ => Ok(()),
+                }
             }
             Error::Invalid(error) => error.fmt(f),
             Error::Full => f.write_str("the client has no room yet"),
             Error::PartitionsLost => f.write_str("the member has lost partitions, whose records will be delivered again"),
             Error::JobTooLong => f.write_str(
                 "a job has outlasted the group's session twice in a row, so its record keeps coming back; call run_for \
-                 during long jobs, or raise both session_timeout_ms and the group's consumer.session.timeout.ms",
+                 during long jobs after recv, do not block the thread in a job of serve, or raise both session_timeout_ms and \
+                 the group's consumer.session.timeout.ms",
             ),
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
