@@ -41,6 +41,8 @@ mod producer;
 mod share;
 #[cfg(feature = "std")]
 mod std_network;
+#[cfg(all(feature = "file", unix))]
+mod threaded_dns;
 #[cfg(feature = "rustls")]
 mod tls;
 #[cfg(feature = "rustls")]
@@ -63,16 +65,22 @@ pub use flash::{BlockingFlash, Flash, FlashError};
 pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
 pub(crate) use host::HostClock;
+#[cfg(feature = "std")]
+pub(crate) use host::NetworkDiagnostics;
 #[cfg(feature = "tokio")]
 pub use keepalive::enable_keepalive;
 pub use network::{Blocking, Network};
 pub use outbox::Outbox;
+#[cfg(all(feature = "file", unix))]
+pub(crate) use outbox::fail_if_held_too_long;
 pub use producer::Producer;
 #[cfg(feature = "tokio")]
 pub(crate) use producer::SEND_RETRY_MS;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};
+#[cfg(all(feature = "file", unix))]
+pub(crate) use threaded_dns::ThreadedDnsNetwork;
 #[cfg(feature = "rustls")]
 pub use tls::Tls;
 #[cfg(feature = "rustls")]

@@ -12,6 +12,8 @@ mod any_broker;
 mod backoff;
 mod broker_error;
 mod brokers;
+#[cfg(feature = "std")]
+mod client;
 mod connect_queue;
 mod context;
 mod coordinator;
@@ -31,7 +33,11 @@ mod warnings;
 
 pub(crate) use backoff::Backoff;
 pub(crate) use broker_error::BrokerError;
+#[cfg(feature = "std")]
+pub(crate) use brokers::BlamedPeer;
 pub(crate) use brokers::Brokers;
+#[cfg(feature = "std")]
+pub(crate) use client::ClusterClient;
 pub(crate) use connect_queue::ConnectionKind;
 pub(crate) use context::Context;
 pub(crate) use coordinator::CoordinatorFinder;

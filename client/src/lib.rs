@@ -1,20 +1,41 @@
-//! A Kafka client that needs neither `std` nor a heap.
+//! A Kafka client for servers, small Linux boxes and microcontrollers.
+//!
+//! On a host, start with a [`Client`]. The feature `full` turns on everything that this page mentions.
 //!
 //! ```no_run
-//! use kafka_view_client::producer::{Memory, ProducerConfig};
-//! use kafka_view_client::{adapters::StdNetwork, blocking::Producer};
+//! use kafka_view_client::{Client, ClientError};
 //!
-//! let config = ProducerConfig::new("localhost:9092");
-//! let mut memory = Memory::on_heap(4 << 20);
-//! let mut producer = Producer::connect(StdNetwork::new()?, &config, &mut memory)?;
-//! producer.send("readings", Some(b"sensor-1"), b"21.5")?;
-//! producer.flush()?;
-//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! fn main() -> Result<(), ClientError> {
+//!     let mut producer = Client::new("localhost:9092").producer()?;
+//!     producer.send("readings", Some(b"sensor-1"), b"21.5")?;
+//!     producer.flush()
+//! }
 //! ```
 //!
-//! Each client comes in three forms: async in [`adapters`], in [`blocking`], and as a sans-IO [`Machine`], for which
-//! you supply bytes, time and entropy. A client works only while you call it: only `owned::SharedProducer` has a background
-//! task.
+//! [`Client::tokio`] makes the clients async. [`Client::tls`] and [`Client::sasl`] add security, and [`Client::from_file`] reads
+//! all settings from a provider's properties file. A [`ClientError`] names the broker, the cause and the likely remedy.
+//!
+//! # Which type to choose
+//!
+//! | I want to | call | which returns |
+//! |---|---|---|
+//! | send records from one thread or task | [`Client::producer`] | [`owned::Producer`] |
+//! | send records from many tokio tasks | [`Client::shared_producer`] | [`owned::SharedProducer`] |
+//! | send records that survive outages, restarts and power cuts | [`Client::outbox`] | [`owned::Outbox`] |
+//! | divide a topic among workers, in order within each partition | [`Client::group_consumer`] | [`owned::GroupConsumer`] |
+//! | hand out single records to workers, like a queue | [`Client::share_consumer`] | [`owned::ShareConsumer`] |
+//! | read partitions of my choice, without a group | [`Client::consumer`] | [`owned::Consumer`] |
+//! | consume, transform and produce | [`Client::pipeline`] | [`owned::Pipeline`] |
+//!
+//! A shared producer and an outbox work in the background. The other clients work only while you call them.
+//!
+//! The same clients exist in two lower-level forms, which need neither `std` nor a heap:
+//!
+//! - **Without a heap.** The clients in [`adapters`] are async, and those in [`blocking`] block. They borrow a configuration and
+//!   a `Memory` of fixed size, and run on any [`Network`](adapters::Network).
+//! - **In your own event loop.** The modules [`producer`], [`consumer`], [`group`], [`share`] and [`outbox`] have the sans-IO
+//!   clients, each a [`Machine`] for which you supply bytes, time and entropy. These modules also have the settings and the record
+//!   types that all forms share.
 //!
 //! The classic group protocol and transactions are not supported.
 //!
@@ -22,24 +43,28 @@
 //!
 //! | feature | adds |
 //! |---|---|
+//! | `full` | for hosts: `tokio`, `properties`, `file`, `log` and the four codecs; it needs a C compiler and Rust 1.87 |
 //! | `scram` (default) | SCRAM-SHA-256 and SCRAM-SHA-512 |
-//! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
-//! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |
-//! | `std` | `StdNetwork` |
-//! | `tokio` | `TokioNetwork`, `owned::SharedProducer`, and `serve` for the jobs of a share group |
-//! | `rustls` | `Tls` for both; it needs a C compiler |
-//! | `properties` | `rustls`, and `Properties`, which reads the settings of Java and librdkafka clients |
-//! | `file` | `std`, and `FileStorage` for an [`outbox`] on Unix |
-//! | `embedded-storage` | `Flash` and `BlockingFlash` for an outbox |
+//! | `std` | [`Client`] with its blocking clients, and `StdNetwork` |
+//! | `tokio` | `std`, [`Client::tokio`], the shared producer, `serve` for concurrent jobs, and `TokioNetwork` |
+//! | `rustls` | `std`, and [`Tls`](adapters::Tls); it needs a C compiler |
+//! | `properties` | `rustls`, and [`Properties`], which reads the settings of Java and librdkafka clients |
+//! | `file` | `std`, [`Client::outbox`] and `FileStorage`, on Unix |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
 //! | `native` | for hosts: all codecs with their fastest decompressors, and the hardware CRC; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
-//! | `alloc` | `Memory::on_heap`, the clients in `owned`, and compression with gzip |
+//! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
+//! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |
+//! | `embedded-storage` | `Flash` and `BlockingFlash` for an outbox |
+//! | `alloc` | `Memory::on_heap`, the clients in `owned` on a network of your own, and compression with gzip |
 //! | `log` | tracing through the `log` crate |
 //! | `defmt` | tracing through `defmt`, and `defmt::Format` for configurations, errors and outcomes |
 
 #![no_std]
 #![forbid(unsafe_code)]
+#![cfg_attr(docsrs, feature(doc_cfg))]
+// The docs link to the items of all features.
+#![cfg_attr(not(all(feature = "full", unix)), allow(rustdoc::broken_intra_doc_links))]
 #![cfg_attr(
     not(test),
     warn(
@@ -94,6 +119,9 @@ pub use error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource
 /// The protocol library, whose types appear in this API.
 pub use kafka_view;
 pub use machine::{Action, Machine, Socket};
+#[cfg(feature = "std")]
+#[doc(inline)]
+pub use owned::{Client, ClientError};
 #[cfg(feature = "properties")]
 pub use properties::{Properties, PropertyError};
 pub use sasl::{Sasl, TokenSource};

@@ -1,39 +1,89 @@
-//! Clients that own their memory and configuration, so that a struct can hold them. Dropping one frees both.
+//! The clients for a program with a heap. They own their memory and settings, so a struct can hold them.
+//!
+//! A [`Client`] creates all of them:
+//!
+//! | to | call | which returns |
+//! |---|---|---|
+//! | send records from one thread or task | [`producer`](Client::producer) | [`Producer`] |
+//! | send records from many tokio tasks | [`shared_producer`](Client::shared_producer) | [`SharedProducer`] |
+//! | send records that survive outages and restarts | [`outbox`](Client::outbox) | [`Outbox`] |
+//! | divide a topic's partitions among workers | [`group_consumer`](Client::group_consumer) | [`GroupConsumer`] |
+//! | hand out single records, like a work queue | [`share_consumer`](Client::share_consumer) | [`ShareConsumer`] |
+//! | read partitions of your choice | [`consumer`](Client::consumer) | [`Consumer`] |
+//! | consume, transform and produce | [`pipeline`](Client::pipeline) | [`Pipeline`] |
+//!
+//! A client's type parameter says how it waits: a `Producer<Std>` blocks, and a `Producer<Tokio>` is async. Both have the same
+//! methods, and every method that waits returns a [`ClientError`]. All clients are `Send`, and have `ready` to check the cluster.
+//!
+//! ```no_run
+//! use kafka_view_client::owned::{GroupConsumer, Producer, Std};
+//!
+//! struct Billing {
+//!     orders: GroupConsumer<Std>,
+//!     invoices: Producer<Std>,
+//! }
+//!
+//! let client = kafka_view_client::Client::new("localhost:9092");
+//! let billing = Billing { orders: client.group_consumer("billing", &["orders"])?, invoices: client.producer()? };
+//! # Ok::<(), kafka_view_client::ClientError>(())
+//! ```
+//!
+//! # A network of your own
+//!
+//! For a tunnel, another TLS library, or a device with a heap but without `std`, pass any [`Network`](crate::adapters::Network)
+//! to a client's `new`. It copies the configuration, and passes `memory_len` to `Memory::on_heap`.
 //!
 //! ```no_run
 //! use kafka_view_client::{adapters::StdNetwork, owned::Producer, producer::ProducerConfig};
 //!
-//! fn connect(servers: String) -> Result<Producer<StdNetwork>, Box<dyn std::error::Error>> {
-//!     Ok(Producer::new(StdNetwork::new()?, &ProducerConfig::new(&servers), 4 << 20)?)
-//! }
+//! let network = StdNetwork::with_streams(|host, tcp| Ok(tcp))?; // wrap the stream here
+//! let producer = Producer::new(network, &ProducerConfig::new("localhost:9092"), 4 << 20)?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Each client wraps the client of the same name in [`adapters`](crate::adapters), which documents the methods and their errors.
-//! The methods block on a [`Blocking`](crate::adapters::Blocking) network. On a `TokioNetwork` they are async, and each call
-//! allocates its future. On any network, `with` and `with_ref` give access to the wrapped client.
-//!
-//! A client is `Send` if its network and handler are. The constructors copy the configuration, and pass `memory_len` to
-//! `Memory::on_heap`. If you implement [`TokenSource`](crate::TokenSource) yourself, wrap it in an `Arc` so that it can be
-//! copied.
+//! Such a client has the methods and the `Copy` errors of the client that it wraps, which has the same name in
+//! [`adapters`](crate::adapters). The methods block on a [`Blocking`](crate::adapters::Blocking) network, and are async on a
+//! `TokioNetwork`. On any network, `with` and `with_ref` give access to the wrapped client.
 
-#![allow(clippy::missing_errors_doc, reason = "each method links to the one that it wraps")]
+#![allow(clippy::missing_errors_doc, reason = "a method's variants refer to the one that lists the errors")]
 
+#[cfg(feature = "std")]
+#[macro_use]
+mod explain;
 #[macro_use]
 mod forward;
 
+#[cfg(feature = "std")]
+mod client;
 mod commit_schedule;
 mod config_strings;
 #[cfg(feature = "tokio")]
 mod connect_error;
 mod consumer;
+#[cfg(feature = "tokio")]
+mod delivery_error;
+#[cfg(feature = "std")]
+mod error;
 mod group;
 mod leave_on_drop;
-#[cfg(feature = "tokio")]
+#[cfg(any(feature = "tokio", all(feature = "file", unix)))]
 mod non_waiting;
+#[cfg(all(feature = "file", unix))]
+mod outbox;
 #[cfg(feature = "tokio")]
 mod outcome_table;
 mod pipeline;
 mod producer;
+#[cfg(feature = "std")]
+mod ready;
+#[cfg(any(feature = "tokio", all(feature = "file", unix)))]
+mod ready_calls;
+#[cfg(any(feature = "tokio", all(feature = "file", unix)))]
+mod reply;
+#[cfg(feature = "std")]
+mod runtime;
+#[cfg(feature = "std")]
+mod settings;
 mod share;
 #[cfg(feature = "tokio")]
 mod shared;
@@ -44,15 +94,27 @@ mod shared_task;
 #[cfg(feature = "tokio")]
 mod wait_queue;
 
+#[cfg(feature = "std")]
+pub use client::Client;
 pub use commit_schedule::PipelineError;
 #[cfg(feature = "tokio")]
 pub use connect_error::ConnectError;
 pub use consumer::Consumer;
-pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
-pub use outcome_table::{DeliveryError, Queued, Stored};
+pub use delivery_error::DeliveryError;
+#[cfg(feature = "std")]
+pub use error::{ClientError, ErrorKind};
+pub use group::GroupConsumer;
+#[cfg(all(feature = "file", unix))]
+pub use outbox::Outbox;
+#[cfg(feature = "tokio")]
+pub use outcome_table::{Queued, Stored};
 pub use pipeline::{Output, Pipeline};
 pub use producer::Producer;
+#[cfg(feature = "std")]
+pub use runtime::Std;
+#[cfg(feature = "tokio")]
+pub use runtime::Tokio;
 pub use share::ShareConsumer;
 #[cfg(feature = "tokio")]
 pub use shared::SharedProducer;

@@ -1,6 +1,8 @@
 //! The async partition consumer. Each call drives the sans-IO consumer until a condition holds.
 
-use super::consumer_wait::{RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout};
+use super::consumer_wait::{
+    READY_TIMEOUT_FACTOR, RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout,
+};
 use super::network::Network;
 use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::Error;
@@ -12,7 +14,7 @@ use kafka_view::compression::Decompressor;
 #[derive(Debug)]
 pub struct Consumer<'m, N> {
     pub(crate) machine: consumer::Consumer<'m>,
-    network: N,
+    pub(crate) network: N,
 }
 
 impl<'m, N: Network> Consumer<'m, N> {
@@ -29,6 +31,22 @@ impl<'m, N: Network> Consumer<'m, N> {
         memory.offer_sockets(N::SOCKETS)?;
         let machine = consumer::Consumer::new(config, memory, network.entropy())?;
         Ok(Consumer { machine, network })
+    }
+
+    /// Waits until a broker has answered. A failed or canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The login fails, or there is no answer within [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn ready(&mut self) -> Result<(), Error> {
+        self.machine.request_metadata_refresh();
+        drive_until_result(&mut self.network, &mut self.machine, READY_TIMEOUT_FACTOR, |machine| {
+            match machine.context().take_error() {
+                Some(error) => Some(Err(error)),
+                None => machine.has_metadata().then_some(Ok(())),
+            }
+        })
+        .await
     }
 
     /// Waits for the next record, through any outage. A canceled call consumes no record.

@@ -8,8 +8,8 @@ use crate::machine::Machine;
 use crate::{consumer, group};
 use kafka_view::ApiKey;
 
-/// The timeout for joining a group, as a multiple of `request_timeout_ms`.
-pub(super) const JOIN_TIMEOUT_FACTOR: u64 = 1;
+/// The timeout of `ready`, as a multiple of `request_timeout_ms`.
+pub(super) const READY_TIMEOUT_FACTOR: u64 = 1;
 /// The timeout for committing, looking up offsets and closing, as a multiple of `request_timeout_ms`. It leaves time to retry one
 /// lost request.
 pub(super) const RETRY_TIMEOUT_FACTOR: u64 = 2;

@@ -1,7 +1,7 @@
 //! The async group consumer. Each call drives the sans-IO consumer until a condition holds.
 
 use super::consumer_wait::{
-    JOIN_TIMEOUT_FACTOR, RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout,
+    READY_TIMEOUT_FACTOR, RETRY_TIMEOUT_FACTOR, drive_until_committed, drive_until_result, drive_with_timeout,
 };
 use super::network::Network;
 use crate::error::Error;
@@ -67,7 +67,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The login fails, the broker lacks KIP-848 or refuses the member, or it takes longer than
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        drive_until_result(&mut self.network, &mut self.machine, JOIN_TIMEOUT_FACTOR, |machine| {
+        drive_until_result(&mut self.network, &mut self.machine, READY_TIMEOUT_FACTOR, |machine| {
             match machine.member_epoch() {
                 0 => machine.context().take_error().map(Err),
                 _ => Some(Ok(())),

@@ -9,6 +9,7 @@ use core::fmt;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::string::String;
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use std::vec::Vec;
 
@@ -24,6 +25,8 @@ pub(super) const SOCKETS: usize = u16::MAX as usize;
 
 const MAX_SUSPECT_ADDRESSES: usize = 64;
 
+const MAX_PEER_ERRORS: usize = 16;
+
 /// The parts of a host's network that do not depend on its kind of socket.
 pub(super) struct HostNetworkCore {
     pub clock: HostClock,
@@ -31,6 +34,8 @@ pub(super) struct HostNetworkCore {
     pub tls: Option<super::tls::Tls>,
     entropy: [u8; 32],
     pub last_error: Option<io::Error>,
+    /// The latest error of each address that has failed recently. The oldest is first.
+    peer_errors: Vec<PeerError>,
     pub suspects: SuspectAddresses,
     /// The text and uptime of each recent warning.
     #[cfg(feature = "log")]
@@ -142,6 +147,7 @@ impl HostNetworkCore {
             tls: None,
             entropy,
             last_error: None,
+            peer_errors: Vec::new(),
             suspects: SuspectAddresses::default(),
             #[cfg(feature = "log")]
             recent_warnings: Vec::new(),
@@ -185,7 +191,7 @@ impl HostNetworkCore {
     /// details of errors that the `NetworkError` does not explain.
     pub fn record_error(&mut self, peer: &str, error: io::Error) -> NetworkError {
         let kind = error.kind();
-        let error = PeerError { peer: peer.into(), source: error };
+        let error = PeerError { peer: peer.into(), source: error.into() };
         // The client's own warning names only the `NetworkError`, which says little for these three variants.
         #[cfg(feature = "log")]
         if matches!(classify_io_error(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
@@ -193,8 +199,21 @@ impl HostNetworkCore {
             let level = if self.admit_warning(&text) { log::Level::Warn } else { log::Level::Debug };
             log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
         }
+        self.peer_errors.retain(|earlier| earlier.peer != peer);
+        if self.peer_errors.len() == MAX_PEER_ERRORS {
+            self.peer_errors.remove(0);
+        }
+        self.peer_errors.push(error.clone());
         self.last_error = Some(io::Error::new(kind, error));
         classify_io_error(kind)
+    }
+
+    pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+        #[cfg(feature = "rustls")]
+        let has_tls = self.tls.is_some();
+        #[cfg(not(feature = "rustls"))]
+        let has_tls = false;
+        NetworkDiagnostics { has_tls, peer_errors: &self.peer_errors }
     }
 
     /// Returns whether to log this text as a warning, which is allowed once per `WARNING_INTERVAL_MS` for each text.
@@ -207,6 +226,29 @@ impl HostNetworkCore {
             self.recent_warnings.push((text.into(), now));
         }
         is_new
+    }
+}
+
+/// What a host's network can add to the explanation of an error.
+pub(crate) struct NetworkDiagnostics<'a> {
+    pub has_tls: bool,
+    peer_errors: &'a [PeerError],
+}
+
+impl NetworkDiagnostics<'_> {
+    /// The latest error of a socket to `peer`, which is a host and a port, if that error was reported as `reported`.
+    pub fn socket_error(&self, peer: &str, reported: NetworkError) -> Option<Arc<io::Error>> {
+        let error = self.peer_errors.iter().find(|error| error.peer == peer)?;
+        (classify_io_error(error.source.kind()) == reported).then(|| Arc::clone(&error.source))
+    }
+
+    /// Whether a socket's error is a failure of TLS, whose message already has the cause and the remedy.
+    pub fn is_tls_failure(error: &io::Error) -> bool {
+        #[cfg(feature = "rustls")]
+        if super::tls::is_handshake_error(error) {
+            return true;
+        }
+        classify_io_error(error.kind()) == NetworkError::Tls
     }
 }
 
@@ -225,10 +267,10 @@ fn classify_io_error(kind: ErrorKind) -> NetworkError {
 }
 
 /// The error of a socket, with the address that it was for.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct PeerError {
     peer: String,
-    source: io::Error,
+    source: Arc<io::Error>,
 }
 
 impl fmt::Display for PeerError {
@@ -239,7 +281,7 @@ impl fmt::Display for PeerError {
 
 impl core::error::Error for PeerError {
     fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
-        Some(&self.source)
+        Some(&*self.source)
     }
 }
 

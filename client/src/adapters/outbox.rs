@@ -18,7 +18,7 @@ use core::time::Duration;
 /// reports the records that were not confirmed.
 pub struct Outbox<'m, S: Storage, N, H = ()> {
     machine: outbox::Outbox<'m, S, H>,
-    network: N,
+    pub(crate) network: N,
 }
 
 /// What a call waits for.
@@ -245,6 +245,11 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         &self.network
     }
 
+    #[cfg(all(feature = "file", unix))]
+    pub(crate) fn machine_and_network(&mut self) -> (&mut outbox::Outbox<'m, S, H>, &N) {
+        (&mut self.machine, &self.network)
+    }
+
     /// Forwards records until the condition holds, or until the deadline.
     ///
     /// `held_since` is the uptime at which the application's call first saw an obstacle that needs an operator, or `NEVER`. The
@@ -309,7 +314,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 /// over.
 ///
 /// Otherwise returns the uptime at which the grace period ends, or `NEVER` if there is no such obstacle.
-fn fail_if_held_too_long<S: Storage>(
+pub(crate) fn fail_if_held_too_long<S: Storage>(
     outbox: &outbox::Outbox<'_, S, impl Handler>,
     held_since: &mut u64,
     now: Time,
@@ -343,7 +348,7 @@ fn operator_obstacle(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) ->
         // The application cannot resume the outbox during its own call.
         Obstacle::Paused => 0,
         // A missing topic may be about to be created.
-        Obstacle::Fault(error) if error.is_retriable() => config.request_timeout_ms,
+        Obstacle::Fault(error) if error.is_retriable() => outbox.new_topic_timeout_ms(),
         // The cause may have been repaired since the last attempt, so leave time for a retry.
         _ => config.max_backoff_ms.saturating_mul(2),
     };

@@ -21,8 +21,8 @@ pub(crate) const SEND_RETRY_MS: u64 = 1000;
 /// Records that are not stored make a later call fail with [`ProduceError::Undelivered`]. To see each outcome, add a
 /// handler `H` with [`on_delivery`](Self::on_delivery).
 pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)> {
-    machine: producer::Producer<'m>,
-    network: N,
+    pub(crate) machine: producer::Producer<'m>,
+    pub(crate) network: N,
     reporter: DeliveryReporter<H>,
 }
 
@@ -31,6 +31,9 @@ struct DeliveryReporter<H> {
     handler: Option<H>,
     /// The failures that no call has returned yet.
     undelivered: Option<ProduceError>,
+    /// The topic and the partition of the first record in the latest `undelivered`.
+    #[cfg(feature = "std")]
+    first_undelivered: (heapless::String<{ crate::cluster::MAX_TOPIC_NAME_LEN }>, Option<i32>),
 }
 
 /// What a call waits for.
@@ -59,7 +62,7 @@ impl<'m, N: Network> Producer<'m, N> {
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
         let machine = producer::Producer::new(config, memory, network.entropy())?;
-        Ok(Producer { machine, network, reporter: DeliveryReporter { handler: None, undelivered: None } })
+        Ok(Producer { machine, network, reporter: DeliveryReporter::new(None, None) })
     }
 
     /// Creates a producer, and waits until a broker has answered it.
@@ -79,7 +82,7 @@ impl<'m, N: Network> Producer<'m, N> {
 
     /// Passes every outcome to `handler`. After that, only [`flush`](Self::flush) reports undelivered records.
     pub fn on_delivery<H: FnMut(&mut Delivery<'_, '_>)>(self, handler: H) -> Producer<'m, N, H> {
-        let reporter = DeliveryReporter { handler: Some(handler), undelivered: self.reporter.undelivered };
+        let reporter = DeliveryReporter::new(Some(handler), self.reporter.undelivered);
         Producer { machine: self.machine, network: self.network, reporter }
     }
 }
@@ -229,6 +232,13 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
+    /// The topic and the partition of the first record in the latest [`ProduceError::Undelivered`].
+    #[cfg(feature = "std")]
+    pub(crate) fn first_undelivered(&self) -> (&str, Option<i32>) {
+        let (topic, partition) = &self.reporter.first_undelivered;
+        (topic, *partition)
+    }
+
     /// Does the I/O that is due, and calls `send`. While `send` fails with `Error::Full`, this waits for memory and calls it
     /// again.
     ///
@@ -291,6 +301,15 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
 }
 
 impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
+    fn new(handler: Option<H>, undelivered: Option<ProduceError>) -> Self {
+        DeliveryReporter {
+            handler,
+            undelivered,
+            #[cfg(feature = "std")]
+            first_undelivered: Default::default(),
+        }
+    }
+
     /// Passes each finished batch to the handler. Adds its records to `undelivered` if they were not stored and will not be sent
     /// again.
     fn drain_deliveries(&mut self, machine: &mut producer::Producer<'_>) {
@@ -302,6 +321,10 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
             let (Outcome::Refused(cause) | Outcome::Unknown(cause)) = outcome else { continue };
             if delivery.is_sent_again() {
                 continue;
+            }
+            #[cfg(feature = "std")]
+            if self.undelivered.is_none() {
+                self.first_undelivered = (delivery.topic().try_into().unwrap_or_default(), delivery.partition());
             }
             let totals = self.undelivered.get_or_insert(ProduceError::Undelivered { refused: 0, unknown: 0, cause });
             if let ProduceError::Undelivered { refused, unknown, .. } = totals {

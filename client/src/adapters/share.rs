@@ -65,6 +65,24 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
 }
 
 impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
+    /// Waits until the member has joined its group. Its partitions may follow later. A failed or canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The login fails, the broker lacks share groups or refuses the member, or it takes longer than
+    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn ready(&mut self) -> Result<(), Error> {
+        let timeout_ms = self.machine.context().config().request_timeout_ms.into();
+        let has_ended: ShareWaitCondition<'m> =
+            |machine| machine.member_epoch() > 0 || machine.context().has_unreported_error();
+        self.drive_with_timeout(timeout_ms, has_ended).await;
+        if self.machine.member_epoch() > 0 {
+            return Ok(());
+        }
+        let context = self.machine.context();
+        Err(context.take_error().unwrap_or(context.last_error_or_timeout()))
+    }
+
     /// Waits for the next record, through any outage. A canceled call consumes no record.
     ///
     /// # Errors
@@ -232,7 +250,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Drives the consumer until a record or an error is ready. Returns `false` after the timeout, or at once if the consumer is
     /// closing.
-    async fn wait_for_record(&mut self, timeout_ms: u64) -> bool {
+    pub(crate) async fn wait_for_record(&mut self, timeout_ms: u64) -> bool {
         if self.machine.is_closing() {
             return false;
         }

@@ -4,7 +4,8 @@
 //! `wait` and DNS lookups block.
 
 use super::host::{
-    ConnectionHealth, HostNetworkCore, TlsSession, insert_socket, io_slices, tag_as_resolve_error, zero_len_as_eof,
+    ConnectionHealth, HostNetworkCore, NetworkDiagnostics, TlsSession, insert_socket, io_slices, tag_as_resolve_error,
+    zero_len_as_eof,
 };
 use super::keepalive;
 use super::network::{Blocking, Network};
@@ -119,10 +120,35 @@ impl<S: Read + Write> StdNetwork<S> {
         self.host.last_error.as_ref()
     }
 
+    pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+        self.host.diagnostics()
+    }
+
     /// Removes a connected socket from the network, and returns its stream, which is non-blocking. Returns `None` if
     /// `with_tls` encrypts the socket.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
         self.sockets.get_mut(socket)?.take_if(|entry| entry.tls_session.is_none())?.stream
+    }
+
+    /// Creates the waker with which another thread ends `wait`. A network can have only one.
+    #[cfg(all(feature = "file", unix))]
+    pub(super) fn new_waker(&self) -> io::Result<mio::Waker> {
+        mio::Waker::new(self.poll.registry(), Token(usize::MAX))
+    }
+
+    /// Connects a socket, given the result of the DNS lookup.
+    pub(super) fn connect_resolved(
+        &mut self,
+        socket: usize,
+        address: Address<'_>,
+        resolved: io::Result<IntoIter<SocketAddr>>,
+        deadline_ms: u64,
+    ) -> Result<(), NetworkError> {
+        let resolved = resolved.map_err(tag_as_resolve_error);
+        let entry = resolved.and_then(|resolved| self.start_connect(socket, address, resolved, deadline_ms));
+        let entry = entry.map_err(|error| self.host.record_error(&address.to_string(), error))?;
+        insert_socket(&mut self.sockets, socket, entry);
+        Ok(())
     }
 
     /// Starts to connect to one of the broker's IP addresses, which are in `resolved`. Each of them gets an equal share of the
@@ -264,11 +290,7 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let resolved = (address.host, address.port).to_socket_addrs().map_err(tag_as_resolve_error);
-        let entry = resolved.and_then(|resolved| self.start_connect(socket, address, resolved, deadline_ms));
-        let entry = entry.map_err(|error| self.host.record_error(&address.to_string(), error))?;
-        insert_socket(&mut self.sockets, socket, entry);
-        Ok(())
+        self.connect_resolved(socket, address, (address.host, address.port).to_socket_addrs(), deadline_ms)
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {

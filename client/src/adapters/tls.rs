@@ -6,7 +6,7 @@ mod pem;
 mod settings;
 mod verifier;
 
-pub(super) use error::{explain_handshake_error, tls_error};
+pub(super) use error::{explain_handshake_error, is_handshake_error, tls_error};
 #[cfg(feature = "properties")]
 pub(crate) use pem::{Pem, read_file};
 pub use settings::Tls;

@@ -4,8 +4,8 @@
 //! ready, and any wake-up ends `wait`. `connect` only starts an attempt, which later reads and writes poll to completion.
 
 use super::host::{
-    ConnectionHealth, HostClock, HostNetworkCore, SuspectAddresses, TlsSession, insert_socket, io_slices,
-    tag_as_resolve_error, zero_len_as_eof,
+    ConnectionHealth, HostClock, HostNetworkCore, NetworkDiagnostics, SuspectAddresses, TlsSession, insert_socket,
+    io_slices, tag_as_resolve_error, zero_len_as_eof,
 };
 use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
@@ -139,6 +139,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
+    }
+
+    pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+        self.host.diagnostics()
     }
 
     /// Removes a connected socket from the network, and returns its stream. Returns `None` if `with_tls` encrypts the socket.

@@ -21,6 +21,11 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
         adapters::Consumer::new(network, config, memory).map(Self)
     }
 
+    /// Waits until a broker has answered. See [`adapters::Consumer::ready`].
+    pub fn ready(&mut self) -> Result<(), Error> {
+        block_on(self.0.ready())
+    }
+
     /// Waits for the next record. See [`adapters::Consumer::recv`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {

@@ -30,6 +30,11 @@ impl<'m, N: Network + Blocking> ShareConsumer<'m, N> {
 }
 
 impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
+    /// Waits until the member has joined its group. See [`adapters::ShareConsumer::ready`].
+    pub fn ready(&mut self) -> Result<(), Error> {
+        block_on(self.0.ready())
+    }
+
     /// Waits for the next record. See [`adapters::ShareConsumer::recv`].
     pub fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         // A buffered record is returned without creating a future, which would cost about as much as decoding the record.

@@ -4,7 +4,12 @@
 //! step connects the free sockets. `recovery` breaks out of retry loops that are stuck, and `diagnostics` explains failures.
 
 mod diagnostics;
+#[cfg(feature = "std")]
+mod failures;
 mod recovery;
+
+#[cfg(feature = "std")]
+pub(crate) use failures::BlamedPeer;
 
 use super::any_broker::AnyBrokerSelector;
 use super::connect_queue::{ConnectQueue, ConnectionKind};
@@ -16,7 +21,7 @@ use super::topics::TopicCache;
 use super::warnings::WarningLimiter;
 use crate::error::Error;
 use crate::machine::Socket;
-use crate::slot::SocketSlot;
+use crate::slot::{SocketSlot, TopicSlot};
 use crate::trace::IS_LOGGING_ENABLED;
 
 /// Everything that the parts of a client share for talking to the cluster. It corresponds to Java's `NetworkClient` and
@@ -45,6 +50,8 @@ pub(crate) struct Brokers<'m> {
     connect_queue: ConnectQueue,
     any_broker: AnyBrokerSelector,
     warnings: WarningLimiter,
+    #[cfg(feature = "std")]
+    failed_peers: failures::FailedPeers,
 }
 
 /// Which cluster the known brokers belong to. The numbers are hashes of a cluster ID.
@@ -82,6 +89,8 @@ impl<'m> Brokers<'m> {
             connect_queue: ConnectQueue::NEW,
             any_broker,
             warnings: WarningLimiter::NEW,
+            #[cfg(feature = "std")]
+            failed_peers: failures::FailedPeers::default(),
         }
     }
 
@@ -227,6 +236,17 @@ impl<'m> Brokers<'m> {
 
     pub fn is_refreshing_metadata(&self) -> bool {
         self.refresh_schedule.is_running(self.topics.topic_slot_count())
+    }
+
+    /// How long a topic or one of its partitions may be missing before that is an error.
+    #[cfg_attr(not(feature = "std"), expect(unused_variables))]
+    pub fn missing_topic_timeout_ms(&self, topic: TopicSlot) -> u32 {
+        // A topic that has existed is only missing from a lagging broker's metadata, or is being created anew.
+        #[cfg(feature = "std")]
+        if self.topics.is_missing(topic) && !self.topics.has_existed(topic) {
+            return self.context.new_topic_timeout_ms();
+        }
+        self.context.config().request_timeout_ms
     }
 
     /// Clears the partition counts once they are past their maximum age, so that records wait for new counts.
@@ -375,6 +395,8 @@ impl<'m> Brokers<'m> {
                 state.on_connection_outcome(&outcome, &mut self.context);
             }
         }
+        #[cfg(feature = "std")]
+        self.remember_connection_outcome(socket, outcome);
         if IS_LOGGING_ENABLED {
             self.log_connection_outcome(socket, outcome);
         }

@@ -23,6 +23,9 @@ pub(crate) struct Context<'m> {
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot_flag: &'m InvalidSlotFlag,
+    /// See [`Client::grace_period`](crate::Client::grace_period).
+    #[cfg(feature = "std")]
+    grace_period_ms: u32,
 }
 
 impl<'m> Context<'m> {
@@ -35,6 +38,8 @@ impl<'m> Context<'m> {
             last_error: None,
             unreported_error: None,
             invalid_slot_flag: invalid_slot,
+            #[cfg(feature = "std")]
+            grace_period_ms: config.request_timeout_ms,
         }
     }
 
@@ -55,6 +60,25 @@ impl<'m> Context<'m> {
 
     pub fn config(&self) -> &'m Config<'m> {
         self.config
+    }
+
+    #[cfg(feature = "std")]
+    pub fn grace_period_ms(&self) -> u32 {
+        self.grace_period_ms
+    }
+
+    #[cfg(feature = "std")]
+    pub fn set_grace_period_ms(&mut self, ms: u32) {
+        self.grace_period_ms = ms;
+    }
+
+    /// How long to wait for a topic that has never existed.
+    pub fn new_topic_timeout_ms(&self) -> u32 {
+        #[cfg(feature = "std")]
+        if !self.config.create_topics {
+            return self.grace_period_ms;
+        }
+        self.config.request_timeout_ms
     }
 
     pub fn now(&self) -> u64 {

@@ -235,6 +235,12 @@ impl TopicCache<'_> {
         self.topic(slot).is_some_and(|topic| !topic.is_retired && matches!(topic.error, Some(MISSING)))
     }
 
+    /// Whether the client has seen metadata in which the topic exists.
+    #[cfg(feature = "std")]
+    pub fn has_existed(&self, slot: TopicSlot) -> bool {
+        self.partition_count(slot) > 0 || self.id(slot) != Uuid::ZERO
+    }
+
     /// Whether the client has stopped using the topic.
     pub fn is_retired(&self, slot: TopicSlot) -> bool {
         self.topic(slot).is_none_or(|topic| topic.is_retired)

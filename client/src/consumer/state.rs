@@ -75,8 +75,24 @@ impl<'m> Consumer<'m> {
         name.full_name(self.topics())
     }
 
+    /// The error that the next poll returns, if one is waiting.
+    #[cfg(feature = "std")]
+    pub(crate) fn next_error(&self) -> Option<&ConsumeError> {
+        self.positions.fetcher.next_error.peek()
+    }
+
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         &mut self.cluster.brokers.context
+    }
+
+    pub(crate) fn request_metadata_refresh(&mut self) {
+        self.cluster.refresh();
+    }
+
+    /// Whether the refresh has been answered. While a topic is missing, the next refresh follows at once.
+    pub(crate) fn has_metadata(&self) -> bool {
+        let brokers = &self.cluster.brokers;
+        !brokers.is_refreshing_metadata() || brokers.topics.slots().any(|topic| brokers.topics.is_missing(topic))
     }
 
     pub(crate) fn topics(&self) -> &TopicCache<'m> {
@@ -362,6 +378,21 @@ impl Consumer<'_> {
             self.positions.fail_offsets_query(error);
         }
         self.positions.take_query_result(self.assignment.is_awaiting_first_partitions())
+    }
+}
+
+#[cfg(feature = "std")]
+impl<'m> crate::cluster::ClusterClient<'m> for Consumer<'m> {
+    fn as_brokers(&self) -> &crate::cluster::Brokers<'m> {
+        &self.cluster.brokers
+    }
+
+    fn as_brokers_mut(&mut self) -> &mut crate::cluster::Brokers<'m> {
+        &mut self.cluster.brokers
+    }
+
+    fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
+        None
     }
 }
 

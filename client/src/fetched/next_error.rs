@@ -48,6 +48,11 @@ impl NextConsumeError {
         self.error.is_none()
     }
 
+    #[cfg(feature = "std")]
+    pub fn peek(&self) -> Option<&ConsumeError> {
+        self.error.as_ref()
+    }
+
     pub fn set(&mut self, error: ConsumeError) {
         debug_assert!(self.is_empty(), "{error} would replace another error");
         self.error = Some(error);
@@ -115,8 +120,9 @@ impl NextConsumeError {
             self.report_missing_at = NEVER;
             return;
         };
+        let timeout_ms = brokers.missing_topic_timeout_ms(missing.topic);
         let context = &mut brokers.context;
-        self.report_missing_at = self.report_missing_at.min(context.time_after_ms(context.config().request_timeout_ms));
+        self.report_missing_at = self.report_missing_at.min(context.time_after_ms(timeout_ms));
         if context.poll_timer(self.report_missing_at).is_ready() && self.is_empty() {
             let error = PartitionError::Broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             self.set(error.as_consume_error_by_index(&brokers.topics, missing.topic, missing.index, -1));

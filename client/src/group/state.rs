@@ -117,6 +117,12 @@ impl<'m> GroupConsumer<'m> {
         self.consumer.topic(name)
     }
 
+    /// The error that the next poll returns, if one is waiting.
+    #[cfg(feature = "std")]
+    pub(crate) fn next_error(&self) -> Option<&ConsumeError> {
+        self.consumer.next_error()
+    }
+
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         self.consumer.context()
     }
@@ -405,6 +411,21 @@ impl<'m> GroupConsumer<'m> {
     ) -> Result<PartitionSlot, Error> {
         let slot = self.consumer.find_partition(topic, partition)?;
         if is_allowed(&self.ownership, slot) { Ok(slot) } else { Err(Invalid::Unassigned.into()) }
+    }
+}
+
+#[cfg(feature = "std")]
+impl<'m> crate::cluster::ClusterClient<'m> for GroupConsumer<'m> {
+    fn as_brokers(&self) -> &crate::cluster::Brokers<'m> {
+        self.consumer.as_brokers()
+    }
+
+    fn as_brokers_mut(&mut self) -> &mut crate::cluster::Brokers<'m> {
+        self.consumer.as_brokers_mut()
+    }
+
+    fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
+        self.error_message()
     }
 }
 

@@ -348,6 +348,11 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         &self.forwarder.producer.config().client
     }
 
+    /// How long a call waits for a missing topic.
+    pub(crate) fn new_topic_timeout_ms(&self) -> u32 {
+        self.forwarder.producer.cluster.brokers.context.new_topic_timeout_ms()
+    }
+
     pub(crate) fn obstacle(&self) -> Option<Obstacle> {
         self.forwarder.obstacle()
     }
@@ -362,6 +367,21 @@ impl<S: Storage, H> Outbox<'_, S, H> {
     /// Whether an entry of `len` bytes can be appended without running a storage task.
     fn can_append_without_io(&self, len: u32) -> bool {
         self.is_usable() && self.writer.can_append_without_io(len)
+    }
+}
+
+#[cfg(feature = "std")]
+impl<'m, S: Storage, H> crate::cluster::ClusterClient<'m> for Outbox<'m, S, H> {
+    fn as_brokers(&self) -> &crate::cluster::Brokers<'m> {
+        &self.forwarder.producer.cluster.brokers
+    }
+
+    fn as_brokers_mut(&mut self) -> &mut crate::cluster::Brokers<'m> {
+        &mut self.forwarder.producer.cluster.brokers
+    }
+
+    fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
+        self.forwarder.producer.error_message()
     }
 }
 

@@ -24,11 +24,12 @@ pub(super) fn box_future<'a, T>(
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {
-            $(fn $name:ident($($argument:ident: $type:ty),*) $(-> $output:ty)?;)*
+            $($(#[$doc:meta])* fn $name:ident($($argument:ident: $type:ty),*) $(-> $output:ty)?;)*
         } waiting {
             $(async fn $call:ident $(<$life:lifetime>)? ($($given:ident: $given_type:ty),*) -> $result:ty $(=> $map:path)?;)*
         }
     ) => {
+        /// The methods that never wait, on any network.
         impl<N: Network $(, $H: $handler)?> $client<N $(, $H)?> {
             /// Runs `call` with mutable access to the wrapped client.
             pub fn with<'a, T>(
@@ -44,7 +45,9 @@ macro_rules! forward {
             }
 
             $(
-                #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($name), "`].")]
+                $(#[$doc])*
+                #[doc = ""]
+                #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($name), "`] for details and errors.")]
                 pub fn $name(&mut self $(, $argument: $type)*) $(-> $output)? {
                     self.with(|client| client.$name($($argument),*))
                 }
@@ -62,6 +65,11 @@ macro_rules! forward {
                 self.cell.with_client(|client| client.machine().login_failure())
             }
 
+            /// Notes that the application uses blocking calls, so that dropping a group member may block too.
+            pub(super) fn allow_blocking(&mut self) {
+                $(self.$departure.allow_blocking();)?
+            }
+
             /// The network.
             #[must_use]
             pub fn network(&self) -> &N {
@@ -69,12 +77,8 @@ macro_rules! forward {
             }
         }
 
+        /// The blocking methods, for a client that `new` has created on a network of your own. Their errors are `Copy`.
         impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
-            /// Notes that the application uses blocking calls, so that dropping a group member may block too.
-            pub(super) fn allow_blocking(&mut self) {
-                $(self.$departure.allow_blocking();)?
-            }
-
             $(
                 #[doc = concat!("Blocks for [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
                 pub fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
@@ -84,6 +88,7 @@ macro_rules! forward {
             )*
         }
 
+        /// The async methods, for a client that `new` has created on a `TokioNetwork` of your own. Their errors are `Copy`.
         #[cfg(feature = "tokio")]
         impl<S $(, $H: $handler + Send)?> $client<adapters::TokioNetwork<S> $(, $H)?>
         where

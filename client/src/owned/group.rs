@@ -2,20 +2,52 @@
 
 use super::config_strings::OwnedConfigStrings;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
+#[cfg(feature = "tokio")]
+use super::{error::ErrorFacts, forward::box_future, runtime::Tokio};
+#[cfg(feature = "std")]
+use super::{
+    error::{ClientError, ErrorKind},
+    explain::{Explain, NextErrorExplanation, explain},
+    ready::check_cluster,
+    runtime::{HostNetwork, Std},
+    settings::{ApplySettings, ClientSettings},
+};
 use crate::adapters::{self, Network};
 use crate::error::Error;
+#[cfg(feature = "tokio")]
+use crate::group::ServeError;
 use crate::group::{ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
+#[cfg(feature = "std")]
+use crate::time::{NEVER, millis};
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 use kafka_view::Str;
 
-/// A member of a consumer group that owns its memory and configuration.
+/// A member of a consumer group, which divides the partitions of its topics among its members.
+/// [`Client::group_consumer`](crate::Client::group_consumer) creates it.
 ///
-/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
-/// `close` it before you drop it.
+/// ```no_run
+/// use kafka_view_client::Client;
 ///
-/// Dropping it commits nothing, but asks to leave the group. If you have used its blocking methods, the drop blocks for up to a
-/// second. Otherwise it only writes the request to the open connection, without waiting.
+/// let mut orders = Client::new("localhost:9092").group_consumer("billing", &["orders"])?;
+/// loop {
+///     let order = orders.recv()?;
+///     println!("{} {} {:?}", order.partition, order.offset, order.value);
+/// }
+/// # Ok::<(), kafka_view_client::ClientError>(())
+/// ```
+///
+/// A record counts as finished when you ask for the next one. Finished records are committed every five seconds, so this loop
+/// processes each record at least once. A new group starts at the earliest offsets.
+///
+/// The member has no background task, and sends heartbeats only during calls of its methods. If a record can take longer than
+/// 30 seconds, use [`serve`](GroupConsumer#method.serve) on tokio, which also runs jobs concurrently, or call `run_for`
+/// during the work.
+///
+/// Call `close` at the end. Dropping the member commits nothing, but still asks to leave the group. A blocking member waits for
+/// up to a second for that. An async member only writes the request to the open connection.
+///
+/// `N` is [`Std`](super::Std), [`Tokio`](super::Tokio) or [a network of your own](super#a-network-of-your-own).
 pub struct GroupConsumer<N: 'static> {
     cell: GroupConsumerCell<N>,
     leave_on_drop: LeaveGroupOnDrop<GroupConsumerCell<N>>,
@@ -39,6 +71,106 @@ struct GroupConsumerCell<N: 'static> {
     client: adapters::GroupConsumer<'this, N>,
 }
 
+/// Concurrent jobs, for a client from [`Client::tokio`](crate::Client::tokio).
+#[cfg(feature = "tokio")]
+impl GroupConsumer<Tokio> {
+    /// Runs up to `limit` jobs at a time, each in a tokio task, and sends heartbeats for as long as they take.
+    ///
+    /// ```no_run
+    /// use kafka_view_client::{Client, ClientError};
+    ///
+    /// #[tokio::main]
+    /// async fn main() -> Result<(), ClientError> {
+    ///     let mut orders = Client::new("localhost:9092").tokio().group_consumer("billing", &["orders"]).await?;
+    ///     orders.serve(8, tokio::signal::ctrl_c(), |order| charge(order.value.unwrap_or_default().to_vec())).await?;
+    ///     orders.close().await
+    /// }
+    ///
+    /// async fn charge(order: Vec<u8>) -> std::io::Result<()> {
+    ///     println!("charging {} bytes", order.len());
+    ///     Ok(())
+    /// }
+    /// ```
+    ///
+    /// `start` copies what it needs from a record, and returns the job. Each partition runs one job at a time, in the order of its
+    /// records. Once `stop` is ready, this method waits for the running jobs, commits, and returns. Canceling it aborts the jobs.
+    ///
+    /// A record is committed only after its job has returned `Ok`. A revoked partition is given up once its running job has
+    /// finished. A job must not block its thread, so move blocking work to `tokio::task::spawn_blocking`.
+    /// [`adapters::GroupConsumer::serve`] has the details of commits, rebalances and memory.
+    ///
+    /// # Errors
+    ///
+    /// `limit` is 0, `recv` or `commit` would fail, or a job fails or panics, which is an [`ErrorKind::Job`]. The other running
+    /// jobs finish and are committed first. You can then call this method again, which retries a failed job. To drop that job's
+    /// record instead, [`seek`](Self::seek) past it first.
+    pub async fn serve<F, E>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Fetched<'_>) -> F + Send,
+    ) -> Result<(), ClientError>
+    where
+        F: Future<Output = Result<(), E>> + Send + 'static,
+        E: Into<Box<dyn core::error::Error + Send + Sync>>,
+    {
+        let result = self.with(|client| box_future(client.serve(limit, stop, start))).await;
+        result.map_err(|error| match error {
+            ServeError::Consume(error) => self.with_ref(|client| client.explain(error)),
+            ServeError::Job { topic, partition, offset, error } => {
+                let facts = ErrorFacts { topic: Some(topic), source: Some(error.into()), ..ErrorFacts::default() };
+                ClientError::new(ErrorKind::Job { partition, offset }, facts)
+            }
+        })
+    }
+}
+
+#[cfg(feature = "std")]
+explained_methods! {
+    impl GroupConsumer {
+        /// Finishes the previous record, and waits for the next, through any outage or rebalance. A canceled call consumes no
+        /// record.
+        ///
+        /// # Errors
+        ///
+        /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
+        async fn recv() -> Result<Fetched<'_>, ClientError> = recv;
+
+        /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ClientError> = recv_timeout;
+
+        /// Like `recv`, but also returns an event when a partition is assigned, revoked or lost.
+        async fn recv_event() -> Result<Event<'_>, ClientError> = recv_event;
+
+        /// Like `recv_event`, but returns `None` after the timeout.
+        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ClientError> = recv_event_timeout;
+
+        /// Commits all returned records, including the latest.
+        ///
+        /// # Errors
+        ///
+        /// The broker refuses, or it takes longer than twice the request timeout. If the [reason](ClientError::reason) is
+        /// [`Error::PartitionsLost`], carry on: the member joins again, and the records are delivered again.
+        async fn commit() -> Result<(), ClientError>;
+
+        /// Like `commit`, for one partition. `offset` is the next offset to process.
+        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), ClientError>;
+
+        /// Sends heartbeats and commits for a time, and asks for no records. Use it instead of sleeping. The latest record stays
+        /// unfinished.
+        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+
+        /// Commits the finished records, unless commits are manual, and leaves the group. The record of the latest `recv` is
+        /// not finished. If you have processed it, call `commit` first.
+        async fn close() -> Result<(), ClientError>;
+
+        /// Checks that the cluster answers, that the login works, and that the topics exist, and then joins the group. See
+        /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
+        async fn ready() -> Result<(), ClientError> = ready;
+    }
+}
+
+/// The constructor for a network of your own. Most programs use [`Client`](crate::Client) instead.
 impl<N: Network> GroupConsumer<N> {
     /// Creates a member with `memory_len` bytes of memory. The member joins its group during the first call. See
     /// [`adapters::GroupConsumer::new`].
@@ -79,11 +211,36 @@ fn leave_group<N: Network>(cell: &mut GroupConsumerCell<N>, mode: LeaveWaitMode)
     });
 }
 
+/// Concurrent jobs, for a client that `new` has created on a `TokioNetwork` of your own.
+#[cfg(feature = "tokio")]
+impl<S> GroupConsumer<adapters::TokioNetwork<S>>
+where
+    S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send,
+{
+    /// Runs up to `limit` jobs at a time, in order within each partition. See [`adapters::GroupConsumer::serve`].
+    pub async fn serve<F, E>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Fetched<'_>) -> F + Send,
+    ) -> Result<(), ServeError>
+    where
+        F: Future<Output = Result<(), E>> + Send + 'static,
+        E: Into<Box<dyn core::error::Error + Send + Sync>>,
+    {
+        self.with(|client| box_future(client.serve(limit, stop, start))).await
+    }
+}
+
 forward! {
     impl GroupConsumer, member.leave_on_drop {
+        /// Continues one of the member's partitions at another position.
         fn seek(topic: &str, partition: i32, start: Start) -> Result<(), Error>;
+        /// Stops reading a partition, and keeps its position.
         fn pause(topic: &str, partition: i32) -> Result<(), Error>;
+        /// Continues reading a paused partition.
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;
+        /// Skips the records of a [`ConsumeError::Unreadable`]. Other errors change nothing.
         fn skip(error: &ConsumeError);
     } waiting {
         async fn ready() -> Result<(), Error>;
@@ -96,4 +253,77 @@ forward! {
         async fn run_for(duration: Duration) -> Result<(), Error>;
         async fn close() -> Result<(), Error>;
     }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork> Explain for adapters::GroupConsumer<'_, N> {
+    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
+        explain(error.into(), &self.machine, &self.network.diagnostics())
+    }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork> ApplySettings for GroupConsumer<N> {
+    fn apply_settings(&mut self, settings: &ClientSettings) {
+        self.with(|client| settings.apply_to(&mut client.machine));
+        if N::IS_BLOCKING {
+            self.allow_blocking();
+        }
+    }
+}
+
+#[cfg(feature = "std")]
+async fn ready<N: HostNetwork>(client: &mut adapters::GroupConsumer<'_, N>) -> Result<(), ClientError> {
+    check_cluster(&mut client.network, &mut client.machine).await.map_err(|error| client.explain(error))?;
+    client.ready().await.map_err(|error| client.explain(error))
+}
+
+#[cfg(feature = "std")]
+async fn recv<'a, N: HostNetwork>(client: &'a mut adapters::GroupConsumer<'_, N>) -> Result<Fetched<'a>, ClientError> {
+    if !client.has_record_without_step() {
+        client.wait_for_record(NEVER).await;
+    }
+    take_record(client)
+}
+
+#[cfg(feature = "std")]
+async fn recv_timeout<'a, N: HostNetwork>(
+    client: &'a mut adapters::GroupConsumer<'_, N>,
+    timeout: Duration,
+) -> Result<Option<Fetched<'a>>, ClientError> {
+    let is_ready = client.has_record_without_step() || client.wait_for_record(millis(timeout)).await.is_some();
+    if is_ready { take_record(client).map(Some) } else { Ok(None) }
+}
+
+#[cfg(feature = "std")]
+async fn recv_event<'a, N: HostNetwork>(
+    client: &'a mut adapters::GroupConsumer<'_, N>,
+) -> Result<Event<'a>, ClientError> {
+    if !client.has_event_without_step() {
+        client.wait_for_event(NEVER).await;
+    }
+    take_event(client)
+}
+
+#[cfg(feature = "std")]
+async fn recv_event_timeout<'a, N: HostNetwork>(
+    client: &'a mut adapters::GroupConsumer<'_, N>,
+    timeout: Duration,
+) -> Result<Option<Event<'a>>, ClientError> {
+    let is_ready = client.has_event_without_step() || client.wait_for_event(millis(timeout)).await.is_some();
+    if is_ready { take_event(client).map(Some) } else { Ok(None) }
+}
+
+#[cfg(feature = "std")]
+pub(super) fn take_record<'a, N: HostNetwork>(
+    client: &'a mut adapters::GroupConsumer<'_, N>,
+) -> Result<Fetched<'a>, ClientError> {
+    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
+    client.machine.take_record().map_err(|error| explanation.apply(error))
+}
+
+#[cfg(feature = "std")]
+fn take_event<'a, N: HostNetwork>(client: &'a mut adapters::GroupConsumer<'_, N>) -> Result<Event<'a>, ClientError> {
+    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
+    client.machine.take_event().map_err(|error| explanation.apply(error))
 }

@@ -1,12 +1,13 @@
-//! A network wrapper that lets the task of a shared producer run the I/O loop under a lock, and wait after releasing the lock.
+//! A network wrapper that separates the I/O loop from its waiting. A shared producer's task releases its lock in between, and an
+//! outbox's thread answers calls.
 
 use crate::adapters::Network;
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
 
-/// A network whose `wait` only records its deadline, and never completes. The caller drops the pending future, releases its lock,
-/// and then waits on the inner network.
+/// A network whose `wait` only records its deadline, and never completes. The caller drops the pending future, and later
+/// waits on the inner network.
 pub(super) struct NonWaitingNetwork<'a, N> {
     pub inner: &'a mut N,
     /// The deadline of `wait`, or 0 if `wait` has not been called.
@@ -19,12 +20,15 @@ impl<'a, N> NonWaitingNetwork<'a, N> {
     }
 
     /// Whether the I/O loop has run out of work and called `wait`. If not, the loop has yielded with work left to do.
+    #[cfg(feature = "tokio")]
     pub fn has_reached_wait(&self) -> bool {
         self.wake_at > 0
     }
 }
 
 impl<N: Network> Network for NonWaitingNetwork<'_, N> {
+    const SOCKETS: usize = N::SOCKETS;
+
     fn now(&mut self) -> Time {
         self.inner.now()
     }
@@ -51,6 +55,10 @@ impl<N: Network> Network for NonWaitingNetwork<'_, N> {
 
     fn close(&mut self, socket: usize) {
         self.inner.close(socket);
+    }
+
+    async fn disconnect(&mut self, socket: usize) {
+        self.inner.disconnect(socket).await;
     }
 
     async fn wait(&mut self, deadline_ms: u64) {

@@ -4,21 +4,31 @@
 //! cell, and the record's [`Queued`] future reads it. The cells of consecutive records are allocated together as a page, so a
 //! record needs no allocation of its own. Reading an outcome that has already arrived needs no lock.
 
+use super::delivery_error::DeliveryError;
+use super::error::{ClientError, ErrorFacts, ErrorKind};
+use super::reply::lock;
+use super::runtime::Tokio;
+use crate::adapters::TokioNetwork;
 use crate::error::Error;
 use crate::producer::{Delivery, Outcome, ProduceError};
 use core::fmt;
+use core::marker::PhantomData;
 use core::pin::Pin;
 use core::task::{Context, Poll, Waker};
 use slab::Slab;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::string::String;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::vec::Vec;
 
 const PAGE_LEN: usize = 64;
 
 /// The future of a record's outcome. The record is sent whether or not you await it.
-pub struct Queued {
+///
+/// `N` is that of the [`SharedProducer`](super::SharedProducer), and selects the type of the error.
+pub struct Queued<N = TokioNetwork> {
     page: Arc<SharedOutcomeCells>,
     index: usize,
+    network: PhantomData<fn() -> N>,
 }
 
 /// Where a record is [stored](Outcome::Stored).
@@ -31,19 +41,40 @@ pub struct Stored {
     pub offset: Option<i64>,
 }
 
-/// Why a record was not confirmed as stored. The variants match the other [outcomes](Outcome).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DeliveryError {
-    /// The partition does not have the record.
-    Refused(Error),
-    /// The partition has the record once or not at all. Sending it again may duplicate it.
-    Unknown(Error),
+/// A record's outcome, as a cell holds it.
+type RecordOutcome = Result<Stored, Arc<FailedDelivery>>;
+
+/// Why the records of a batch have failed, in the forms for both kinds of [`Queued`].
+struct FailedDelivery {
+    error: DeliveryError,
+    explained: ClientError,
+}
+
+impl Future for Queued<Tokio> {
+    type Output = Result<Stored, ClientError>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.poll_outcome(context).map_err(|failure| failure.explained.clone())
+    }
 }
 
 impl Future for Queued {
     type Output = Result<Stored, DeliveryError>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.poll_outcome(context).map_err(|failure| failure.error)
+    }
+}
+
+impl Queued {
+    /// Makes the future explain its error.
+    pub(super) fn with_explanation(self) -> Queued<Tokio> {
+        Queued { page: self.page, index: self.index, network: PhantomData }
+    }
+}
+
+impl<N> Queued<N> {
+    fn poll_outcome(&self, context: &Context<'_>) -> Poll<RecordOutcome> {
         if let Some(outcome) = self.page.outcome(self.index) {
             return Poll::Ready(outcome);
         }
@@ -58,26 +89,16 @@ impl Future for Queued {
     }
 }
 
-impl fmt::Debug for Queued {
+impl<N> fmt::Debug for Queued<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Queued").field(&self.page.outcome(self.index)).finish()
+        let outcome = self.page.outcome(self.index).map(|outcome| outcome.map_err(|failure| failure.error));
+        f.debug_tuple("Queued").field(&outcome).finish()
     }
 }
-
-impl fmt::Display for DeliveryError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DeliveryError::Refused(cause) => write!(f, "the record was refused: {cause}"),
-            DeliveryError::Unknown(cause) => write!(f, "the record may or may not be stored: {cause}"),
-        }
-    }
-}
-
-impl core::error::Error for DeliveryError {}
 
 /// One page of cells for the outcomes of consecutive records. The table and the records' futures share the page.
 struct SharedOutcomeCells {
-    outcomes: [OnceLock<Result<Stored, DeliveryError>>; PAGE_LEN],
+    outcomes: [OnceLock<RecordOutcome>; PAGE_LEN],
     /// The wakers of pending futures, each with the index of its record.
     wakers: Mutex<Vec<(usize, Waker)>>,
 }
@@ -87,12 +108,12 @@ impl SharedOutcomeCells {
         SharedOutcomeCells { outcomes: [const { OnceLock::new() }; PAGE_LEN], wakers: Mutex::default() }
     }
 
-    fn outcome(&self, index: usize) -> Option<Result<Stored, DeliveryError>> {
-        self.outcomes.get(index)?.get().copied()
+    fn outcome(&self, index: usize) -> Option<RecordOutcome> {
+        self.outcomes.get(index)?.get().cloned()
     }
 
     /// Stores a record's outcome. Returns `false` if the record already has one.
-    fn set_outcome(&self, index: usize, outcome: Result<Stored, DeliveryError>) -> bool {
+    fn set_outcome(&self, index: usize, outcome: RecordOutcome) -> bool {
         let Some(cell) = self.outcomes.get(index) else { return false };
         cell.set(outcome).is_ok()
     }
@@ -147,6 +168,16 @@ pub(super) struct OutcomeTable {
     /// The keys of the pages that have received outcomes since their waiting tasks were last woken.
     changed_pages: Vec<usize>,
     failures: DeliveryFailureCounts,
+    /// The circumstances of the latest failure.
+    latest_failure_facts: ErrorFacts,
+}
+
+/// The records of a failed batch, which get their outcome once the failure has been explained.
+pub(super) struct FailedBatch {
+    pub error: DeliveryError,
+    pub topic: String,
+    pub partition: Option<i32>,
+    ids: Vec<u32>,
 }
 
 /// A page, with the counters that only the table needs.
@@ -181,32 +212,48 @@ impl OutcomeTable {
         if entry.queued_count == PAGE_LEN {
             self.open_page = None;
         }
-        Ok(Queued { page: Arc::clone(&entry.page), index })
+        Ok(Queued { page: Arc::clone(&entry.page), index, network: PhantomData })
     }
 
-    /// Stores the outcome of each record of a batch. [`wake_futures_with_outcome`](Self::wake_futures_with_outcome) then wakes their tasks.
-    pub fn on_delivery(&mut self, delivery: &Delivery<'_, '_>) {
-        let batch_outcome = delivery.outcome();
-        let partition = delivery.partition().unwrap_or(-1);
-        for (id, offset_delta) in delivery.ids().zip(0..) {
-            let outcome = match batch_outcome {
-                Outcome::Stored { base_offset } => {
-                    Ok(Stored { partition, offset: base_offset.and_then(|base| base.checked_add(offset_delta)) })
+    /// Stores the outcome of each record of a stored batch. A failed batch is returned, for [`fail_batch`](Self::fail_batch).
+    /// [`wake_futures_with_outcome`](Self::wake_futures_with_outcome) then wakes the records' tasks.
+    pub fn on_delivery(&mut self, delivery: &Delivery<'_, '_>) -> Option<FailedBatch> {
+        let error = match delivery.outcome() {
+            Outcome::Stored { base_offset } => {
+                let partition = delivery.partition().unwrap_or(-1);
+                for (id, offset_delta) in delivery.ids().zip(0..) {
+                    let offset = base_offset.and_then(|base| base.checked_add(offset_delta));
+                    self.set_outcome(id as usize, Ok(Stored { partition, offset }));
                 }
-                Outcome::Refused(cause) => Err(DeliveryError::Refused(cause)),
-                Outcome::Unknown(cause) => Err(DeliveryError::Unknown(cause)),
-            };
-            self.set_outcome(id as usize, outcome);
-        }
+                return None;
+            }
+            Outcome::Refused(cause) => DeliveryError::Refused(cause),
+            Outcome::Unknown(cause) => DeliveryError::Unknown(cause),
+        };
+        let ids = delivery.ids().collect();
+        Some(FailedBatch { error, topic: delivery.topic().into(), partition: delivery.partition(), ids })
+    }
+
+    pub fn fail_batch(&mut self, batch: &FailedBatch, facts: ErrorFacts) {
+        self.fail_records(batch.ids.iter().map(|id| *id as usize), batch.error, facts);
     }
 
     /// Gives all pending records an unknown outcome, because the producer no longer runs.
-    pub fn fail_pending_records(&mut self, cause: Error) {
+    pub fn fail_pending_records(&mut self, cause: Error, facts: ErrorFacts) {
         let ids = Vec::from_iter(self.pending_cells().map(|(key, _, index)| key * PAGE_LEN + index));
-        for id in ids {
-            self.set_outcome(id, Err(DeliveryError::Unknown(cause)));
+        if !ids.is_empty() {
+            self.fail_records(ids, DeliveryError::Unknown(cause), facts);
         }
         self.wake_futures_with_outcome();
+    }
+
+    fn fail_records(&mut self, ids: impl IntoIterator<Item = usize>, error: DeliveryError, facts: ErrorFacts) {
+        let explained = ClientError::new(ErrorKind::Delivery(error), facts.clone());
+        let failure = Arc::new(FailedDelivery { error, explained });
+        self.latest_failure_facts = facts;
+        for id in ids {
+            self.set_outcome(id, Err(Arc::clone(&failure)));
+        }
     }
 
     /// Wakes the tasks whose outcomes have arrived, and removes the pages that are complete.
@@ -223,11 +270,17 @@ impl OutcomeTable {
 
     /// A future for each record that has no outcome yet.
     pub fn pending_outcome_futures(&self) -> Vec<Queued> {
-        self.pending_cells().map(|(_, page, index)| Queued { page: Arc::clone(page), index }).collect()
+        self.pending_cells()
+            .map(|(_, page, index)| Queued { page: Arc::clone(page), index, network: PhantomData })
+            .collect()
     }
 
     pub fn failures(&self) -> DeliveryFailureCounts {
         self.failures
+    }
+
+    pub fn latest_failure_facts(&self) -> &ErrorFacts {
+        &self.latest_failure_facts
     }
 
     /// Iterates over the records that have no outcome yet. Each item is the page's key, the page, and the record's index in it.
@@ -238,11 +291,12 @@ impl OutcomeTable {
             .filter(|(_, page, index)| page.outcome(*index).is_none())
     }
 
-    fn set_outcome(&mut self, id: usize, outcome: Result<Stored, DeliveryError>) {
+    fn set_outcome(&mut self, id: usize, outcome: RecordOutcome) {
         let key = id / PAGE_LEN;
         let entry = self.pages.get_mut(key);
         debug_assert!(entry.is_some(), "a page stays until each of its records has an outcome");
         let Some(entry) = entry else { return };
+        let error = outcome.as_ref().err().map(|failure| failure.error);
         let is_first_outcome = entry.page.set_outcome(id % PAGE_LEN, outcome);
         debug_assert!(is_first_outcome, "each record has one outcome");
         if !is_first_outcome {
@@ -253,16 +307,8 @@ impl OutcomeTable {
             entry.has_new_outcomes = true;
             self.changed_pages.push(key);
         }
-        if let Err(error) = outcome {
+        if let Some(error) = error {
             self.failures.count_failure(error);
         }
     }
-}
-
-/// Locks a mutex, even a poisoned one.
-///
-/// Only a waker or a token source can panic while a lock is held. The waiting tasks must get their outcomes even after such a
-/// panic.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

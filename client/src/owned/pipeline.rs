@@ -8,6 +8,16 @@ use super::forward::box_future;
 use super::group::GroupConsumer;
 use super::producer::Producer;
 #[cfg(feature = "tokio")]
+use super::runtime::Tokio;
+#[cfg(feature = "std")]
+use super::{
+    error::ClientError,
+    explain::Explain,
+    group::take_record,
+    runtime::{HostNetwork, Std},
+    settings::{ApplySettings, ClientSettings},
+};
+#[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
 use crate::adapters::{Blocking, Network, block_on};
 use crate::error::{Error, Invalid};
@@ -20,13 +30,10 @@ use core::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 /// A group consumer and a producer that are driven together. It commits an input only after its outputs are stored.
+/// [`Client::pipeline`](crate::Client::pipeline) creates it.
 ///
 /// ```no_run
-/// use kafka_view_client::{adapters::StdNetwork, group::GroupConfig, owned::Pipeline, producer::ProducerConfig};
-///
-/// let input = GroupConfig::new("localhost:9092", "shouters", &["words"]);
-/// let output = ProducerConfig::new("localhost:9092");
-/// let mut pipeline = Pipeline::new(StdNetwork::new()?, &input, StdNetwork::new()?, &output, 4 << 20)?;
+/// let mut pipeline = kafka_view_client::Client::new("localhost:9092").pipeline("shouters", &["words"])?;
 /// loop {
 ///     let (word, output) = pipeline.recv()?;
 ///     output.send("shouts", word.key, &word.value.unwrap_or_default().to_ascii_uppercase())?;
@@ -137,47 +144,45 @@ impl<N: Network> Pipeline<N> {
         self.rewind_if_send_was_canceled();
         self.consumer.with(|consumer| self.schedule.has_input(consumer))
     }
-
-    fn take_input(&mut self) -> Result<InputAndOutput<'_, N>, PipelineError> {
-        let input = self.consumer.with(|consumer| consumer.machine.take_record())?;
-        Ok((input, &mut self.output))
-    }
 }
 
-/// Generates the methods that wait, in their blocking or their async form.
+/// Generates the methods that wait, in their blocking or their async form. The `Report` is the way in which they return
+/// errors: `Briefly` or `WithExplanation`.
 macro_rules! waiting_methods {
-    (impl<$parameter:ident: $bound:path $(, $more:path)*> for $network:ty, $run:ident $(, $async:ident . $await:ident)?) => {
-        impl<$parameter: $bound $(+ $more)*> Pipeline<$network> {
+    ($(#[$doc:meta])* impl $(<$parameter:ident: $bound:path $(, $more:path)*>)? for $network:ty, $Report:ident<$Error:ty, $OutputError:ty>, $run:ident $(, $async:ident . $await:ident)?) => {
+        $(#[$doc])*
+        impl $(<$parameter: $bound $(+ $more)*>)? Pipeline<$network> {
             /// Marks the previous input as finished, and waits for the next. It keeps waiting during outages and rebalances.
-            pub $($async)? fn recv(&mut self) -> Result<InputAndOutput<'_, $network>, PipelineError> {
+            pub $($async)? fn recv(&mut self) -> Result<InputAndOutput<'_, $network>, $Error> {
                 loop {
-                    let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(NEVER))$(.$await)??;
+                    let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(NEVER))$(.$await)?.map_err(|error| $Report::error(self, error))?;
                     if has_input {
-                        return self.take_input();
+                        return $Report::take_input(self);
                     }
                 }
             }
 
             /// Same as `recv`, but returns `None` if no input arrives within `timeout`. A flush or commit can exceed the timeout.
-            pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<InputAndOutput<'_, $network>>, PipelineError> {
-                let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(millis(timeout)))$(.$await)??;
-                if has_input { self.take_input().map(Some) } else { Ok(None) }
+            pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<InputAndOutput<'_, $network>>, $Error> {
+                let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(millis(timeout)))$(.$await)?.map_err(|error| $Report::error(self, error))?;
+                if has_input { $Report::take_input(self).map(Some) } else { Ok(None) }
             }
 
             /// Marks the latest input as finished, waits until all outputs are stored, and commits.
-            pub $($async)? fn commit(&mut self) -> Result<(), PipelineError> {
-                run_schedule!(self, $run, commit())$(.$await)?
+            pub $($async)? fn commit(&mut self) -> Result<(), $Error> {
+                run_schedule!(self, $run, commit())$(.$await)?.map_err(|error| $Report::error(self, error))
             }
 
             /// Flushes, commits the finished inputs, and leaves the group. To commit the latest input too, call `commit` first.
-            pub $($async)? fn close(&mut self) -> Result<(), PipelineError> {
-                run_schedule!(self, $run, close())$(.$await)?
+            pub $($async)? fn close(&mut self) -> Result<(), $Error> {
+                run_schedule!(self, $run, close())$(.$await)?.map_err(|error| $Report::error(self, error))
             }
         }
 
-        impl<$parameter: $bound $(+ $more)*> Output<$network> {
+        $(#[$doc])*
+        impl $(<$parameter: $bound $(+ $more)*>)? Output<$network> {
             /// Queues a record with a key and a value, as `send_record` does.
-            pub $($async)? fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
+            pub $($async)? fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), $OutputError> {
                 let mut record = Record::new(topic, value);
                 record.key = key;
                 self.send_record(&record)$(.$await)?
@@ -185,7 +190,7 @@ macro_rules! waiting_methods {
 
             /// Queues a record. After an error, repeat the call or `close` the pipeline. If you ask for the next input instead,
             /// the current input counts as finished without this output.
-            pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
+            pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), $OutputError> {
                 self.has_unfinished_send = true;
                 let result = self.producer.send_record(record)$(.$await)?;
                 self.has_unfinished_send = false;
@@ -195,9 +200,97 @@ macro_rules! waiting_methods {
     };
 }
 
-waiting_methods!(impl<N: Network, Blocking> for N, block_on);
+#[cfg(feature = "std")]
+waiting_methods! {
+    /// The blocking methods, for a pipeline from [`Client`](crate::Client).
+    impl for Std, WithExplanation<ClientError, ClientError>, block_on
+}
+
 #[cfg(feature = "tokio")]
-waiting_methods!(impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, box_future, async.await);
+waiting_methods! {
+    /// The async methods, for a pipeline from [`Client::tokio`](crate::Client::tokio).
+    impl for Tokio, WithExplanation<ClientError, ClientError>, box_future, async.await
+}
+
+waiting_methods! {
+    /// The blocking methods, on a network of your own.
+    impl<N: Network, Blocking> for N, Briefly<PipelineError, ProduceError>, block_on
+}
+
+#[cfg(feature = "tokio")]
+waiting_methods! {
+    /// The async methods, on a `TokioNetwork` of your own.
+    impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, Briefly<PipelineError, ProduceError>, box_future, async.await
+}
+
+#[cfg(feature = "std")]
+impl Pipeline<Std> {
+    /// Runs the checks of [`GroupConsumer`]'s `ready`, and joins the group. The producer has the same settings.
+    pub fn ready(&mut self) -> Result<(), ClientError> {
+        self.consumer.ready()
+    }
+
+    /// Explains the latest failure that the producer or else the consumer is retrying, such as an outage.
+    #[must_use]
+    pub fn last_failure(&self) -> Option<ClientError> {
+        self.output.producer.last_failure().or_else(|| self.consumer.last_failure())
+    }
+}
+
+#[cfg(feature = "tokio")]
+impl Pipeline<Tokio> {
+    /// Runs the checks of [`GroupConsumer`]'s `ready`, and joins the group. The producer has the same settings.
+    pub async fn ready(&mut self) -> Result<(), ClientError> {
+        self.consumer.ready().await
+    }
+
+    /// Explains the latest failure that the producer or else the consumer is retrying, such as an outage.
+    #[must_use]
+    pub fn last_failure(&self) -> Option<ClientError> {
+        self.output.producer.last_failure().or_else(|| self.consumer.last_failure())
+    }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork> ApplySettings for Pipeline<N> {
+    fn apply_settings(&mut self, settings: &ClientSettings) {
+        self.consumer.apply_settings(settings);
+        self.output.producer.apply_settings(settings);
+    }
+}
+
+/// Returns a pipeline's errors as they are.
+struct Briefly;
+
+impl Briefly {
+    fn error<N>(_: &Pipeline<N>, error: PipelineError) -> PipelineError {
+        error
+    }
+
+    fn take_input<N: Network>(pipeline: &mut Pipeline<N>) -> Result<InputAndOutput<'_, N>, PipelineError> {
+        let input = pipeline.consumer.with(|consumer| consumer.machine.take_record())?;
+        Ok((input, &mut pipeline.output))
+    }
+}
+
+/// Returns a pipeline's errors as `ClientError`s.
+#[cfg(feature = "std")]
+struct WithExplanation;
+
+#[cfg(feature = "std")]
+impl WithExplanation {
+    fn error<N: HostNetwork>(pipeline: &Pipeline<N>, error: PipelineError) -> ClientError {
+        match error {
+            PipelineError::Consume(error) => pipeline.consumer.with_ref(|consumer| consumer.explain(error)),
+            PipelineError::Produce(error) => pipeline.output.producer.with_ref(|producer| producer.explain(error)),
+        }
+    }
+
+    fn take_input<N: HostNetwork>(pipeline: &mut Pipeline<N>) -> Result<InputAndOutput<'_, N>, ClientError> {
+        let input = pipeline.consumer.with(|consumer| take_record(consumer))?;
+        Ok((input, &mut pipeline.output))
+    }
+}
 
 impl<N> fmt::Debug for Pipeline<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,6 +1,16 @@
 //! The owned producer.
 
 use super::config_strings::OwnedConfigStrings;
+#[cfg(feature = "tokio")]
+use super::runtime::Tokio;
+#[cfg(feature = "std")]
+use super::{
+    error::{ClientError, ErrorFacts, ErrorKind},
+    explain::Explain,
+    ready::check_cluster,
+    runtime::{HostNetwork, Std},
+    settings::{ApplySettings, ClientSettings},
+};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::producer::{Delivery, Memory, ProduceError, ProducerConfig, Record};
@@ -8,10 +18,28 @@ use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
-/// A producer that owns its memory and configuration.
+/// Sends records from one thread or task. [`Client::producer`](crate::Client::producer) creates it.
 ///
-/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
-/// `flush` before you drop it.
+/// ```no_run
+/// use kafka_view_client::Client;
+///
+/// let mut producer = Client::new("localhost:9092").producer()?;
+/// for number in 0..1000 {
+///     producer.send("readings", Some(b"sensor-1"), number.to_string().as_bytes())?;
+/// }
+/// producer.flush()?;
+/// # Ok::<(), kafka_view_client::ClientError>(())
+/// ```
+///
+/// `send` only queues a record. **Call `flush` before you drop the producer**, because queued records are dropped with it.
+///
+/// The producer has no background task, so records leave only during calls of its methods. Wait with `run_for` instead of
+/// sleeping, or use a [`SharedProducer`](super::SharedProducer), which sends in the background.
+///
+/// It is idempotent by default, and retries for two minutes. Each partition stores its records once and in order.
+///
+/// `N` is [`Std`](super::Std), [`Tokio`](super::Tokio) or [a network of your own](super#a-network-of-your-own). `H` is the
+/// handler of outcomes, if there is one.
 pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
     cell: ProducerCell<N, H>,
 }
@@ -31,6 +59,54 @@ struct ProducerCell<N: 'static, H: 'static> {
     client: adapters::Producer<'this, N, H>,
 }
 
+#[cfg(feature = "std")]
+explained_methods! {
+    impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
+        /// Queues a record with an optional key, and waits only while the memory is full. A later call sends the record. Records
+        /// with the same key go to the same partition, as in the Java client.
+        ///
+        /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
+        ///
+        /// # Errors
+        ///
+        /// The record is invalid or too large, earlier records were not delivered, or the client has an error that retrying is
+        /// unlikely to fix. The producer stays usable.
+        async fn send(topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ClientError>;
+
+        /// Like `send`, for a record with headers, a partition or a timestamp.
+        async fn send_record(record: &Record<'_>) -> Result<(), ClientError>;
+
+        /// Like `send_record`, and faster for records that are already available. After an error or a cancellation, all records
+        /// that were taken from the iterator are accepted, except the last.
+        async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ClientError>;
+
+        /// Like `send_record`, for a [finished batch](crate::producer::Producer::send_batch).
+        async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ClientError>;
+
+        /// Waits until every queued record is stored or has failed, which takes at most the delivery timeout.
+        ///
+        /// # Errors
+        ///
+        /// Records were not stored, or may not have been. Or the client has an error that retrying is unlikely to fix, and the
+        /// records stay queued.
+        async fn flush() -> Result<(), ClientError>;
+
+        /// Like `flush`, for at most `timeout`. Returns `false` if records are still queued; `last_failure` then says why.
+        async fn flush_timeout(timeout: Duration) -> Result<bool, ClientError>;
+
+        /// Sends and receives for a time. Use it instead of sleeping. It ends early with the errors of `flush`.
+        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+
+        /// Closes all connections without waiting for responses, so flush first. The next records connect again.
+        async fn disconnect() = adapters::Producer::disconnect;
+
+        /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
+        /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
+        async fn ready() -> Result<(), ClientError> = ready;
+    }
+}
+
+/// Constructors for a network of your own. Most programs use [`Client`](crate::Client) instead.
 impl<N: Network> Producer<N> {
     /// Creates a producer with `memory_len` bytes, which connects on demand. See [`adapters::Producer::new`].
     pub fn new(network: N, config: &ProducerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
@@ -62,6 +138,7 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
 
 forward! {
     impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
+        /// Queues a record without any I/O. It fails with [`Error::Full`] instead of waiting for memory.
         fn try_send(record: &Record<'_>) -> Result<(), Error>;
     } waiting {
         async fn ready() -> Result<(), Error>;
@@ -74,4 +151,27 @@ forward! {
         async fn disconnect() -> ();
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
     }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Explain for adapters::Producer<'_, N, H> {
+    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
+        let kind = error.into();
+        let destination = matches!(kind, ErrorKind::Produce(_)).then(|| self.first_undelivered());
+        ClientError::new(kind, ErrorFacts::collect(kind, destination, &self.machine, &self.network.diagnostics()))
+    }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> ApplySettings for Producer<N, H> {
+    fn apply_settings(&mut self, settings: &ClientSettings) {
+        self.with(|client| settings.apply_to(&mut client.machine));
+    }
+}
+
+#[cfg(feature = "std")]
+async fn ready<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
+    client: &mut adapters::Producer<'_, N, H>,
+) -> Result<(), ClientError> {
+    check_cluster(&mut client.network, &mut client.machine).await.map_err(|error| client.explain(error))
 }

@@ -2,20 +2,56 @@
 
 use super::config_strings::OwnedConfigStrings;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
+#[cfg(feature = "tokio")]
+use super::runtime::Tokio;
+#[cfg(feature = "std")]
+use super::{
+    error::{ClientError, ErrorKind},
+    explain::{Explain, NextErrorExplanation, explain},
+    ready::check_cluster,
+    runtime::{HostNetwork, Std},
+    settings::{ApplySettings, ClientSettings},
+};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
+#[cfg(feature = "std")]
+use crate::{
+    error::Invalid,
+    time::{NEVER, millis},
+};
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 use kafka_view::Str;
 
-/// A member of a share group that owns its memory and configuration.
+/// A member of a share group, which hands out single records like a work queue.
+/// [`Client::share_consumer`](crate::Client::share_consumer) creates it.
 ///
-/// It has no background task, so it makes progress only during calls of its methods. Wait with `run_for` instead of sleeping, and
-/// `close` it before you drop it.
+/// ```no_run
+/// use kafka_view_client::Client;
 ///
-/// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. If you have
-/// used its blocking methods, the drop blocks for up to a second. Otherwise it only writes to the open connections.
+/// let mut worker = Client::new("localhost:9092").share_consumer("workers", &["jobs"])?;
+/// loop {
+///     let job = worker.recv()?;
+///     println!("{:?}", job.value);
+///     let receipt = job.receipt;
+///     worker.accept(receipt)?;
+/// }
+/// # Ok::<(), kafka_view_client::ClientError>(())
+/// ```
+///
+/// Each record is locked for this member, by default for 30 seconds. Unless you accept or reject it in that time, it is delivered
+/// again. On tokio, `serve` runs records concurrently, and renews their locks.
+///
+/// **A new share group starts at the end of its topics**, unless the group's setting `share.auto.offset.reset` on the broker is
+/// `earliest`.
+///
+/// The member has no background task, so it makes progress only during calls of its methods. Call `close` at the end. Dropping
+/// the member still asks to leave the group, and tries to send the queued acknowledgements. A blocking member waits for up to a
+/// second for that. An async member only writes to the open connections.
+///
+/// `N` is [`Std`](super::Std), [`Tokio`](super::Tokio) or [a network of your own](super#a-network-of-your-own). `H` is the
+/// handler for the results of acknowledgements, if there is one.
 pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)> {
     cell: ShareConsumerCell<N, H>,
     leave_on_drop: LeaveGroupOnDrop<ShareConsumerCell<N, H>>,
@@ -39,6 +75,99 @@ struct ShareConsumerCell<N: 'static, H: 'static> {
     client: adapters::ShareConsumer<'this, N, H>,
 }
 
+/// Concurrent jobs, for a client from [`Client::tokio`](crate::Client::tokio).
+#[cfg(feature = "tokio")]
+impl<H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<Tokio, H> {
+    /// Runs up to `limit` jobs at a time, each in a tokio task, and renews their locks for as long as they take.
+    ///
+    /// ```no_run
+    /// use kafka_view_client::{Client, share::AcknowledgeType};
+    ///
+    /// async fn resize(image: Vec<u8>) -> AcknowledgeType {
+    ///     if image.is_empty() { AcknowledgeType::REJECT } else { AcknowledgeType::ACCEPT }
+    /// }
+    ///
+    /// # async fn example() -> Result<(), kafka_view_client::ClientError> {
+    /// let mut worker = Client::new("localhost:9092").tokio().share_consumer("resizers", &["images"]).await?;
+    /// worker.serve(8, tokio::signal::ctrl_c(), |image| resize(image.value.unwrap_or_default().to_vec())).await?;
+    /// worker.close().await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. If a job
+    /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Canceling it
+    /// aborts the jobs.
+    ///
+    /// # Errors
+    ///
+    /// `limit` is 0, or `recv` or `acknowledge` fails. The running jobs finish first.
+    pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Acquired<'_>) -> F + Send,
+    ) -> Result<(), ClientError> {
+        let result = self.with(|client| super::forward::box_future(client.serve(limit, stop, start))).await;
+        result.map_err(|error| self.with_ref(|client| client.explain(error)))
+    }
+}
+
+#[cfg(feature = "std")]
+explained_methods! {
+    impl ShareConsumer where H: FnMut(&Acknowledged<'_>) {
+        /// Waits for the next record, through any outage. A canceled call consumes no record.
+        ///
+        /// # Errors
+        ///
+        /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
+        async fn recv() -> Result<Acquired<'_>, ClientError> = recv;
+
+        /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ClientError> = recv_timeout;
+
+        /// Marks a record as processed. The next `recv`, `flush` or `close` sends the acknowledgement.
+        async fn accept(receipt: Receipt) -> Result<(), ClientError>;
+
+        /// Gives a record back for another delivery, up to the group's limit of deliveries.
+        async fn release(receipt: Receipt) -> Result<(), ClientError>;
+
+        /// Marks a record as impossible to process, so that it is not delivered again.
+        async fn reject(receipt: Receipt) -> Result<(), ClientError>;
+
+        /// Accepts, releases or rejects a record, as `kind` says.
+        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), ClientError>;
+
+        /// Restarts the lock of a record whose job needs more time. It needs Kafka 4.2 or later.
+        ///
+        /// # Errors
+        ///
+        /// The lock has expired, its session has ended, or the broker cannot renew locks.
+        async fn renew(receipt: Receipt) -> Result<(), ClientError>;
+
+        /// Streams a record that is [too large](crate::share::Unreadable::TooLarge) for the memory into `sink`. Act on the pieces
+        /// only once this returns `Ok`, because the checksum comes last.
+        async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ClientError>;
+
+        /// Waits until the brokers have answered all acknowledgements.
+        ///
+        /// # Errors
+        ///
+        /// An acknowledgement has failed since the last flush, so its records may be delivered again.
+        async fn flush() -> Result<(), ClientError>;
+
+        /// Sends heartbeats and acknowledgements for a time, and asks for no records. Use it instead of sleeping.
+        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+
+        /// Flushes, releases all other records, and leaves the group.
+        async fn close() -> Result<(), ClientError>;
+
+        /// Checks that the cluster answers, that the login works, and that the topics exist, and then joins the group. See
+        /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
+        async fn ready() -> Result<(), ClientError> = ready;
+    }
+}
+
+/// Constructors for a network of your own. Most programs use [`Client`](crate::Client) instead.
 impl<N: Network> ShareConsumer<N> {
     /// Creates a member with `memory_len` bytes. See [`adapters::ShareConsumer::new`].
     pub fn new(network: N, config: &ShareConfig<'_>, memory_len: usize) -> Result<Self, Error> {
@@ -87,6 +216,7 @@ fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: LeaveWai
     });
 }
 
+/// Concurrent jobs, for a client that `new` has created on a `TokioNetwork` of your own.
 #[cfg(feature = "tokio")]
 impl<S, H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<adapters::TokioNetwork<S>, H>
 where
@@ -105,8 +235,10 @@ where
 
 forward! {
     impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.leave_on_drop {
+        /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`], so that you can reject them.
         fn unreadable() -> Option<Receipt>;
     } waiting {
+        async fn ready() -> Result<(), Error>;
         async fn recv() -> Result<Acquired<'_>, ConsumeError>;
         async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError>;
         async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ConsumeError>;
@@ -119,4 +251,52 @@ forward! {
         async fn run_for(duration: Duration) -> Result<(), Error>;
         async fn close() -> Result<(), Error>;
     }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> Explain for adapters::ShareConsumer<'_, N, H> {
+    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
+        explain(error.into(), &self.machine, &self.network.diagnostics())
+    }
+}
+
+#[cfg(feature = "std")]
+impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> ApplySettings for ShareConsumer<N, H> {
+    fn apply_settings(&mut self, settings: &ClientSettings) {
+        self.with(|client| settings.apply_to(&mut client.machine));
+        if N::IS_BLOCKING {
+            self.allow_blocking();
+        }
+    }
+}
+
+#[cfg(feature = "std")]
+async fn ready<N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
+    client: &mut adapters::ShareConsumer<'_, N, H>,
+) -> Result<(), ClientError> {
+    check_cluster(&mut client.network, &mut client.machine).await.map_err(|error| client.explain(error))?;
+    client.ready().await.map_err(|error| client.explain(error))
+}
+
+#[cfg(feature = "std")]
+async fn recv<'a, N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
+    client: &'a mut adapters::ShareConsumer<'_, N, H>,
+) -> Result<Acquired<'a>, ClientError> {
+    if !client.wait_for_record(NEVER).await {
+        return Err(Error::from(Invalid::Closed).into());
+    }
+    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
+    client.machine.take_record().map_err(|error| explanation.apply(error))
+}
+
+#[cfg(feature = "std")]
+async fn recv_timeout<'a, N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
+    client: &'a mut adapters::ShareConsumer<'_, N, H>,
+    timeout: Duration,
+) -> Result<Option<Acquired<'a>>, ClientError> {
+    if !client.wait_for_record(millis(timeout)).await {
+        return Ok(None);
+    }
+    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
+    client.machine.take_record().map(Some).map_err(|error| explanation.apply(error))
 }

@@ -3,8 +3,12 @@
 //! All handles lock one [`SharedProducerState`], which a background task drives.
 
 use super::connect_error::ConnectError;
+use super::error::ClientError;
 use super::forward::box_future;
-use super::outcome_table::{DeliveryFailureCounts, Queued, lock};
+use super::outcome_table::{DeliveryFailureCounts, Queued};
+use super::reply::{lock, reply_channel};
+use super::runtime::Tokio;
+use super::settings::ClientSettings;
 use super::shared_state::{SendCall, SendCallProgress, SharedProducerState};
 use super::shared_task::producer_task;
 use crate::adapters::{Network, TokioNetwork, drive};
@@ -12,33 +16,111 @@ use crate::error::Error;
 use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
 use core::fmt;
 use core::future::poll_fn;
+use core::marker::PhantomData;
+use core::time::Duration;
 use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A cloneable handle to a producer that runs in a tokio task of its own.
+/// A producer that any number of tokio tasks can share. A task of its own sends the records in the background.
+/// [`Client::shared_producer`](crate::Client::shared_producer) creates it.
 ///
 /// ```no_run
-/// use kafka_view_client::{adapters::TokioNetwork, owned::SharedProducer, producer::ProducerConfig};
-///
-/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-/// let producer = SharedProducer::connect(TokioNetwork::new()?, &ProducerConfig::new("localhost:9092"), 4 << 20).await?;
+/// # async fn example() -> Result<(), kafka_view_client::ClientError> {
+/// let producer = kafka_view_client::Client::new("localhost:9092").tokio().shared_producer().await?;
 /// let queued = producer.send("orders", Some(b"key"), b"value").await?; // waits for room
 /// println!("{:?}", queued.await?.offset); // waits for the broker
 /// producer.close().await?;
 /// # Ok(()) }
 /// ```
 ///
-/// When the last handle is dropped, the producer closes in the background, as with [`close`](Self::close). If the runtime shuts
-/// down before that has finished, the records that are still pending fail with an unknown outcome.
-pub struct SharedProducer {
+/// The handle is cheap to clone. When the last handle is dropped, the producer closes in the background. If the runtime shuts
+/// down before that has finished, the records that are still pending fail with an unknown outcome. So await `close` at the end.
+///
+/// A `Client` creates a `SharedProducer<Tokio>`. Without a parameter, the type is a producer on
+/// [a network of your own](super#a-network-of-your-own).
+pub struct SharedProducer<N = TokioNetwork> {
     state_owner: Arc<CloseProducerOnDrop>,
     /// The producer's failure counts when this handle was cloned or last flushed. The next flush reports only newer failures.
     failures_at_last_flush: Mutex<DeliveryFailureCounts>,
+    network: PhantomData<fn() -> N>,
 }
 
 /// Closes the producer when the last handle is gone.
 struct CloseProducerOnDrop(Arc<Mutex<SharedProducerState>>);
 
+/// The methods of a producer from [`Client`](crate::Client).
+impl SharedProducer<Tokio> {
+    pub(super) fn with_settings(settings: &ClientSettings) -> Result<Self, ClientError> {
+        let mut network = settings.tokio_network()?;
+        let config = settings.producer_config()?;
+        let mut state = SharedProducerState::new(&config, settings.memory_len, network.entropy(), network.clock())?;
+        state.producer.with_client_mut(|machine| settings.apply_to(machine));
+        Ok(Self::spawn(state, network))
+    }
+
+    /// Queues a record with an optional key, and waits only while the memory is full. Returns the future of the record's
+    /// outcome, which you can await at once, later or never.
+    ///
+    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The record is invalid or too large, or the producer is closed.
+    pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued<Tokio>, ClientError> {
+        let mut record = Record::new(topic, value);
+        record.key = key;
+        self.send_record(&record).await
+    }
+
+    /// Like `send`, for a record with headers, a partition or a timestamp.
+    pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued<Tokio>, ClientError> {
+        Ok(self.queue(record).await?.with_explanation())
+    }
+
+    /// Waits for the outcomes of all records that were queued before this call, through any handle.
+    ///
+    /// # Errors
+    ///
+    /// A record has failed since this handle was cloned or last flushed, no matter which handle sent the record. A handle reports
+    /// each failure only once, so give each task that flushes its own clone.
+    pub async fn flush(&self) -> Result<(), ClientError> {
+        let Err(error) = self.await_outcomes().await else { return Ok(()) };
+        let facts = lock(&self.state_owner.0).outcomes.latest_failure_facts().clone();
+        Err(ClientError::new(error.into(), facts))
+    }
+
+    /// Like `flush`, for at most `timeout`. Returns `false` if records are still queued; `last_failure` then says why.
+    pub async fn flush_timeout(&self, timeout: Duration) -> Result<bool, ClientError> {
+        match tokio::time::timeout(timeout, self.flush()).await {
+            Ok(result) => result.map(|()| true),
+            Err(_) => Ok(false),
+        }
+    }
+
+    /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
+    pub async fn close(&self) -> Result<(), ClientError> {
+        lock(&self.state_owner.0).close();
+        self.flush().await
+    }
+
+    /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
+    /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
+    pub async fn ready(&self) -> Result<(), ClientError> {
+        let (reply, result) = reply_channel();
+        lock(&self.state_owner.0).start_ready_check(reply);
+        result.await
+    }
+
+    /// Explains the latest failure that the producer is retrying, such as an outage. Use it for a log or a health check.
+    ///
+    /// It is cleared when a broker answers again after a failed connection.
+    #[must_use]
+    pub fn last_failure(&self) -> Option<ClientError> {
+        lock(&self.state_owner.0).last_failure()
+    }
+}
+
+/// The constructors and methods of a producer on a network of your own. Their errors are brief.
 impl SharedProducer {
     /// Starts a producer with `memory_len` bytes of memory, and waits until a broker has answered its Metadata request.
     ///
@@ -75,15 +157,6 @@ impl SharedProducer {
         Ok(Self::spawn(state, network))
     }
 
-    fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
-        state: SharedProducerState,
-        network: TokioNetwork<S>,
-    ) -> Self {
-        let state = Arc::new(Mutex::new(state));
-        tokio::spawn(producer_task(Arc::clone(&state), network));
-        SharedProducer { state_owner: Arc::new(CloseProducerOnDrop(state)), failures_at_last_flush: Mutex::default() }
-    }
-
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
     ///
     /// # Errors
@@ -109,13 +182,7 @@ impl SharedProducer {
     ///
     /// The record is invalid or can never fit, or the producer is closed.
     pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
-        let mut call = SendCall::new(&self.state_owner.0);
-        loop {
-            match poll_fn(|context| call.poll_send(record, context)).await {
-                SendCallProgress::Done(result) => return result,
-                SendCallProgress::YieldFirst => tokio::task::yield_now().await,
-            }
-        }
+        self.queue(record).await
     }
 
     /// Waits for the outcomes of all records that were queued before this call, through any handle. It does not wait for records
@@ -129,18 +196,7 @@ impl SharedProducer {
     /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
     /// await their outcomes.
     pub async fn flush(&self) -> Result<(), ProduceError> {
-        let earlier_failures = *lock(&self.failures_at_last_flush);
-        let pending = {
-            let mut state = lock(&self.state_owner.0);
-            state.flush();
-            state.outcomes.pending_outcome_futures()
-        };
-        for queued in pending {
-            let _ = queued.await;
-        }
-        let failures = lock(&self.state_owner.0).outcomes.failures();
-        *lock(&self.failures_at_last_flush) = failures;
-        failures.ensure_no_failures_since(earlier_failures)
+        self.await_outcomes().await
     }
 
     /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
@@ -163,10 +219,55 @@ impl SharedProducer {
     }
 }
 
-impl Clone for SharedProducer {
+impl<N> SharedProducer<N> {
+    fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        state: SharedProducerState,
+        network: TokioNetwork<S>,
+    ) -> Self {
+        let state = Arc::new(Mutex::new(state));
+        tokio::spawn(producer_task(Arc::clone(&state), network));
+        SharedProducer {
+            state_owner: Arc::new(CloseProducerOnDrop(state)),
+            failures_at_last_flush: Mutex::default(),
+            network: PhantomData,
+        }
+    }
+
+    async fn queue(&self, record: &Record<'_>) -> Result<Queued, Error> {
+        let mut call = SendCall::new(&self.state_owner.0);
+        loop {
+            match poll_fn(|context| call.poll_send(record, context)).await {
+                SendCallProgress::Done(result) => return result,
+                SendCallProgress::YieldFirst => tokio::task::yield_now().await,
+            }
+        }
+    }
+
+    /// Flushes, and fails if records have failed since this handle's last flush.
+    async fn await_outcomes(&self) -> Result<(), ProduceError> {
+        let earlier_failures = *lock(&self.failures_at_last_flush);
+        let pending = {
+            let mut state = lock(&self.state_owner.0);
+            state.flush();
+            state.outcomes.pending_outcome_futures()
+        };
+        for queued in pending {
+            let _ = queued.await;
+        }
+        let failures = lock(&self.state_owner.0).outcomes.failures();
+        *lock(&self.failures_at_last_flush) = failures;
+        failures.ensure_no_failures_since(earlier_failures)
+    }
+}
+
+impl<N> Clone for SharedProducer<N> {
     fn clone(&self) -> Self {
         let failures = lock(&self.state_owner.0).outcomes.failures();
-        SharedProducer { state_owner: Arc::clone(&self.state_owner), failures_at_last_flush: Mutex::new(failures) }
+        SharedProducer {
+            state_owner: Arc::clone(&self.state_owner),
+            failures_at_last_flush: Mutex::new(failures),
+            network: PhantomData,
+        }
     }
 }
 
@@ -176,9 +277,10 @@ impl Drop for CloseProducerOnDrop {
     }
 }
 
-impl fmt::Debug for SharedProducer {
+impl<N> fmt::Debug for SharedProducer<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SharedProducer").field("last_error", &self.last_error()).finish_non_exhaustive()
+        let last_error = lock(&self.state_owner.0).last_error();
+        f.debug_struct("SharedProducer").field("last_error", &last_error).finish_non_exhaustive()
     }
 }
 

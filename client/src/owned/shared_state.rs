@@ -5,8 +5,12 @@
 
 use super::config_strings::OwnedConfigStrings;
 use super::connect_error::ConnectError;
+use super::error::{ClientError, ErrorFacts, ErrorKind};
+use super::explain::explain;
 use super::non_waiting::NonWaitingNetwork;
-use super::outcome_table::{OutcomeTable, Queued, lock};
+use super::outcome_table::{OutcomeTable, Queued};
+use super::ready_calls::ReadyCalls;
+use super::reply::{Reply, lock};
 use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
 use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
 use crate::connection::ConnectionPhase;
@@ -39,6 +43,9 @@ pub(super) struct SharedProducerState {
     pub outcomes: OutcomeTable,
     clock: HostClock,
     last_error: Option<ConnectError>,
+    /// The same error as `last_error`, with its explanation.
+    last_failure: Option<ClientError>,
+    ready_calls: ReadyCalls,
     is_closed: bool,
     /// Whether records were queued since the background task last ran.
     has_new_records: bool,
@@ -106,6 +113,8 @@ impl SharedProducerState {
             outcomes: OutcomeTable::default(),
             clock,
             last_error: None,
+            last_failure: None,
+            ready_calls: ReadyCalls::default(),
             is_closed: false,
             has_new_records: false,
             task_status: BackgroundTaskStatus::Woken { since: 0 },
@@ -225,6 +234,27 @@ impl SharedProducerState {
         self.last_error.clone()
     }
 
+    pub fn last_failure(&self) -> Option<ClientError> {
+        self.last_failure.clone()
+    }
+
+    /// Starts a check of the cluster, which the background task answers.
+    pub fn start_ready_check(&mut self, reply: Reply<()>) {
+        if self.is_closed {
+            return;
+        }
+        let now = self.clock.now().uptime();
+        self.producer.with_client_mut(|machine| self.ready_calls.start(machine, now, reply));
+        self.wake_background_task();
+    }
+
+    /// Closes the producer, and fails all calls and records that still wait.
+    pub fn on_task_ended(&mut self) {
+        self.close();
+        self.ready_calls = ReadyCalls::default();
+        self.outcomes.fail_pending_records(Invalid::Closed.into(), ErrorFacts::default());
+    }
+
     fn wake_background_task(&mut self) {
         if let BackgroundTaskStatus::Sleeping { waker, .. } = &self.task_status {
             waker.wake_by_ref();
@@ -251,7 +281,8 @@ impl SharedProducerState {
             // The producer retries until the delivery timeout. Without such a timeout, a closed producer's task would never end.
             let retries_forever = self.producer.with_config(|config| config.delivery_timeout_ms.is_none());
             if cause == Error::Internal || (self.is_closed && retries_forever) {
-                self.outcomes.fail_pending_records(cause);
+                let facts = self.last_failure.as_ref().map(|failure| failure.facts().clone());
+                self.outcomes.fail_pending_records(cause, facts.unwrap_or_default());
                 return None;
             }
         }
@@ -274,7 +305,12 @@ impl SharedProducerState {
         }
 
         let next_liveness_check_at = self.wait_queue.remove_unresponsive_senders(now);
-        let mut wake_at = network.wake_at.min(self.retry_senders_at).min(next_liveness_check_at);
+        let diagnostics = network.inner.diagnostics();
+        let next_ready_check_at = self.producer.with_client_mut(|machine| {
+            self.ready_calls.answer(machine, now, |machine, error| explain(error.into(), machine, &diagnostics))
+        });
+        let mut wake_at =
+            network.wake_at.min(self.retry_senders_at).min(next_liveness_check_at).min(next_ready_check_at);
         // While records keep coming, the task runs every millisecond, so that senders need not wake it for each record.
         if self.has_new_records {
             self.has_new_records = false;
@@ -295,9 +331,10 @@ impl SharedProducerState {
         self.producer.with_client_mut(|machine| {
             let dequeued = machine.dequeued_batch_count();
             let mut lasting_error = None;
+            let mut failed_batches = Vec::new();
             let check = |machine: &mut Producer<'_>| {
                 while let Some(delivery) = machine.delivery() {
-                    self.outcomes.on_delivery(&delivery);
+                    failed_batches.extend(self.outcomes.on_delivery(&delivery));
                 }
                 lasting_error = machine.take_error().or(lasting_error);
                 None::<()>
@@ -305,10 +342,18 @@ impl SharedProducerState {
             // The future never ends, and is cancel-safe. One poll runs it up to its first wait or yield.
             let _ = pin!(drive(network, machine, NEVER, check)).poll(context);
 
+            let diagnostics = network.inner.diagnostics();
+            for batch in &failed_batches {
+                let destination = Some((batch.topic.as_str(), batch.partition));
+                let facts = ErrorFacts::collect(ErrorKind::Delivery(batch.error), destination, machine, &diagnostics);
+                self.outcomes.fail_batch(batch, facts);
+            }
+
             let error = lasting_error.or(machine.last_error());
             let has_changed = error != self.last_error.as_ref().map(|last| last.error);
             if lasting_error.is_some() || has_changed {
                 self.last_error = error.map(|error| ConnectError::new(error, machine, network.inner));
+                self.last_failure = error.map(|error| explain(error.into(), machine, &diagnostics));
             }
             BackgroundIoReport {
                 has_freed_memory: machine.dequeued_batch_count() != dequeued,

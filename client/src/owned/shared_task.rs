@@ -1,9 +1,8 @@
 //! The background task of a shared producer. It alternates between I/O under the lock and waiting without the lock.
 
-use super::outcome_table::lock;
+use super::reply::lock;
 use super::shared_state::SharedProducerState;
 use crate::adapters::{Network, TokioNetwork};
-use crate::error::Invalid;
 use core::future::poll_fn;
 use core::task::Poll;
 use std::sync::{Arc, Mutex};
@@ -34,8 +33,6 @@ struct FailPendingRecordsOnDrop(Arc<Mutex<SharedProducerState>>);
 
 impl Drop for FailPendingRecordsOnDrop {
     fn drop(&mut self) {
-        let mut state = lock(&self.0);
-        state.close();
-        state.outcomes.fail_pending_records(Invalid::Closed.into());
+        lock(&self.0).on_task_ended();
     }
 }

@@ -15,8 +15,8 @@ pub struct Record<'a> {
     pub(crate) topic: &'a str,
     pub(crate) partition: Option<i32>,
     pub(crate) key: Option<&'a [u8]>,
-    value: Option<&'a [u8]>,
-    headers: &'a [RecordHeader<'a>],
+    pub(crate) value: Option<&'a [u8]>,
+    pub(crate) headers: &'a [RecordHeader<'a>],
     pub(crate) timestamp: Option<i64>,
     pub(super) id: u32,
 }

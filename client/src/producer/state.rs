@@ -256,6 +256,21 @@ fn try_append_record(
     true
 }
 
+#[cfg(feature = "std")]
+impl<'m> crate::cluster::ClusterClient<'m> for Producer<'m> {
+    fn as_brokers(&self) -> &crate::cluster::Brokers<'m> {
+        &self.cluster.brokers
+    }
+
+    fn as_brokers_mut(&mut self) -> &mut crate::cluster::Brokers<'m> {
+        &mut self.cluster.brokers
+    }
+
+    fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
+        self.error_message()
+    }
+}
+
 impl<'m> Machine<'m> for Producer<'m> {
     #[cfg_attr(target_os = "none", inline(always))]
     fn advance(&mut self, now: Time) -> u64 {

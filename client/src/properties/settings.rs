@@ -46,20 +46,22 @@ const RESETS: [(&str, Reset); 8] = [
     ("error", Reset::Fail),
 ];
 
-/// The settings of a Java or librdkafka client, from a file or from key-value pairs. They build a network and a configuration.
+/// The settings of a Java or librdkafka client, from a file or from key-value pairs. Pass them to
+/// [`Client::from_properties`](crate::Client::from_properties).
 ///
 /// ```
-/// use kafka_view_client::{Properties, owned::Producer};
+/// use kafka_view_client::{Client, Properties};
 ///
 /// let properties = Properties::new().with("bootstrap.servers", "localhost:9092").with("linger.ms", "20");
-/// let producer = Producer::new(properties.std_network()?, &properties.producer()?, 4 << 20)?;
+/// let client = Client::from_properties(properties)?;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// Build the network and the configuration from the same properties, because the network gets the TLS settings, and the
-/// configuration gets the SASL settings. A key that is not given keeps the default of this crate. An
-/// [unsupported](Self::unsupported) key is ignored, unless it is about security, in which case it is an error. `Debug` shows no
-/// values.
+/// A key that is not given keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored, unless it is about
+/// security, in which case it is an error. `Debug` shows no values.
+///
+/// Without a `Client`, build both a network and a configuration from the same properties. The network gets the TLS settings, and
+/// the configuration gets the SASL settings.
 #[derive(Clone, Default)]
 pub struct Properties {
     pairs: PropertyPairs,
@@ -290,9 +292,20 @@ impl Properties {
     ///
     /// The errors of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
     pub fn group<'a>(&'a self, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, PropertyError> {
+        self.common_consumer_config()?;
+        self.named_group(self.pairs.require(keys::GROUP)?.value, topics)
+    }
+
+    /// Like [`group`](Self::group), for a group that replaces `group.id`.
+    pub(crate) fn named_group<'a>(
+        &'a self,
+        group: &'a str,
+        topics: &'a [&'a str],
+    ) -> Result<GroupConfig<'a>, PropertyError> {
         let mut consumer = self.common_consumer_config()?;
         let pairs = &self.pairs;
-        let mut config = GroupConfig::new("", pairs.require(keys::GROUP)?.value, topics);
+        let mut config = GroupConfig::new("", group, topics);
+        consumer.group = Some(group);
         consumer.client.request_buffer_len = config.consumer.client.request_buffer_len;
         config.consumer = consumer;
         pairs.validate_if_set(keys::GROUP_PROTOCOL, |pair| pair.parse_one_of(&[("consumer", ())]))?;
@@ -317,9 +330,19 @@ impl Properties {
     /// The errors of [`client`](Self::client), `group.id` is missing, or the properties contain a setting that must be configured
     /// on the share group itself, such as `auto.offset.reset`.
     pub fn share<'a>(&'a self, topics: &'a [&'a str]) -> Result<ShareConfig<'a>, PropertyError> {
+        self.client()?;
+        self.named_share(self.pairs.require(keys::GROUP)?.value, topics)
+    }
+
+    /// Like [`share`](Self::share), for a group that replaces `group.id`.
+    pub(crate) fn named_share<'a>(
+        &'a self,
+        group: &'a str,
+        topics: &'a [&'a str],
+    ) -> Result<ShareConfig<'a>, PropertyError> {
         let client = self.client()?;
         let pairs = &self.pairs;
-        let mut config = ShareConfig { client, ..ShareConfig::new("", pairs.require(keys::GROUP)?.value, topics) };
+        let mut config = ShareConfig { client, ..ShareConfig::new("", group, topics) };
         for key in [keys::RESET, keys::ISOLATION] {
             pairs.validate_if_set(key, |pair| {
                 Err(pair.error(format!("set share.{} on the group instead", pair.name)))

@@ -45,6 +45,10 @@ impl TokenSource for FixedToken {
     fn token(&self, write: &mut dyn FnMut(&str)) {
         write(&self.0);
     }
+
+    fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
+        self.0.as_str().clone_boxed()
+    }
 }
 
 #[cfg(all(feature = "alloc", target_has_atomic = "ptr"))]

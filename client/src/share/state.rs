@@ -130,6 +130,12 @@ impl<'m> ShareConsumer<'m> {
         name.full_name(self.topics())
     }
 
+    /// The error that the next poll returns, if one is waiting.
+    #[cfg(feature = "std")]
+    pub(crate) fn next_error(&self) -> Option<&ConsumeError> {
+        self.sessions.fetcher.next_error.peek()
+    }
+
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         &mut self.cluster.brokers.context
     }
@@ -371,6 +377,21 @@ impl<'m> ShareConsumer<'m> {
             self.sessions.keep_connection_while_locked(brokers, socket);
             self.is_next_job_delayed |= self.sessions.should_delay_next_job(brokers, &self.app, socket);
         }
+    }
+}
+
+#[cfg(feature = "std")]
+impl<'m> crate::cluster::ClusterClient<'m> for ShareConsumer<'m> {
+    fn as_brokers(&self) -> &crate::cluster::Brokers<'m> {
+        &self.cluster.brokers
+    }
+
+    fn as_brokers_mut(&mut self) -> &mut crate::cluster::Brokers<'m> {
+        &mut self.cluster.brokers
+    }
+
+    fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
+        self.error_message()
     }
 }
 

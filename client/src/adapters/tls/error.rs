@@ -26,6 +26,11 @@ pub(in crate::adapters) fn explain_handshake_error(error: io::Error) -> io::Erro
     io::Error::new(error.kind(), HandshakeError(error))
 }
 
+/// Whether an error comes from [`explain_handshake_error`].
+pub(in crate::adapters) fn is_handshake_error(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<HandshakeError>())
+}
+
 #[derive(Debug)]
 struct HandshakeError(io::Error);
 

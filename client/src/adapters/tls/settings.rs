@@ -15,13 +15,13 @@ use std::string::String;
 use std::sync::Arc;
 use std::{format, io};
 
-/// TLS settings: the trusted CAs, and an optional client certificate. Pass it to `with_tls` of a network.
+/// TLS settings: the trusted CAs, and an optional client certificate. Pass it to [`Client::tls`](crate::Client::tls).
 ///
 /// ```no_run
-/// use kafka_view_client::adapters::{StdNetwork, Tls};
+/// use kafka_view_client::{Client, adapters::Tls};
 ///
 /// let tls = Tls::from_ca_file("ca.pem")?.with_identity_files("service.cert", "service.key")?;
-/// let network = StdNetwork::new()?.with_tls(tls);
+/// let client = Client::new("kafka.example.com:9093").tls(tls);
 /// # Ok::<(), std::io::Error>(())
 /// ```
 ///
@@ -31,7 +31,8 @@ use std::{format, io};
 /// To trust a broker with a self-signed certificate, name that certificate as the CA. Its dates and its name are still verified.
 /// If it has no subjectAltName, its common name must be the broker's host.
 ///
-/// If a handshake fails, the network's `last_error` gives the cause and the remedy.
+/// If a handshake fails, the [`ClientError`](crate::ClientError) gives the cause and the remedy. Without a `Client`, pass the
+/// settings to `with_tls` of a network, whose `last_error` gives the same explanation.
 #[derive(Clone)]
 pub struct Tls(Arc<ClientConfig>);
 

@@ -53,13 +53,17 @@ impl Brokers<'_> {
 
     /// The details of the latest error, if that error is a failed login.
     pub(in crate::cluster) fn login_failure(&self) -> Option<LoginFailure<'_>> {
-        let error = self.context.last_error()?;
+        self.login_failure_for(self.context.last_error()?)
+    }
+
+    /// The details of a failed login that explain `error`.
+    pub fn login_failure_for(&self, error: Error) -> Option<LoginFailure<'_>> {
         self.sockets.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
     }
 
     /// The details of a socket's failed login. Hints at SASL or TLS are left out while another socket works with the same
     /// settings.
-    fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
+    pub(super) fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
         let failure = self.sockets[socket].connection.login_failure()?;
         let is_hint = failure.explains(NetworkError::Closed.into());
         let has_working_socket =

@@ -223,7 +223,7 @@ fn keep_waiting_or_refuse_batch(
         let topic_exists = brokers.topics.partition_count(topic) > 0;
         is_final = topic_exists || !error.is_retriable();
         // A missing topic may be about to be created, but it is more likely a typo than an outage.
-        max_wait_ms = accumulator.config().client.request_timeout_ms;
+        max_wait_ms = brokers.missing_topic_timeout_ms(topic);
     }
     let deadline = accumulator.capped_delivery_deadline(accumulator.pool[batch].queued_at(), max_wait_ms);
     if is_final || brokers.context.poll_timer(deadline).is_ready() {

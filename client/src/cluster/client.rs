@@ -1,0 +1,15 @@
+//! Access to the brokers of any sans-IO client, for code that treats all clients alike.
+
+use super::brokers::Brokers;
+use crate::machine::Machine;
+use kafka_view::Str;
+
+/// A client that is built on a [`Cluster`](super::Cluster).
+pub(crate) trait ClusterClient<'m>: Machine<'m> {
+    fn as_brokers(&self) -> &Brokers<'m>;
+
+    fn as_brokers_mut(&mut self) -> &mut Brokers<'m>;
+
+    /// The broker's explanation for the latest batch or heartbeat that it has refused.
+    fn broker_message(&self) -> Option<Str<'_>>;
+}

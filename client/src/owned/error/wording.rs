@@ -1,0 +1,243 @@
+//! Writes the message of an error: what the application has lost, the cause, the broker's own words, and the likely remedy.
+
+use super::facts::ErrorFacts;
+use super::kind::ErrorKind;
+use crate::connection::LoginFailure;
+use crate::consumer::ConsumeError;
+use crate::error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource};
+use crate::outbox::{Obstacle, OutboxError};
+#[cfg(feature = "tokio")]
+use crate::owned::delivery_error::DeliveryError;
+use crate::producer::ProduceError;
+use core::fmt::{self, Formatter};
+use kafka_view::{ApiKey, ErrorCode};
+use std::format;
+use std::string::String;
+
+/// An error's message, without the remedy.
+pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
+    if let Some(path) = &facts.path {
+        write!(f, "{}: ", path.display())?;
+    }
+    if let Some(reason) = kind.reason() {
+        write_consequence(f, kind, facts)?;
+        write_cause(f, facts.connection_error.unwrap_or(reason), facts)?;
+    } else {
+        match (kind, &facts.source) {
+            (ErrorKind::Consume(ConsumeError::Partition { partition, code, .. }), _) => {
+                write_partition_error(f, partition, code, facts)?;
+            }
+            (ErrorKind::Consume(error), _) => write!(f, "partition {error}")?,
+            #[cfg(feature = "tokio")]
+            (ErrorKind::Job { partition, offset }, Some(source)) => {
+                let topic = facts.topic.as_deref().unwrap_or_default();
+                write!(f, "the job for offset {offset} in partition {partition} of topic {topic:?} failed: {source}")?;
+            }
+            (ErrorKind::Outbox(OutboxError::Storage(_)), Some(source)) => write!(f, "the file failed: {source}")?,
+            (ErrorKind::Outbox(error), _) => write!(f, "{error}")?,
+            (_, Some(source)) => write!(f, "{source}")?,
+            (kind, None) => write!(f, "{kind:?}")?,
+        }
+    }
+    if let Some(message) = &facts.broker_message {
+        write!(f, "; the broker says {message:?}")?;
+    }
+    if let Some(keys) = &facts.unknown_keys {
+        write!(f, "; these keys are unknown: {keys}")?;
+    }
+    Ok(())
+}
+
+/// Says what has become of the records, and ends with a colon. Writes nothing if the error is not about records.
+fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
+    match kind {
+        ErrorKind::Produce(ProduceError::Undelivered { refused, unknown, .. }) => match (refused, unknown) {
+            (1, 0) => f.write_str("1 record was not stored")?,
+            (_, 0) => write!(f, "{refused} records were not stored")?,
+            (0, _) => write!(f, "{} may not have been stored", count_records(unknown as u64))?,
+            _ => write!(f, "{refused} of the records were not stored, and {unknown} may not have been")?,
+        },
+        #[cfg(feature = "tokio")]
+        ErrorKind::Delivery(DeliveryError::Refused(_)) => f.write_str("the record was not stored")?,
+        #[cfg(feature = "tokio")]
+        ErrorKind::Delivery(DeliveryError::Unknown(_)) => f.write_str("the record may not have been stored")?,
+        ErrorKind::Outbox(OutboxError::Held(_)) => f.write_str("the records wait in the outbox")?,
+        ErrorKind::Outbox(OutboxError::Refused { records, .. }) => {
+            write!(f, "the cluster refused {}, which the outbox has discarded", count_records(records))?;
+        }
+        _ => return Ok(()),
+    }
+    // The text for a broker's error code names the topic itself.
+    match (&facts.topic, kind.reason()) {
+        (None, _) | (_, Some(Error::Broker(..))) => f.write_str(": "),
+        (Some(topic), _) => write!(f, " (topic {topic:?}): "),
+    }
+}
+
+fn count_records(count: u64) -> String {
+    if count == 1 { "1 record".into() } else { format!("{count} records") }
+}
+
+fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::Result {
+    let peer = facts.peer.as_ref().map_or("the broker", |peer| &peer.name);
+    if let Some(explanation) = facts.source.as_ref().filter(|_| facts.is_tls_failure) {
+        return write!(f, "TLS with {peer} failed: {explanation}");
+    }
+    match cause {
+        Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
+        Error::Network(NetworkError::Refused) => write!(f, "{peer} refused the connection"),
+        Error::Network(NetworkError::Closed) => match facts.hint {
+            Some(LoginFailure::MayExpectSasl) => write!(f, "{peer} closed the connection where it expects a login"),
+            Some(_) if facts.has_tls => write!(f, "{peer} closed the TLS connection without answering"),
+            Some(_) => write!(f, "{peer} closed the connection without answering"),
+            None => write!(f, "{peer} closed the connection"),
+        },
+        Error::Network(NetworkError::TimedOut) | Error::TimedOut => write!(f, "{peer} did not answer in time"),
+        Error::Network(NetworkError::Tls) => write!(f, "TLS with {peer} failed"),
+        Error::Network(_) => {
+            write!(f, "the connection to {peer} failed")?;
+            facts.source.as_ref().map_or(Ok(()), |source| write!(f, ": {source}"))
+        }
+        Error::Protocol(ProtocolError::Tls) => write!(f, "{peer} expects TLS"),
+        Error::Protocol(ProtocolError::NotKafka) => write!(f, "{peer} does not speak Kafka"),
+        Error::Authentication(error) => {
+            write!(f, "the login to {peer} failed: {error}")?;
+            facts.offered_mechanisms.as_ref().map_or(Ok(()), |offer| write!(f, "; {offer}"))
+        }
+        Error::Broker(ApiKey::METADATA, code) if facts.topic.is_some() => write_partition_error(f, None, code, facts),
+        Error::Broker(api, code) => {
+            write!(f, "{peer} answered {api} with {code}")?;
+            facts.topic.as_ref().map_or(Ok(()), |topic| write!(f, " for topic {topic:?}"))
+        }
+        _ if facts.peer.is_some() => write!(f, "{peer}: {cause}"),
+        _ => write!(f, "{cause}"),
+    }
+}
+
+fn write_partition_error(
+    f: &mut Formatter<'_>,
+    partition: Option<i32>,
+    code: ErrorCode,
+    facts: &ErrorFacts,
+) -> fmt::Result {
+    if let Some(partition) = partition {
+        write!(f, "partition {partition} of ")?;
+    }
+    match &facts.topic {
+        Some(topic) => write!(f, "topic {topic:?}")?,
+        None => f.write_str("a topic")?,
+    }
+    match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.has_other_partitions => f.write_str(" lacks the partition")?,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => f.write_str(" does not exist")?,
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => f.write_str(" is forbidden to this user")?,
+        _ => f.write_str(" cannot be used")?,
+    }
+    write!(f, " ({code})")
+}
+
+/// What most often fixes an error.
+pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str> {
+    if let Some(reason) = kind.reason() {
+        return remedy_for_cause(facts.connection_error.unwrap_or(reason), facts);
+    }
+    Some(match kind {
+        ErrorKind::Consume(ConsumeError::Partition {
+            partition: Some(_),
+            code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            ..
+        }) => "check the topic's name, and its number of partitions",
+        ErrorKind::Consume(ConsumeError::Partition { code, .. }) => return remedy_for_code(code, facts),
+        ErrorKind::Consume(ConsumeError::Unreadable { cause, .. }) if cause.is_configuration() => {
+            "enable the Cargo feature of the batch's codec, or raise `Client::memory` for a large batch"
+        }
+        ErrorKind::Consume(ConsumeError::Unreadable { .. }) => "the records stay unread until you skip or reject them",
+        ErrorKind::Consume(ConsumeError::OutOfRange { .. } | ConsumeError::Truncated { .. }) => {
+            "receive again to continue at the reset position, or choose a position if `reset` is `Reset::Fail`"
+        }
+        ErrorKind::Consume(ConsumeError::NoOffset { .. }) => "choose a position, or set auto.offset.reset",
+        ErrorKind::Outbox(OutboxError::Foreign | OutboxError::OtherGeometry) => {
+            "choose another path, or delete the file"
+        }
+        ErrorKind::Outbox(OutboxError::Held(Obstacle::OtherCluster)) => {
+            "correct the bootstrap list, or call `Outbox::bind` to forward to the new cluster"
+        }
+        _ => return None,
+    })
+}
+
+fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
+    let is_advertised = facts.peer.as_ref().is_some_and(|peer| peer.broker_id.is_some());
+    Some(match cause {
+        // The explanation of a failed handshake has its own remedy.
+        _ if facts.is_tls_failure => return None,
+        Error::Network(NetworkError::Tls) => return None,
+        Error::Network(NetworkError::Closed) => match facts.hint {
+            Some(LoginFailure::MayExpectSasl) => {
+                "log in with `Client::sasl`, or with security.protocol and sasl.mechanism"
+            }
+            Some(_) if facts.has_tls => "check the broker's log, and whether it requires a client certificate",
+            Some(_) => "if this is a TLS port, turn TLS on with `Client::tls` or security.protocol",
+            None if is_advertised => {
+                "check the broker's log, and that its advertised.listeners leads to the right listener"
+            }
+            None => "check the broker's log",
+        },
+        Error::Network(NetworkError::Resolve) if is_advertised => {
+            "set the broker's advertised.listeners to a name that this host can resolve"
+        }
+        Error::Network(NetworkError::Resolve) => "check the spelling in the bootstrap list, and this host's DNS",
+        Error::Network(_) | Error::TimedOut if is_advertised => {
+            "check that the broker is running, and that its advertised.listeners names an address that this host can reach"
+        }
+        Error::Network(NetworkError::Refused) => "check the host and the port, and that the broker is running",
+        Error::Network(_) | Error::TimedOut => "check the host and the port, and any firewall or VPN on the way",
+        Error::Protocol(ProtocolError::Tls) => {
+            "turn TLS on with `Client::tls` or security.protocol, or use the broker's plaintext port"
+        }
+        Error::Protocol(ProtocolError::NotKafka | ProtocolError::OtherCluster) if is_advertised => {
+            "check the broker's advertised.listeners"
+        }
+        Error::Protocol(ProtocolError::NotKafka) => "check the port, which seems to belong to another service",
+        Error::Authentication(AuthError::Rejected) => {
+            "check the user name and the password or token, and that the user exists for this mechanism"
+        }
+        Error::Authentication(AuthError::Mechanism) => {
+            "choose an offered mechanism in `Client::sasl` or sasl.mechanism"
+        }
+        Error::Authentication(AuthError::NotEnabled) => "use the broker's SASL port, or connect without a login",
+        Error::Unsupported(ApiKey::METADATA) => "use a broker's port, because this one seems to be a controller's",
+        Error::Unsupported(ApiKey::SHARE_GROUP_HEARTBEAT) => {
+            "share groups need Kafka 4.1 or later, with the feature share.version=1"
+        }
+        Error::Invalid(Invalid::Bootstrap) => "only properties accept a prefix such as SSL://",
+        Error::TooSmall { resource: Resource::Memory | Resource::Batches | Resource::Window, .. } => {
+            "raise `Client::memory`"
+        }
+        Error::Broker(_, code) => return remedy_for_code(code, facts),
+        _ => return None,
+    })
+}
+
+fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> {
+    Some(match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.has_other_partitions => "check the record's partition",
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "check the spelling, or create the topic",
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
+            "grant the user an ACL for the topic: Write to produce, or Read to consume"
+        }
+        ErrorCode::GROUP_AUTHORIZATION_FAILED => "grant the user the ACL Read for the group",
+        ErrorCode::CLUSTER_AUTHORIZATION_FAILED => "an idempotent producer needs the ACL Write for at least one topic",
+        ErrorCode::MESSAGE_TOO_LARGE => "send smaller records, or raise the topic's max.message.bytes",
+        ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND => {
+            "bring the missing replicas back, or check the topic's min.insync.replicas"
+        }
+        ErrorCode::COORDINATOR_NOT_AVAILABLE => {
+            "if the cluster has fewer than three brokers, lower offsets.topic.replication.factor"
+        }
+        ErrorCode::GROUP_ID_NOT_FOUND => {
+            "choose another name, because consumer groups and share groups cannot share one"
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,98 @@
+//! The two networks of the clients that a [`Client`](super::Client) creates.
+//!
+//! Each wraps one of the networks in `adapters`. They are types of their own because an owned client's methods depend on its
+//! network: on these two, the methods return a [`ClientError`](super::ClientError).
+
+#[cfg(feature = "tokio")]
+use crate::adapters::TokioNetwork;
+use crate::adapters::{Network, NetworkDiagnostics, StdNetwork};
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+
+/// Marks a blocking client, as in `Producer<Std>`. [`Client`](super::Client) creates such clients by default.
+///
+/// It is the client's network: a [`StdNetwork`], which the calling thread drives.
+#[derive(Debug)]
+pub struct Std(pub(super) StdNetwork);
+
+/// Marks an async client, as in `Producer<Tokio>`. [`Client::tokio`](super::Client::tokio) selects such clients.
+///
+/// It is the client's network: a [`TokioNetwork`], which the calling task drives. The runtime needs I/O and timers.
+#[cfg(feature = "tokio")]
+#[derive(Debug)]
+pub struct Tokio(pub(super) TokioNetwork);
+
+/// A network that keeps the details of its errors.
+pub(super) trait HostNetwork: Network {
+    /// Whether the application's calls block, so that a drop may block too.
+    const IS_BLOCKING: bool;
+
+    fn diagnostics(&self) -> NetworkDiagnostics<'_>;
+}
+
+macro_rules! wrap_network {
+    ($wrapper:ident, $inner:ty, is_blocking: $is_blocking:literal) => {
+        impl HostNetwork for $wrapper {
+            const IS_BLOCKING: bool = $is_blocking;
+
+            fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+                self.0.diagnostics()
+            }
+        }
+
+        impl Network for $wrapper {
+            const SOCKETS: usize = <$inner>::SOCKETS;
+
+            fn now(&mut self) -> Time {
+                self.0.now()
+            }
+
+            fn entropy(&mut self) -> [u8; 32] {
+                self.0.entropy()
+            }
+
+            async fn connect(
+                &mut self,
+                socket: usize,
+                address: Address<'_>,
+                deadline_ms: u64,
+            ) -> Result<(), NetworkError> {
+                self.0.connect(socket, address, deadline_ms).await
+            }
+
+            async fn write(
+                &mut self,
+                socket: usize,
+                pieces: &[&[u8]],
+                deadline_ms: u64,
+            ) -> Result<usize, NetworkError> {
+                self.0.write(socket, pieces, deadline_ms).await
+            }
+
+            fn has_keepalive(&self) -> bool {
+                self.0.has_keepalive()
+            }
+
+            async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+                self.0.read(socket, buffer).await
+            }
+
+            fn close(&mut self, socket: usize) {
+                self.0.close(socket);
+            }
+
+            async fn disconnect(&mut self, socket: usize) {
+                self.0.disconnect(socket).await;
+            }
+
+            async fn wait(&mut self, deadline_ms: u64) {
+                self.0.wait(deadline_ms).await;
+            }
+        }
+    };
+}
+
+wrap_network!(Std, StdNetwork, is_blocking: true);
+#[cfg(feature = "tokio")]
+wrap_network!(Tokio, TokioNetwork, is_blocking: false);

@@ -1,0 +1,210 @@
+//! The settings of a [`Client`](super::Client), and the configurations and networks that follow from them.
+//!
+//! A configuration starts from the defaults or the properties. The builder's plain settings come next, and its closures last.
+
+use super::error::ClientError;
+use crate::adapters::StdNetwork;
+#[cfg(feature = "rustls")]
+use crate::adapters::Tls;
+#[cfg(feature = "tokio")]
+use crate::adapters::TokioNetwork;
+use crate::cluster::ClusterClient;
+use crate::config::Config;
+use crate::consumer::ConsumerConfig;
+use crate::error::{Error, Invalid};
+use crate::group::GroupConfig;
+#[cfg(all(feature = "file", unix))]
+use crate::outbox::{OutboxConfig, StoredRecord};
+use crate::producer::ProducerConfig;
+#[cfg(feature = "properties")]
+use crate::properties::Properties;
+use crate::sasl::OwnedSasl;
+use crate::share::ShareConfig;
+use std::string::String;
+use std::sync::Arc;
+use std::vec::Vec;
+
+/// Enough for the largest batch that a broker accepts by default.
+const DEFAULT_MEMORY_LEN: usize = 4 << 20;
+
+const DEFAULT_GRACE_PERIOD_MS: u32 = 3000;
+
+#[cfg(all(feature = "file", unix))]
+const DEFAULT_OUTBOX_LEN: u64 = 64 << 20;
+
+/// The closures that change one kind of configuration, in the order in which they were added.
+type ConfigEdits<F> = Vec<Arc<F>>;
+
+#[cfg(all(feature = "file", unix))]
+pub(super) type RefusalHandler = Arc<dyn Fn(&StoredRecord<'_>, Error) + Send + Sync>;
+
+#[derive(Clone)]
+pub(super) struct ClientSettings {
+    pub base: BaseSettings,
+    pub client_id: Option<String>,
+    /// The login, or the reason why its credentials could not be copied.
+    pub sasl: Option<Result<Arc<OwnedSasl>, Invalid>>,
+    #[cfg(feature = "rustls")]
+    pub tls: Option<Tls>,
+    pub offset_group: Option<String>,
+    pub memory_len: usize,
+    pub grace_period_ms: u32,
+    pub is_lazy: bool,
+    pub common_edits: ConfigEdits<dyn Fn(&mut Config<'_>) + Send + Sync>,
+    pub producer_edits: ConfigEdits<dyn Fn(&mut ProducerConfig<'_>) + Send + Sync>,
+    pub consumer_edits: ConfigEdits<dyn Fn(&mut ConsumerConfig<'_>) + Send + Sync>,
+    pub group_edits: ConfigEdits<dyn Fn(&mut GroupConfig<'_>) + Send + Sync>,
+    pub share_edits: ConfigEdits<dyn Fn(&mut ShareConfig<'_>) + Send + Sync>,
+    #[cfg(all(feature = "file", unix))]
+    pub outbox_edits: ConfigEdits<dyn Fn(&mut OutboxConfig<'_>) + Send + Sync>,
+    #[cfg(all(feature = "file", unix))]
+    pub outbox_len: u64,
+    #[cfg(all(feature = "file", unix))]
+    pub on_refusal: Option<RefusalHandler>,
+}
+
+/// An owned client that a `Client` can create.
+pub(super) trait ApplySettings {
+    /// Gives a new client the settings that are not part of its configuration.
+    fn apply_settings(&mut self, settings: &ClientSettings);
+}
+
+/// What every configuration starts from.
+#[derive(Clone, Debug)]
+pub(super) enum BaseSettings {
+    /// The defaults, with this bootstrap list.
+    Bootstrap(String),
+    #[cfg(feature = "properties")]
+    Properties(Arc<Properties>),
+}
+
+impl ClientSettings {
+    pub fn new(base: BaseSettings) -> Self {
+        ClientSettings {
+            base,
+            client_id: None,
+            sasl: None,
+            #[cfg(feature = "rustls")]
+            tls: None,
+            offset_group: None,
+            memory_len: DEFAULT_MEMORY_LEN,
+            grace_period_ms: DEFAULT_GRACE_PERIOD_MS,
+            is_lazy: false,
+            common_edits: Vec::new(),
+            producer_edits: Vec::new(),
+            consumer_edits: Vec::new(),
+            group_edits: Vec::new(),
+            share_edits: Vec::new(),
+            #[cfg(all(feature = "file", unix))]
+            outbox_edits: Vec::new(),
+            #[cfg(all(feature = "file", unix))]
+            outbox_len: DEFAULT_OUTBOX_LEN,
+            #[cfg(all(feature = "file", unix))]
+            on_refusal: None,
+        }
+    }
+
+    pub fn std_network(&self) -> Result<StdNetwork, ClientError> {
+        let network = StdNetwork::new()?;
+        #[cfg(feature = "rustls")]
+        let network = network.with_tls(self.tls.clone());
+        Ok(network)
+    }
+
+    #[cfg(feature = "tokio")]
+    pub fn tokio_network(&self) -> Result<TokioNetwork, ClientError> {
+        let network = TokioNetwork::new()?;
+        #[cfg(feature = "rustls")]
+        let network = network.with_tls(self.tls.clone());
+        Ok(network)
+    }
+
+    /// Gives a new sans-IO client the settings that are not part of its configuration.
+    pub fn apply_to<'m>(&self, client: &mut impl ClusterClient<'m>) {
+        client.as_brokers_mut().context.set_grace_period_ms(self.grace_period_ms);
+    }
+
+    pub fn producer_config(&self) -> Result<ProducerConfig<'_>, ClientError> {
+        let mut config = match &self.base {
+            BaseSettings::Bootstrap(bootstrap) => ProducerConfig::new(bootstrap),
+            #[cfg(feature = "properties")]
+            BaseSettings::Properties(properties) => properties.producer()?,
+        };
+        self.edit_common_config(&mut config.client)?;
+        for edit in &self.producer_edits {
+            edit(&mut config);
+        }
+        Ok(config)
+    }
+
+    /// The producer's delivery timeout is left out, because an outbox keeps its records through any outage.
+    #[cfg(all(feature = "file", unix))]
+    pub fn outbox_config(&self) -> Result<OutboxConfig<'_>, ClientError> {
+        let producer = ProducerConfig { delivery_timeout_ms: None, ..self.producer_config()? };
+        let mut config = OutboxConfig { producer, ..OutboxConfig::new("") };
+        for edit in &self.outbox_edits {
+            edit(&mut config);
+        }
+        Ok(config)
+    }
+
+    pub fn consumer_config(&self) -> Result<ConsumerConfig<'_>, ClientError> {
+        let mut config = match &self.base {
+            BaseSettings::Bootstrap(bootstrap) => ConsumerConfig::new(bootstrap),
+            #[cfg(feature = "properties")]
+            BaseSettings::Properties(properties) => properties.consumer()?,
+        };
+        config.group = self.offset_group.as_deref().or(config.group);
+        self.edit_consumer_config(&mut config)?;
+        Ok(config)
+    }
+
+    pub fn group_config<'a>(&'a self, group: &'a str, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, ClientError> {
+        let mut config = match &self.base {
+            BaseSettings::Bootstrap(bootstrap) => GroupConfig::new(bootstrap, group, topics),
+            #[cfg(feature = "properties")]
+            BaseSettings::Properties(properties) => properties.named_group(group, topics)?,
+        };
+        self.edit_consumer_config(&mut config.consumer)?;
+        for edit in &self.group_edits {
+            edit(&mut config);
+        }
+        Ok(config)
+    }
+
+    pub fn share_config<'a>(&'a self, group: &'a str, topics: &'a [&'a str]) -> Result<ShareConfig<'a>, ClientError> {
+        let mut config = match &self.base {
+            BaseSettings::Bootstrap(bootstrap) => ShareConfig::new(bootstrap, group, topics),
+            #[cfg(feature = "properties")]
+            BaseSettings::Properties(properties) => properties.named_share(group, topics)?,
+        };
+        self.edit_common_config(&mut config.client)?;
+        for edit in &self.share_edits {
+            edit(&mut config);
+        }
+        Ok(config)
+    }
+
+    fn edit_consumer_config<'a>(&'a self, config: &mut ConsumerConfig<'a>) -> Result<(), Error> {
+        self.edit_common_config(&mut config.client)?;
+        for edit in &self.consumer_edits {
+            edit(config);
+        }
+        Ok(())
+    }
+
+    fn edit_common_config<'a>(&'a self, config: &mut Config<'a>) -> Result<(), Error> {
+        if let Some(client_id) = &self.client_id {
+            config.client_id = client_id;
+        }
+        match &self.sasl {
+            Some(Ok(sasl)) => config.sasl = Some(sasl.as_sasl()),
+            Some(Err(invalid)) => return Err((*invalid).into()),
+            None => {}
+        }
+        for edit in &self.common_edits {
+            edit(config);
+        }
+        Ok(())
+    }
+}
