@@ -25,6 +25,8 @@ pub struct Cluster {
     pub id: &'static str,
     pub profile: Profile,
     pub nodes: Vec<Node>,
+    /// The host that all nodes advertise, instead of `broker-N`.
+    pub advertised_host: Option<&'static str>,
     pub coordinator: i32,
     /// Of all topics. An index into this list identifies a partition.
     pub partitions: Vec<Partition>,
@@ -113,6 +115,7 @@ impl Cluster {
             id: "model",
             profile: Profile::Current,
             nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0, produce_ms: None }; nodes],
+            advertised_host: None,
             coordinator: nodes as i32 - 1,
             partitions: Vec::new(),
             faults: Faults::new(seed),

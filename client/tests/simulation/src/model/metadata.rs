@@ -38,7 +38,7 @@ impl Cluster {
         let brokers =
             each(self.nodes.iter().enumerate().filter(|(_, node)| node.is_up), |(id, node)| MetadataResponseBroker {
                 node_id: id as i32,
-                host: HOSTS[id].as_str().into(),
+                host: self.advertised_host.unwrap_or(&HOSTS[id]).into(),
                 port: node.port.into(),
                 ..Default::default()
             });
@@ -93,7 +93,7 @@ impl Cluster {
             Ok(()) => FindCoordinatorResponse {
                 throttle_time_ms: request.throttle_ms(),
                 node_id: self.coordinator,
-                host: HOSTS[self.coordinator as usize].as_str().into(),
+                host: self.advertised_host.unwrap_or(&HOSTS[self.coordinator as usize]).into(),
                 port: node.port.into(),
                 ..Default::default()
             },

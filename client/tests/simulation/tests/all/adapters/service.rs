@@ -1,9 +1,13 @@
-//! What a service on a host uses: owned and shared clients, TLS and properties.
+//! What a service on a host uses: the builder, owned and shared clients, TLS and properties.
 
+mod builder;
 mod busy_select;
 mod departure;
+mod mistakes;
 mod owned;
+mod owned_outbox;
 mod properties;
 mod property_templates;
+mod tcp_broker;
 mod tls;
 mod waiting_senders;

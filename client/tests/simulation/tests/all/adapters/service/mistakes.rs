@@ -1,0 +1,342 @@
+//! The messages for common mistakes. Each names the cause and the remedy.
+
+use super::tcp_broker::{ClosedPort, HOST, TcpBroker, TestFile, UNKNOWN_HOST, trust};
+use crate::adapters::TOPIC;
+use client_simulation::model::{Fault, PASSWORD, Profile, USER};
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::consumer::Start;
+use kafka_view_client::owned::{DeliveryError, ErrorKind};
+use kafka_view_client::producer::Record;
+use kafka_view_client::share::AcknowledgeType;
+use kafka_view_client::{AuthError, Client, ClientError, Error, NetworkError, Sasl};
+use std::error::Error as _;
+use std::future::pending;
+use std::io::{self, Read, Write};
+use std::net::TcpListener;
+use std::time::Duration;
+
+const MISSING_TOPIC: &str =
+    r#"topic "ordres" does not exist (UNKNOWN_TOPIC_OR_PARTITION); check the spelling, or create the topic"#;
+
+/// Gives up at once, and has timeouts of a day. So a test hangs if a mistake is only reported after a timeout.
+fn impatient(client: Client) -> Client {
+    const DAY_MS: u32 = 86_400_000;
+    client
+        .grace_period(Duration::ZERO)
+        .outbox_size(8 << 20)
+        .configure(|config| config.request_timeout_ms = DAY_MS)
+        .configure_producer(|config| config.delivery_timeout_ms = Some(DAY_MS))
+}
+
+fn on_tokio<T>(future: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
+}
+
+/// The error with which every kind of client fails, both blocking and on tokio.
+fn error_of_all(client: Client) -> ClientError {
+    let client = impatient(client);
+    let file = TestFile::new(&format!("{:?}.outbox", std::thread::current().id()));
+    let mut errors = vec![
+        client.producer().unwrap_err(),
+        client.consumer().unwrap_err(),
+        client.group_consumer("billing", &[TOPIC]).unwrap_err(),
+        client.share_consumer("workers", &[TOPIC]).unwrap_err(),
+        client.pipeline("billing", &[TOPIC]).unwrap_err(),
+        client.outbox(&file.0).unwrap().ready().unwrap_err(),
+    ];
+    let client = client.tokio();
+    on_tokio(async {
+        errors.push(client.producer().await.unwrap_err());
+        errors.push(client.shared_producer().await.unwrap_err());
+        errors.push(client.consumer().await.unwrap_err());
+        errors.push(client.group_consumer("billing", &[TOPIC]).await.unwrap_err());
+        errors.push(client.share_consumer("workers", &[TOPIC]).await.unwrap_err());
+    });
+    for (index, error) in errors.iter().enumerate() {
+        assert_eq!(error.to_string(), errors[0].to_string(), "client {index}");
+        assert_eq!(format!("{error:?}"), error.to_string(), "`main` prints an error with Debug");
+    }
+    errors.remove(0)
+}
+
+#[track_caller]
+fn assert_mentions(error: &ClientError, parts: &[&str]) {
+    for part in parts {
+        assert!(error.to_string().contains(part), "no {part:?} in: {error}");
+    }
+}
+
+fn broker_with_sasl() -> TcpBroker {
+    let broker = TcpBroker::start();
+    broker.cluster().sasl_lifetime_ms = Some(0);
+    broker
+}
+
+#[test]
+fn a_wrong_port() {
+    let closed = ClosedPort::new();
+    let error = error_of_all(Client::new(&closed.address));
+    let remedy = "check the host and the port, and that the broker is running";
+    assert_eq!(error.to_string(), format!("bootstrap server {} refused the connection; {remedy}", closed.address));
+    assert_eq!(error.kind(), ErrorKind::Client(NetworkError::Refused.into()));
+    assert_eq!((error.broker_id(), error.address()), (None, Some(closed.address.as_str())));
+    let source = error.source().unwrap().downcast_ref::<io::Error>().unwrap();
+    assert_eq!(source.kind(), io::ErrorKind::ConnectionRefused);
+}
+
+#[test]
+fn the_port_of_a_web_server() {
+    let listener = TcpListener::bind((HOST, 0)).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    std::thread::spawn(move || {
+        for mut tcp in listener.incoming().map(Result::unwrap) {
+            let _ = tcp.read(&mut [0; 1000]);
+            let _ = tcp.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n");
+        }
+    });
+    assert_mentions(&error_of_all(Client::new(&address)), &[&address, "does not speak Kafka", "check the port"]);
+}
+
+#[test]
+fn an_unknown_host() {
+    let error = error_of_all(Client::new(UNKNOWN_HOST));
+    assert_mentions(&error, &["cannot resolve the host name of bootstrap server kafka..invalid:9092", "spelling"]);
+}
+
+#[test]
+fn a_silent_host() {
+    let listener = TcpListener::bind((HOST, 0)).unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let client = Client::new(&address).grace_period(Duration::from_secs(1)).configure(|config| {
+        config.connect_timeout_ms = 50;
+        config.request_timeout_ms = 50;
+    });
+    assert_mentions(&client.producer().unwrap_err(), &[&address, "did not answer in time", "firewall"]);
+}
+
+#[test]
+fn a_wrong_advertised_port() {
+    let broker = TcpBroker::start();
+    let closed = ClosedPort::new();
+    broker.cluster().nodes[0].port = closed.port;
+    let error = error_of_all(broker.client());
+    assert_mentions(
+        &error,
+        &[&format!("broker 0 at {} refused the connection", closed.address), "advertised.listeners"],
+    );
+    assert_eq!(error.broker_id(), Some(0));
+}
+
+#[test]
+fn a_wrong_advertised_host() {
+    let broker = TcpBroker::start();
+    broker.cluster().advertised_host = Some(UNKNOWN_HOST);
+    assert_mentions(
+        &error_of_all(broker.client()),
+        &["host name of broker 0 at kafka..invalid:", "advertised.listeners"],
+    );
+}
+
+#[test]
+fn plaintext_to_a_tls_port() {
+    let (broker, _) = TcpBroker::start_with_tls();
+    assert_mentions(&error_of_all(broker.client()), &[&broker.address, "expects TLS", "`Client::tls`"]);
+}
+
+#[test]
+fn tls_to_a_plaintext_port() {
+    let (_, certificate) = TcpBroker::start_with_tls();
+    let broker = TcpBroker::start();
+    let error = error_of_all(broker.client().tls(trust(&certificate)));
+    assert_mentions(&error, &[&broker.address, "during the TLS handshake; if this port has no TLS", "without TLS"]);
+}
+
+#[test]
+fn a_wrong_ca() {
+    let (broker, _) = TcpBroker::start_with_tls();
+    let (_, other_certificate) = TcpBroker::start_with_tls();
+    let error = error_of_all(broker.client().tls(trust(&other_certificate)));
+    let problem = format!("TLS with bootstrap server {} failed: the certificate of the broker", broker.address);
+    assert_mentions(&error, &[&problem, "another authority of the same name signed it"]);
+    assert_eq!(error.reason(), Some(NetworkError::Tls.into()));
+}
+
+#[test]
+fn a_certificate_for_another_host() {
+    let (broker, certificate) = TcpBroker::start_with_tls();
+    broker.cluster().advertised_host = Some("localhost");
+    let error = error_of_all(broker.client().tls(trust(&certificate)));
+    assert_mentions(&error, &["TLS with broker 0 at localhost:", "is for another host", "advertised.listeners"]);
+}
+
+#[test]
+fn a_wrong_password() {
+    let broker = broker_with_sasl();
+    let error = error_of_all(broker.client().sasl(Sasl::plain(USER, "hunter2")));
+    assert_mentions(
+        &error,
+        &[&broker.address, r#"the broker says "Wrong\npassword""#, "check the user name and the password"],
+    );
+    assert_eq!(error.reason(), Some(AuthError::Rejected.into()));
+    assert_eq!(error.broker_message(), Some("Wrong\npassword"));
+    assert!(!format!("{error:#?}").contains("hunter2"));
+}
+
+#[test]
+fn a_wrong_mechanism() {
+    let error = error_of_all(broker_with_sasl().client().sasl(Sasl::scram_sha_512(USER, PASSWORD)));
+    assert_mentions(&error, &[r#"the broker offers ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"]"#, "sasl.mechanism"]);
+}
+
+#[test]
+fn a_missing_login() {
+    assert_mentions(&error_of_all(broker_with_sasl().client()), &["expects a login", "`Client::sasl`"]);
+}
+
+#[test]
+fn a_login_on_a_port_without_sasl() {
+    let error = error_of_all(TcpBroker::start().client().sasl(Sasl::plain(USER, PASSWORD)));
+    assert_mentions(&error, &["does not use SASL on this port", "without a login"]);
+}
+
+#[test]
+fn a_missing_topic_to_consume() {
+    let client = impatient(TcpBroker::start().client());
+    let mut consumer = client.consumer().unwrap();
+    consumer.assign_all("ordres", Start::Earliest).unwrap();
+    let lazy = client.clone().lazy();
+    let errors = [
+        client.group_consumer("billing", &[TOPIC, "ordres"]).unwrap_err(),
+        client.share_consumer("workers", &["ordres"]).unwrap_err(),
+        consumer.recv().unwrap_err(),
+        lazy.group_consumer("billing", &["ordres"]).unwrap().recv().unwrap_err(),
+        lazy.share_consumer("workers", &["ordres"]).unwrap().recv().unwrap_err(),
+        lazy.pipeline("billing", &["ordres"]).unwrap().recv().unwrap_err(),
+    ];
+    for error in errors {
+        assert_eq!(error.to_string(), MISSING_TOPIC);
+        assert_eq!(error.topic(), Some("ordres"));
+    }
+}
+
+#[test]
+fn a_missing_topic_to_produce() {
+    let client = impatient(TcpBroker::start().client());
+    let mut producer = client.producer().unwrap();
+    producer.send("ordres", None, b"").unwrap();
+    assert_eq!(producer.flush().unwrap_err().to_string(), format!("1 record was not stored: {MISSING_TOPIC}"));
+
+    let file = TestFile::new("missing-topic.outbox");
+    let outbox = client.outbox(&file.0).unwrap();
+    outbox.send("ordres", None, b"").unwrap();
+    let expected = format!("{}: the records wait in the outbox: {MISSING_TOPIC}", file.0.display());
+    assert_eq!(outbox.flush().unwrap_err().to_string(), expected);
+    assert_eq!(outbox.last_failure().unwrap().to_string(), expected);
+
+    on_tokio(async {
+        let producer = client.tokio().shared_producer().await.unwrap();
+        let error = producer.send("ordres", None, b"").await.unwrap().await.unwrap_err();
+        assert_eq!(error.to_string(), format!("the record was not stored: {MISSING_TOPIC}"));
+        assert!(matches!(error.kind(), ErrorKind::Delivery(DeliveryError::Refused(_))));
+        assert_eq!(
+            producer.close().await.unwrap_err().to_string(),
+            format!("1 record was not stored: {MISSING_TOPIC}")
+        );
+    });
+}
+
+#[test]
+fn a_missing_topic_to_serve() {
+    let client = impatient(TcpBroker::start().client()).lazy().tokio();
+    on_tokio(async {
+        let mut member = client.group_consumer("billing", &["ordres"]).await.unwrap();
+        let error = member.serve(8, pending::<()>(), |_| async { io::Result::Ok(()) }).await.unwrap_err();
+        assert_eq!(error.to_string(), MISSING_TOPIC);
+        let mut worker = client.share_consumer("workers", &["ordres"]).await.unwrap();
+        let error = worker.serve(8, pending::<()>(), |_| async { AcknowledgeType::ACCEPT }).await.unwrap_err();
+        assert_eq!(error.to_string(), MISSING_TOPIC);
+    });
+}
+
+#[test]
+fn a_missing_partition() {
+    let mut producer = impatient(TcpBroker::start().client()).producer().unwrap();
+    producer.send_record(&Record::new(TOPIC, b"").partition(7)).unwrap();
+    assert_mentions(&producer.flush().unwrap_err(), &[r#"topic "readings" lacks the partition"#, "record's partition"]);
+}
+
+#[test]
+fn a_record_that_is_too_large() {
+    let broker = TcpBroker::start();
+    for partition in &mut broker.cluster().partitions {
+        partition.topic.max_message_bytes = 500;
+    }
+    let mut producer = impatient(broker.client()).producer().unwrap();
+    producer.send(TOPIC, None, &[0; 1000]).unwrap();
+    let cause =
+        format!(r#"broker 0 at {} answered Produce with MESSAGE_TOO_LARGE for topic "readings""#, broker.address);
+    assert_mentions(&producer.flush().unwrap_err(), &[&cause, "max.message.bytes"]);
+    assert_mentions(&producer.send(TOPIC, None, &vec![0; 5 << 20]).unwrap_err(), &["`Client::memory`"]);
+}
+
+#[test]
+fn a_missing_permission() {
+    let broker = TcpBroker::start();
+    let client = impatient(broker.client());
+    let mut consumer = client.consumer().unwrap();
+    broker.cluster().faults.script(ApiKey::METADATA, [Fault::Error(ErrorCode::TOPIC_AUTHORIZATION_FAILED)]);
+    consumer.assign_all(TOPIC, Start::Earliest).unwrap();
+    assert_mentions(&consumer.recv().unwrap_err(), &[r#"topic "readings" is forbidden"#, "ACL"]);
+
+    broker
+        .cluster()
+        .faults
+        .script(ApiKey::CONSUMER_GROUP_HEARTBEAT, [Fault::Error(ErrorCode::GROUP_AUTHORIZATION_FAILED)]);
+    assert_mentions(&client.group_consumer("billing", &[TOPIC]).unwrap_err(), &["ACL Read for the group"]);
+}
+
+#[test]
+fn a_broker_without_the_kind_of_group() {
+    let broker = TcpBroker::start();
+    broker.cluster().profile = Profile::EventHubs;
+    let client = impatient(broker.client());
+    assert_mentions(&client.group_consumer("billing", &[TOPIC]).unwrap_err(), &["Kafka 4.0"]);
+    assert_mentions(&client.share_consumer("workers", &[TOPIC]).unwrap_err(), &["Kafka 4.1"]);
+}
+
+#[test]
+fn a_bad_properties_file() {
+    let cases = [
+        ("bootstrap.server=a:1", "bootstrap.servers: is missing; these keys are unknown: bootstrap.server"),
+        ("bootstrap.servers=a:1\nsasl.username=u", "has no effect unless security.protocol is SASL_SSL"),
+        ("bootstrap.servers=SSL://a:1\nssl.ca.location=/no/ca.pem", "ssl.ca.location: /no/ca.pem: No such file"),
+        ("bootstrap.servers=a:1\n<xml>", "line 2 is not like"),
+    ];
+    for (content, expected) in cases {
+        let file = TestFile::with_content("bad.properties", content);
+        let error = Client::from_file(&file.0).unwrap_err();
+        assert_mentions(&error, &["bad.properties: ", expected]);
+        assert_eq!(error.kind(), ErrorKind::Properties);
+    }
+    assert_mentions(&Client::from_file("/no/client.properties").unwrap_err(), &["/no/client.properties: No such file"]);
+}
+
+#[test]
+fn a_url_as_the_bootstrap_list() {
+    let error = Client::new("SASL_SSL://kafka:9093").producer().unwrap_err();
+    assert_mentions(&error, &["a list like host:9092", "only properties accept a prefix"]);
+    assert!(matches!(error.reason(), Some(Error::Invalid(_))));
+}
+
+#[test]
+fn an_outage_after_the_start_names_the_leader() {
+    let broker = TcpBroker::start();
+    let closed = ClosedPort::new();
+    broker.cluster().nodes[0].port = closed.port;
+    let mut producer = broker.client().lazy().producer().unwrap();
+    producer.send(TOPIC, None, b"").unwrap();
+    while producer.last_failure().is_none() {
+        assert!(!producer.flush_timeout(Duration::from_millis(50)).unwrap());
+    }
+    assert_mentions(&producer.last_failure().unwrap(), &[&format!("broker 0 at {} refused", closed.address)]);
+}

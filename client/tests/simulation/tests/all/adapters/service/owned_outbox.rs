@@ -1,0 +1,134 @@
+//! The outbox that a `Client` creates, which runs on a thread of its own.
+
+use super::tcp_broker::{ClosedPort, TcpBroker, TestFile};
+use crate::adapters::TOPIC;
+use kafka_view::records::RecordHeader;
+use kafka_view_client::Client;
+use kafka_view_client::outbox::OutboxError;
+use kafka_view_client::owned::ErrorKind;
+use kafka_view_client::producer::Record;
+use std::io;
+use std::sync::mpsc::channel;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const SIZE: u64 = 8 << 20;
+
+#[tokio::test]
+async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("restart.outbox");
+    let client = Client::new(&closed.address).outbox_size(SIZE).tokio();
+    let values = Vec::from_iter((100..200).map(|number| number.to_string()));
+
+    let outbox = client.outbox(&file.0).await.unwrap();
+    let mut tasks = JoinSet::new();
+    for value in values.clone() {
+        let outbox = outbox.clone();
+        tasks.spawn(async move { outbox.send(TOPIC, None, value.as_bytes()).await.unwrap() });
+    }
+    tasks.join_all().await;
+    assert_eq!(outbox.status().records, 100);
+    while outbox.last_failure().is_none() {
+        assert!(!outbox.flush_timeout(Duration::from_millis(20)).await.unwrap());
+    }
+    assert_eq!(outbox.last_failure().unwrap().address(), Some(closed.address.as_str()));
+    let in_use = client.outbox(&file.0).await.unwrap_err();
+    assert!(in_use.to_string().ends_with("restart.outbox: another outbox is using it"), "{in_use}");
+    outbox.close().await.unwrap();
+    assert_eq!(outbox.send(TOPIC, None, b"").await.unwrap_err().to_string(), "the client is closed");
+
+    let outbox = client.outbox(&file.0).await.unwrap();
+    let broker = closed.start_broker();
+    // No call is needed for the records to leave.
+    while outbox.status().records > 0 {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    assert_eq!(broker.values(), values);
+    assert!(outbox.last_failure().is_none());
+}
+
+#[test]
+fn a_record_keeps_all_its_parts() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("parts.outbox");
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    let timestamp = broker.cluster().unix_ms() - 5;
+    let headers = [RecordHeader::new("unit", Some(b"C")), RecordHeader::new("null", None)];
+    outbox
+        .send_record(&Record::new(TOPIC, b"21").key(b"k").partition(2).timestamp(timestamp).headers(&headers))
+        .unwrap();
+    outbox.flush().unwrap();
+    let cluster = broker.cluster();
+    let entry = cluster.partitions[2].log.entry(0).unwrap();
+    assert_eq!((entry.key.as_deref(), &entry.value[..], entry.timestamp), (Some(&b"k"[..]), &b"21"[..], timestamp));
+    assert_eq!(entry.headers, [("unit".into(), Some(b"C".into())), ("null".into(), None)]);
+}
+
+#[test]
+fn a_full_outbox_refuses_try_send_and_makes_room_for_send() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("full.outbox");
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    outbox.disconnect().unwrap();
+    let value = vec![b'x'; 500_000];
+    let record = Record::new(TOPIC, &value);
+    let full = std::iter::repeat_with(|| outbox.try_send(&record)).find_map(Result::err).unwrap();
+    assert_eq!(full.kind(), ErrorKind::Outbox(OutboxError::Full));
+    assert!(broker.cluster().requests.is_empty(), "a disconnected outbox stays off the network");
+
+    let accepted = outbox.status().accepted as usize;
+    outbox.send_all([record; 12]).unwrap();
+    outbox.flush().unwrap();
+    assert_eq!(broker.values().len(), accepted + 12);
+}
+
+#[test]
+fn a_record_that_blocks_the_queue_can_be_given_up() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("blocked.outbox");
+    let (sender, refused) = channel();
+    let client = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO);
+    let outbox =
+        client.on_refusal(move |record, _| sender.send(record.topic.to_owned()).unwrap()).outbox(&file.0).unwrap();
+    outbox.send("ordres", None, b"lost").unwrap();
+    assert_eq!(outbox.flush().unwrap_err().topic(), Some("ordres"));
+    outbox.send(TOPIC, None, b"kept").unwrap();
+    assert!(outbox.refuse_next().unwrap());
+    assert_eq!(refused.recv().unwrap(), "ordres");
+    assert!(matches!(outbox.flush().unwrap_err().kind(), ErrorKind::Outbox(OutboxError::Refused { records: 1, .. })));
+    assert_eq!(broker.values(), ["kept"]);
+}
+
+#[test]
+fn an_invalid_record_fails_alone_and_a_drop_unlocks_the_file() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("invalid.outbox");
+    let client = Client::new(&closed.address).outbox_size(SIZE);
+    let outbox = client.outbox(&file.0).unwrap();
+    assert!(outbox.send("no spaces", None, b"").unwrap_err().to_string().contains("a topic name"));
+    outbox.send(TOPIC, None, b"").unwrap();
+    drop(outbox);
+    assert_eq!(client.outbox(&file.0).unwrap().status().records, 1);
+}
+
+#[test]
+fn a_failure_of_the_file_fails_every_send() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("deleted.outbox");
+    let outbox = Client::new(&closed.address).outbox_size(SIZE).outbox(&file.0).unwrap();
+    std::fs::remove_file(&file.0).unwrap();
+    for _ in 0..3 {
+        let error = outbox.send(TOPIC, None, b"").unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::Outbox(OutboxError::Storage(io::ErrorKind::NotFound)));
+        assert!(error.to_string().ends_with("deleted.outbox: the file failed: the outbox's file has been deleted"));
+    }
+}
+
+#[test]
+fn another_file_is_left_alone() {
+    let closed = ClosedPort::new();
+    let file = TestFile::with_content("notes.txt", "notes");
+    let error = Client::new(&closed.address).outbox(&file.0).unwrap_err();
+    assert!(error.to_string().ends_with("notes.txt: a file of 5 bytes is not an outbox"), "{error}");
+}
