@@ -2,21 +2,17 @@
 //!
 //! `cargo run --example group_worker -- localhost:9092 workers readings`
 
-use kafka_view_client::adapters::{GroupConsumer, TokioNetwork};
-use kafka_view_client::group::{GroupConfig, Memory};
+use kafka_view_client::Client;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [bootstrap, group, topic] = &args[..] else { return Err("usage: group_worker BOOTSTRAP GROUP TOPIC".into()) };
-    let topics = [topic.as_str()];
-    let config = GroupConfig::new(bootstrap, group, &topics);
-    let mut memory = Memory::on_heap(4 << 20);
-    let mut worker = GroupConsumer::new(TokioNetwork::new()?, &config, &mut memory)?;
+    let mut worker = Client::new(bootstrap).tokio().group_consumer(group, &[topic]).await?;
     let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
     loop {
         let record = tokio::select! {
-            record = worker.recv() => record.map_err(|error| error.to_string())?,
+            record = worker.recv() => record?,
             _ = &mut interrupt => break,
         };
         println!("{} {}", record.partition, record.offset);

@@ -3,21 +3,17 @@
 //!
 //! `cargo run --example share_jobs -- localhost:9092 workers jobs`
 
-use kafka_view_client::share::{AcknowledgeType, Acquired, ShareConfig};
-use kafka_view_client::{adapters::TokioNetwork, owned::ShareConsumer};
+use kafka_view_client::{Client, share::AcknowledgeType};
 use std::time::Duration;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [broker, group, topic] = args.as_slice() else { return Err("usage: share_jobs BROKER GROUP TOPIC".into()) };
-    let topics = [topic.as_str()];
-    let mut config = ShareConfig::new(broker, group, &topics);
-    config.max_records = 1; // leaves waiting jobs to other members; Kafka 4.1 still hands out whole batches
-    let mut worker = ShareConsumer::new(TokioNetwork::new()?, &config, 4 << 20)?;
-
-    let start = |record: Acquired<'_>| run(record.offset, record.value.unwrap_or_default().to_vec());
-    worker.serve(8, tokio::signal::ctrl_c(), start).await?;
+    // This leaves waiting jobs to other members. Kafka 4.1 still hands out whole batches.
+    let client = Client::new(broker).configure_share(|config| config.max_records = 1);
+    let mut worker = client.tokio().share_consumer(group, &[topic]).await?;
+    worker.serve(8, tokio::signal::ctrl_c(), |job| run(job.offset, job.value.unwrap_or_default().to_vec())).await?;
     Ok(worker.close().await?)
 }
 

@@ -2,18 +2,13 @@
 //!
 //! `cargo run --example share_worker -- localhost:9092 workers jobs`
 
-use kafka_view_client::adapters::{ShareConsumer, TokioNetwork};
-use kafka_view_client::share::{Memory, ShareConfig};
+use kafka_view_client::Client;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [broker, group, topic] = args.as_slice() else { return Err("usage: share_worker BROKER GROUP TOPIC".into()) };
-    let topics = [topic.as_str()];
-    let config = ShareConfig::new(broker, group, &topics);
-    let mut memory = Memory::on_heap(4 << 20);
-    let mut worker = ShareConsumer::new(TokioNetwork::new()?, &config, &mut memory)?;
-
+    let mut worker = Client::new(broker).tokio().share_consumer(group, &[topic]).await?;
     let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
     loop {
         let job = tokio::select! {

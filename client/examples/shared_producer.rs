@@ -2,17 +2,13 @@
 //!
 //! `cargo run --example shared_producer -- client.properties orders`
 
-use kafka_view_client::{Properties, owned::SharedProducer};
+use kafka_view_client::Client;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [file, topic] = args.as_slice() else { return Err("usage: shared_producer PROPERTIES TOPIC".into()) };
-    let properties = Properties::from_file(file)?;
-    for key in properties.unsupported() {
-        eprintln!("ignoring {key}");
-    }
-    let producer = SharedProducer::connect(properties.tokio_network()?, &properties.producer()?, 4 << 20).await?;
+    let producer = Client::from_file(file)?.tokio().shared_producer().await?;
     let mut tasks = tokio::task::JoinSet::new();
     for number in 0..8 {
         let producer = producer.clone();
