@@ -27,6 +27,8 @@ pub(super) struct LeaderRequests<'m> {
     sessions: HostOnly<FetchSessions<'m>>,
     /// On a microcontroller, the small record buffer already keeps responses small.
     link_sizer: HostOnly<LinkFetchSizer>,
+    /// Replaces an unset `max_partition_bytes` while records are queued ahead of their jobs.
+    default_partition_limit: HostOnly<u32>,
 }
 
 /// A request in flight to a leader.
@@ -60,7 +62,13 @@ impl<'m> LeaderRequests<'m> {
             aborted_transactions: AbortedTransactions::new(-1),
             sessions: HostOnly::from_option(|| sessions),
             link_sizer: HostOnly::new(|| LinkFetchSizer::NEW),
+            default_partition_limit: HostOnly::from_option(|| None),
         }
+    }
+
+    #[cfg(feature = "tokio")]
+    pub fn set_default_partition_limit(&mut self, limit: Option<u32>) {
+        self.default_partition_limit = HostOnly::from_option(|| limit);
     }
 
     /// Whether the socket has a request to a leader in flight.

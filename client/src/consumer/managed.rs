@@ -135,7 +135,7 @@ impl<'m> Consumer<'m> {
 #[cfg(feature = "tokio")]
 impl Consumer<'_> {
     /// Stops fetching a partition, and discards its buffered records.
-    pub(crate) fn pause_partition(&mut self, slot: PartitionSlot) {
+    pub(crate) fn pause_and_discard(&mut self, slot: PartitionSlot) {
         self.positions.pause(slot);
     }
 
@@ -152,6 +152,18 @@ impl Consumer<'_> {
     pub(crate) fn rewind_partition(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.positions.seek(slot, position);
         self.discard_position_error(slot);
+    }
+
+    /// Limits the bytes that a Fetch asks of each partition, unless the application has configured a limit.
+    pub(crate) fn set_default_partition_limit(&mut self, limit: Option<u32>) {
+        self.leaders.set_default_partition_limit(limit);
+    }
+
+    /// Keeps an error for the next poll, unless another error is already waiting.
+    pub(crate) fn restore_error(&mut self, error: ConsumeError) {
+        if self.positions.fetcher.next_error.is_empty() {
+            self.positions.fetcher.next_error.set(error);
+        }
     }
 
     /// The assigned partition that an error is about, if there is one.

@@ -30,6 +30,10 @@ const READ_AHEAD_LEN: usize = 16 << 20;
 /// of such a response is then dropped, and fetched again later.
 const MAX_QUEUED_LEN: usize = 64 << 20;
 
+/// A Fetch asks a partition for this fraction of its share. A queued copy is larger than its record, and the partition is fetched
+/// again while half of its share is still queued.
+const FETCHES_PER_SHARE: usize = 4;
+
 /// The jobs of revoked partitions may use this percentage of the rebalance timeout. The rest is for the commit and the heartbeat.
 const REVOKED_JOB_TIME_PERCENT: u64 = 90;
 
@@ -73,7 +77,6 @@ impl<'c, 'm> JobScheduler<'c, 'm> {
     /// Takes control of a consumer. Like a poll, this finishes the consumer's previous record.
     pub fn new(member: &'c mut GroupConsumer<'m>) -> Self {
         member.finish_record();
-        member.wants_records = true;
         // The application cannot commit while the scheduler has the consumer.
         let auto_commit_ms = member.committer.auto_commit_ms();
         member.committer.set_auto_commit_ms(Some(auto_commit_ms.unwrap_or(DEFAULT_AUTO_COMMIT_MS)));
@@ -121,10 +124,13 @@ impl<'c, 'm> JobScheduler<'c, 'm> {
     }
 
     fn stop_with_error(&mut self, error: ConsumeError) {
-        if !self.is_stopping {
-            self.error = Some(error);
-            self.stop();
+        if self.is_stopping {
+            // A reset would never be reported again.
+            self.member.consumer.restore_error(error);
+            return;
         }
+        self.error = Some(error);
+        self.stop();
     }
 
     fn job_id(&self, slot: PartitionSlot) -> JobId {
@@ -150,7 +156,7 @@ impl JobScheduler<'_, '_> {
         let queue = self.queues.get_mut(&slot)?;
         let queued = queue.start_job()?;
         self.queued_len -= queued.memory_len();
-        if queue.has_paused_partition && queue.memory_len() < share && !queue.has_error() {
+        if queue.has_paused_partition && queue.memory_len() < share / 2 && !queue.has_error() {
             queue.has_paused_partition = false;
             self.member.consumer.resume_partition(slot);
         }
@@ -229,8 +235,9 @@ impl<'m> Machine<'m> for JobScheduler<'_, 'm> {
         self.start_commit_if_due();
         self.member.commit_and_send_heartbeat();
         // The other partitions go on while a revocation waits for its jobs.
-        let is_revoking = self.member.ownership.is_revoking() && self.revocation.is_none();
-        self.member.gate_records_and_fetch(is_revoking);
+        let awaits_revocation_commit = self.member.ownership.is_revoking() && self.revocation.is_none();
+        self.limit_fetching();
+        self.member.gate_records_and_fetch(awaits_revocation_commit);
         let next_step_at = self.member.end_step();
         let has_received = self.receive_records();
         // A response may be waiting for room in the record buffer.
@@ -269,7 +276,7 @@ impl JobScheduler<'_, '_> {
         let Some(queue) = self.queues.get_mut(&slot) else { return };
         // The partition stays paused from now on, even if it is given a position again.
         queue.has_paused_partition = false;
-        self.member.consumer.pause_partition(slot);
+        self.member.consumer.pause_and_discard(slot);
         if !queue.is_job_running() {
             self.give_back_records(slot);
             return;
@@ -319,6 +326,15 @@ impl JobScheduler<'_, '_> {
 
 /// Filling the queues.
 impl JobScheduler<'_, '_> {
+    /// Asks for no more records than the queues can keep.
+    fn limit_fetching(&mut self) {
+        let limit = u32::try_from(self.read_ahead_share() / FETCHES_PER_SHARE).ok();
+        self.member.consumer.set_default_partition_limit(limit);
+        // Even a partition with a tiny share queues one record, so many partitions with large records could exceed any limit.
+        let is_full = self.queued_len >= MAX_QUEUED_LEN && !self.ready.is_empty();
+        self.member.wants_records = !self.is_stopping && !is_full;
+    }
+
     /// Moves the buffered records and the next errors into the queues. Returns whether there were any.
     fn receive_records(&mut self) -> bool {
         let mut has_received = false;
@@ -370,13 +386,13 @@ impl JobScheduler<'_, '_> {
         if self.queued_len < MAX_QUEUED_LEN {
             self.member.consumer.pause_fetching(slot);
         } else {
-            self.member.consumer.pause_partition(slot);
+            self.member.consumer.pause_and_discard(slot);
         }
     }
 
     /// The bytes of queued records at which a partition is no longer fetched.
     fn read_ahead_share(&self) -> usize {
-        READ_AHEAD_LEN / self.member.consumer.topics().partition_slot_count().max(1)
+        READ_AHEAD_LEN / self.member.consumer.topics().occupied_partition_count().max(1)
     }
 
     /// Stops at an error. As in a loop around `recv`, a partition's error waits until its earlier records are finished. Otherwise
@@ -388,7 +404,7 @@ impl JobScheduler<'_, '_> {
             (Some(slot), Some(queue)) if queue.first_unfinished().is_some() => {
                 queue.defer_error(error);
                 queue.has_paused_partition = true;
-                self.member.consumer.pause_partition(slot);
+                self.member.consumer.pause_and_discard(slot);
             }
             _ => self.stop_with_error(error),
         }
@@ -402,6 +418,7 @@ impl Drop for JobScheduler<'_, '_> {
         for slot in Vec::from_iter(self.queues.keys().copied()) {
             self.give_back_records(slot);
         }
+        self.member.consumer.set_default_partition_limit(None);
         self.member.committer.set_auto_commit_ms(self.auto_commit_ms);
         self.member.committer.forget_latest_record_if(|_| true);
     }

@@ -489,9 +489,9 @@ impl GroupConsumer<'_> {
 
     /// Decides whether records have to wait for a heartbeat or for the release of partitions. Then it fetches, unless fetching
     /// would delay the requests to the coordinator.
-    pub(super) fn gate_records_and_fetch(&mut self, is_revoking: bool) {
+    pub(super) fn gate_records_and_fetch(&mut self, awaits_revocation_commit: bool) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
-        let is_releasing_partitions = is_revoking || self.intent != MembershipIntent::Stay;
+        let is_releasing_partitions = awaits_revocation_commit || self.intent != MembershipIntent::Stay;
         let are_records_blocked = is_releasing_partitions
             || match heartbeats.timeliness(consumer.context()) {
                 HeartbeatTimeliness::OnTime => false,

@@ -29,8 +29,10 @@ impl<N: Network> GroupConsumer<'_, N> {
     /// # use kafka_view_client::adapters::{GroupConsumer, TokioNetwork};
     /// # async fn charge(order: Vec<u8>) -> std::io::Result<()> { Ok(()) }
     /// # async fn work(mut consumer: GroupConsumer<'_, TokioNetwork>) -> Result<(), Box<dyn std::error::Error>> {
-    /// consumer.serve(8, tokio::signal::ctrl_c(), |order| charge(order.value.unwrap_or_default().to_vec())).await?;
+    /// let stop = tokio::signal::ctrl_c();
+    /// let result = consumer.serve(8, stop, |order| charge(order.value.unwrap_or_default().to_vec())).await;
     /// consumer.close().await?;
+    /// result?;
     /// # Ok(())
     /// # }
     /// ```
@@ -39,6 +41,7 @@ impl<N: Network> GroupConsumer<'_, N> {
     ///
     /// A record is committed only after its job has returned `Ok`. Commits follow
     /// [`auto_commit_ms`](crate::group::GroupConfig::auto_commit_ms). If that is `None`, this method still commits every 5 s.
+    /// Records that `recv` has returned before this call count as finished, and are committed too.
     ///
     /// A revoked partition is given up once its running job has finished and is committed, and the other partitions go on
     /// meanwhile. The job is aborted if it is still running after nine tenths of
@@ -48,7 +51,8 @@ impl<N: Network> GroupConsumer<'_, N> {
     /// # Memory
     ///
     /// Records that wait for an earlier job of their partition are copied to the heap. The partitions share 16 MiB for that, and a
-    /// partition that has used up its share is not fetched. Responses that are on their way can add up to 64 MiB.
+    /// partition that has used up its share is not fetched. With large batches the total can reach 64 MiB, plus one record for each
+    /// partition in the responses that are already on their way.
     ///
     /// # Errors
     ///
@@ -56,7 +60,11 @@ impl<N: Network> GroupConsumer<'_, N> {
     /// error of a partition follows the jobs of its earlier records.
     ///
     /// The first error is returned after the running jobs have finished and are committed. You can then call this method again,
-    /// which retries a failed job. To drop that job's record instead, [`seek`](Self::seek) past it first.
+    /// which retries a failed job. To drop a record, return `Ok` from its job. You can also [`seek`](Self::seek) past a failed
+    /// record, unless the member has given up its partition meanwhile.
+    ///
+    /// An error can also follow the stop signal. If you call this method in a loop, pass a signal that stays ready once it has
+    /// fired, such as `CancellationToken::cancelled`, and not `ctrl_c()` itself.
     pub async fn serve<F, E>(
         &mut self,
         limit: usize,

@@ -163,18 +163,18 @@ impl LeaderRequests<'_> {
     /// one response is read, the responses of the other leaders wait in their sockets, and a break loses all of their bytes.
     fn fetch_limits(&self, positions: &Positions<'_>) -> FetchLimits {
         let config = positions.config();
+        let batch_len = positions.fetcher.reader.latest_batch_len();
         let link_limit = match self.link_sizer.get() {
-            Some(sizer) if sizer.has_link_ever_broken() => {
-                sizer.max_bytes(positions.fetcher.reader.latest_batch_len()).max(config.min_bytes)
-            }
+            Some(sizer) if sizer.has_link_ever_broken() => sizer.max_bytes(batch_len).max(config.min_bytes),
             _ => u32::MAX,
         };
+        let default_partition_limit = self.default_partition_limit.get().map(|limit| batch_len.max(*limit));
         FetchLimits {
             max_wait_ms: config.max_wait_ms,
             idle_wait_ms: None,
             min_bytes: config.min_bytes,
             max_bytes: config.max_bytes.min(link_limit).max(1),
-            max_partition_bytes: config.max_partition_bytes,
+            max_partition_bytes: config.max_partition_bytes.or(default_partition_limit),
             read_committed: config.read_committed,
         }
     }

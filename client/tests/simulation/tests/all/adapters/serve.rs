@@ -130,6 +130,36 @@ async fn the_part_of_a_response_that_exceeds_the_memory_is_fetched_again() {
 }
 
 #[tokio::test]
+async fn a_backlog_in_many_partitions_is_fetched_about_once_with_the_default_limits() {
+    let stage = Stage::new(48, 0);
+    for partition in 0..48 {
+        (0..16).for_each(|_| stage.write_batch(partition, 4, MIB / 32));
+    }
+    member!(member, stage);
+    let is_done = || stage.jobs().len() == 48 * 64;
+    stage.serve(&mut member, 8, |_, _| Work::Take(20), stage.until(is_done)).await.unwrap();
+    (0..48).for_each(|partition| stage.assert_done_once(partition, 64));
+    let fetched_len = stage.world.borrow().cluster.fetches.record_bytes;
+    assert!(fetched_len < 96 * MIB * 5 / 4, "{} MiB", fetched_len / MIB);
+}
+
+#[tokio::test]
+async fn many_partitions_with_large_records_do_not_exceed_the_memory() {
+    let stage = Stage::new(120, 0);
+    (0..120).for_each(|partition| stage.write_sized(partition, MIB));
+    member!(member, stage, consumer.max_bytes = 4 << 20);
+    let script = async {
+        stage.sleep(30_000).await;
+        let fetched_len = stage.world.borrow().cluster.fetches.record_bytes;
+        assert!(fetched_len < 96 * MIB, "{} MiB", fetched_len / MIB);
+        stage.until(|| stage.jobs().len() == 120).await;
+    };
+    let work = |_, _| Work::Take(if stage.now() < MINUTE_MS { MINUTE_MS } else { 100 });
+    stage.serve(&mut member, 2, work, script).await.unwrap();
+    (0..120).for_each(|partition| stage.assert_done_once(partition, 1));
+}
+
+#[tokio::test]
 async fn a_revoked_partition_is_given_up_after_its_job_while_the_others_go_on() {
     for auto_commit_ms in [Some(600_000), None] {
         let stage = Stage::new(2, 10);
@@ -333,6 +363,23 @@ async fn a_reset_is_reported_once_unless_resets_are_silent() {
         assert!(fetched_count >= 8, "{offsets:?}");
         assert_eq!(offsets, Vec::from_iter((0..fetched_count).chain(25..30)));
     }
+}
+
+#[tokio::test]
+async fn a_reset_that_becomes_due_while_stopping_is_reported_by_the_next_call() {
+    let stage = Stage::new(1, 1);
+    member!(member, stage, consumer.report_resets = true);
+    let work = one_slow_job((0, 0), MINUTE_MS);
+    let script = async {
+        stage.until(|| stage.running() == [(0, 0)]).await;
+        stage.write(0, 5);
+        stage.write(0, 5);
+        stage.cause(Incident::Delete { partition: 0, count: 6 });
+        stage.sleep(30_000).await;
+    };
+    stage.serve(&mut member, 8, &work, script).await.unwrap();
+    let result = stage.serve(&mut member, 8, &work, stage.sleep(10_000)).await;
+    assert!(matches!(result, Err(ServeError::Consume(ConsumeError::OutOfRange { .. }))), "{result:?}");
 }
 
 #[tokio::test]

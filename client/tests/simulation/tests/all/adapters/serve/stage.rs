@@ -88,7 +88,12 @@ impl Stage {
 
     /// Appends a batch with one record of `len` bytes.
     pub fn write_sized(&self, partition: usize, len: usize) {
-        self.writer.borrow_mut().write_sized(&mut self.world.borrow_mut(), partition, 1, len);
+        self.write_batch(partition, 1, len);
+    }
+
+    /// Appends a batch with `count` records of `len` bytes each.
+    pub fn write_batch(&self, partition: usize, count: usize, len: usize) {
+        self.writer.borrow_mut().write_sized(&mut self.world.borrow_mut(), partition, count, len);
     }
 
     pub fn cause(&self, incident: Incident) {
