@@ -46,7 +46,10 @@ impl ServerCertVerifier for BrokerVerifier {
             result => return result,
         };
         let Some(fields) = certificate_fields(certificate).filter(|fields| fields.issuer == fields.subject) else {
-            return Err(reason.into());
+            return match Defect::from(&reason) {
+                Defect::Authority => Err(Defect::IssuedAuthority.into_error()),
+                _ => Err(reason.into()),
+            };
         };
         if self.trusted.contains(certificate) {
             verify_self_signed(certificate, &fields, host, now)?;

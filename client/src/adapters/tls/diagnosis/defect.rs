@@ -29,7 +29,10 @@ pub enum Defect {
         expected: ServerName<'static>,
         subject: String,
     },
+    /// The certificate has CA:TRUE, and may be self-signed.
     Authority,
+    /// The certificate has CA:TRUE, and is known to come from another CA.
+    IssuedAuthority,
     UnknownIssuer,
     Signature,
     /// The peer's signature in the handshake does not match the certificate's public key.
@@ -76,7 +79,7 @@ impl Defect {
                 let host = expected.to_str();
                 format!("is for another host: it has no subjectAltName, and its subject \"{subject}\" lacks CN={host}")
             }
-            Defect::Authority => {
+            Defect::Authority | Defect::IssuedAuthority => {
                 "is only good for an authority, because it has the basic constraint CA:TRUE instead of CA:FALSE".into()
             }
             Defect::UnknownIssuer => {

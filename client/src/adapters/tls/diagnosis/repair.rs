@@ -51,9 +51,12 @@ fn alt_name_to_issue(defect: &Defect) -> Option<String> {
             let kind = if matches!(name, ServerName::IpAddress(_)) { "IP" } else { "DNS" };
             Some(format!("{kind}:{}", name.to_str()))
         }
-        Defect::NoAltName(None) | Defect::Version1 | Defect::Authority | Defect::Algorithm | Defect::Purpose => {
-            Some("DNS:HOST".into())
-        }
+        Defect::NoAltName(None)
+        | Defect::Version1
+        | Defect::Authority
+        | Defect::IssuedAuthority
+        | Defect::Algorithm
+        | Defect::Purpose => Some("DNS:HOST".into()),
         Defect::SelfSigned(defect) => alt_name_to_issue(defect),
         _ => None,
     }

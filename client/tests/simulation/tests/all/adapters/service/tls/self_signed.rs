@@ -170,3 +170,13 @@ fn a_certificate_from_a_ca_cannot_be_named_in_place_of_its_ca() {
     let error = on_both(&Tls::from_ca_pem(certificate.pem().as_bytes()).unwrap(), port, 1).unwrap_err();
     assert!(error.contains("unknown authority"), "{error}");
 }
+
+#[test]
+fn a_certificate_from_a_ca_with_ca_true_is_to_be_reissued_by_that_ca() {
+    let authority = Authority::new();
+    let key = KeyPair::generate().unwrap();
+    let certificate = kinds(HOST)[0].signed_by(&key, &authority.0).unwrap();
+    let port = serve_identity(&certificate.pem(), &key.serialize_pem(), &TLS13);
+    let error = on_both(&authority.trusted(), port, 1).unwrap_err();
+    assert!(error.contains("CA:TRUE") && error.contains("has your CA reissue it"), "{error}");
+}
