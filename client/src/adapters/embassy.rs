@@ -23,7 +23,8 @@ const FIN_ACK_TIMEOUT: Duration = Duration::from_secs(2);
 /// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
 ///
 /// embassy-net sends nothing for a socket that is dropped. So the connector keeps its sockets, and resets a connection when the
-/// stream is dropped. Call the client's `disconnect`, or [`close`](Self::close), before the connector itself goes away.
+/// stream is dropped. Before the connector goes away, call `disconnect` on a producer or an outbox, or [`close`](Self::close)
+/// after any other client.
 ///
 /// An IPv6 address fails with [`NetworkError::Resolve`] unless embassy-net has the feature `proto-ipv6`. If a host has
 /// several addresses, the attempt after a failure selects among them again. smoltcp keeps only one per family, unless it has
@@ -96,15 +97,13 @@ impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKET
         Ok(stream)
     }
 
-    async fn disconnect(&mut self, _socket: usize, mut stream: Self::Stream) {
-        // A driver or a modem may hold a packet in its own queue, so only the peer's acknowledgement of a FIN shows that the
-        // packet has left. The RST then saves waiting for the peer's FIN.
-        stream.socket.close();
-        let _ = with_timeout(FIN_ACK_TIMEOUT, stream.socket.flush()).await;
-        reset_connection(&mut stream.socket).await;
-    }
-
-    async fn wait_until_closed(&mut self, socket: usize) {
+    async fn disconnect(&mut self, socket: usize, stream: Option<Self::Stream>) {
+        if let Some(mut stream) = stream {
+            // A driver or a modem may hold a packet in its own queue, so only the peer's acknowledgement of a FIN shows that
+            // the packet has left. The RST then saves waiting for the peer's FIN.
+            stream.socket.close();
+            let _ = with_timeout(FIN_ACK_TIMEOUT, stream.socket.flush()).await;
+        }
         let Some(socket) = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok()) else { return };
         let mut stream = EmbassyStream { socket, unconfirmed_choice: None };
         reset_connection(&mut stream.socket).await;
@@ -175,10 +174,10 @@ async fn reset_connection(socket: &mut TcpSocket<'_>) {
 ///
 /// A client needs the date for the timestamps of records, and to repeat a batch without the risk of a duplicate.
 ///
-/// On some chips, embassy-time stands still while the device sleeps. Read the date from a real-time clock there, with
-/// [`with_date_from`](Self::with_date_from). The client's timeouts then pause during the sleep. With
-/// [`log_append_time`](crate::producer::ProducerConfig::log_append_time), the client also measures the age of an unconfirmed
-/// batch by the uptime, so it has to be created anew after a sleep of many hours.
+/// On some chips, embassy-time stops while the device sleeps, and so do the client's timeouts. On such a chip, read the date from
+/// a real-time clock with [`with_date_from`](Self::with_date_from), and leave
+/// [`log_append_time`](crate::producer::ProducerConfig::log_append_time) off. That setting measures a batch's age by the uptime,
+/// so a repeat after a long sleep could duplicate records.
 #[derive(Clone, Copy, Debug)]
 pub struct EmbassyClock {
     date: DateSource,

@@ -23,8 +23,8 @@ pub trait Clock {
 
 /// Opens streams. Implement it for a stack without `embedded-nal-async`. The crate `kafka-view-tls` adds TLS to any connector.
 ///
-/// A connector that wraps another has to pass on [`disconnect`](Self::disconnect) and
-/// [`wait_until_closed`](Self::wait_until_closed).
+/// A connector that wraps another has to pass on [`disconnect`](Self::disconnect) and [`classify_error`](Self::classify_error).
+/// It also passes on [`BUFFERING`](Self::BUFFERING), unless it buffers itself.
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
 pub trait Connector {
     /// A connection. Dropping it must lead to a FIN or RST, at once or later, or the broker keeps its side open.
@@ -35,7 +35,7 @@ pub trait Connector {
     const BUFFERING: Buffering = Buffering::Unknown;
 
     /// Names the cause of a stream's error. By default, the error's `kind` decides.
-    fn classify(error: <Self::Stream as ErrorType>::Error) -> NetworkError {
+    fn classify_error(error: <Self::Stream as ErrorType>::Error) -> NetworkError {
         classify_stream_error(error)
     }
 
@@ -46,21 +46,14 @@ pub trait Connector {
     /// The broker cannot be reached.
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError>;
 
-    /// Ends a connection before the link goes off, and waits until its FIN or RST has left the device. The default drops the
-    /// stream.
+    /// Ends a socket's connection before the link goes off, and waits until the FIN or RST has left the device. The default
+    /// drops the stream.
     ///
-    /// [`EmbeddedNetwork`] cancels the call after three seconds.
-    async fn disconnect(&mut self, socket: usize, stream: Self::Stream) {
+    /// [`EmbeddedNetwork`] calls it for every socket, and cancels the call after four seconds. `stream` is `None` if the socket has
+    /// no usable stream. An earlier stream or a canceled connect may then still have an RST to send.
+    async fn disconnect(&mut self, socket: usize, stream: Option<Self::Stream>) {
         let _ = socket;
         drop(stream);
-    }
-
-    /// Waits until the FIN or RST of a socket's dropped stream or canceled connect has left the device. The default returns at
-    /// once.
-    ///
-    /// [`EmbeddedNetwork`] calls it for every socket before the link goes off, and cancels the call after a second.
-    async fn wait_until_closed(&mut self, socket: usize) {
-        let _ = socket;
     }
 }
 
@@ -166,9 +159,8 @@ impl fmt::Debug for IpAddressChoice {
 /// The longest single sleep. It keeps distant deadlines within the range of timers that count ticks.
 pub(super) const MAX_SLEEP_MS: u64 = 3_600_000;
 
-/// The time limits of [`Connector::disconnect`] and [`Connector::wait_until_closed`].
-const DISCONNECT_TIMEOUT_MS: u64 = 3000;
-const CLOSE_TIMEOUT_MS: u64 = 1000;
+/// The time limit of [`Connector::disconnect`].
+const DISCONNECT_TIMEOUT_MS: u64 = 4000;
 
 /// The network of the async clients on a device.
 ///
@@ -276,12 +268,9 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
     async fn disconnect(&mut self, socket: usize) {
         let Some(entry) = self.sockets.get_mut(socket) else { return };
         // A stream with an unfinished write is only dropped, because nothing more can be written to it.
-        if let Some(entry) = entry.take().filter(|entry| !entry.has_unfinished_write) {
-            let deadline_ms = self.clock.now().uptime_ms.saturating_add(DISCONNECT_TIMEOUT_MS);
-            select(self.connector.disconnect(socket, entry.stream), self.clock.sleep_until(deadline_ms)).await;
-        }
-        let deadline_ms = self.clock.now().uptime_ms.saturating_add(CLOSE_TIMEOUT_MS);
-        select(self.connector.wait_until_closed(socket), self.clock.sleep_until(deadline_ms)).await;
+        let stream = entry.take().filter(|entry| !entry.has_unfinished_write).map(|entry| entry.stream);
+        let deadline_ms = self.clock.now().uptime_ms.saturating_add(DISCONNECT_TIMEOUT_MS);
+        select(self.connector.disconnect(socket, stream), self.clock.sleep_until(deadline_ms)).await;
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
@@ -307,7 +296,7 @@ impl<C: Connector> EmbeddedSocket<C> {
                 break;
             }
         }
-        self.stream.flush().await.map_err(C::classify)?;
+        self.stream.flush().await.map_err(C::classify_error)?;
         self.has_unfinished_write = false;
         Ok(total)
     }
@@ -345,7 +334,7 @@ fn result_or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<
 fn transferred_len_or_closed<C: Connector>(
     result: Result<usize, <C::Stream as ErrorType>::Error>,
 ) -> Result<usize, NetworkError> {
-    match result.map_err(C::classify)? {
+    match result.map_err(C::classify_error)? {
         0 => Err(NetworkError::Closed),
         len => Ok(len),
     }

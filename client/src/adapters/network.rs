@@ -62,8 +62,8 @@ pub trait Network {
     /// Drops a socket's connection or attempt, if it has one.
     fn close(&mut self, socket: usize);
 
-    /// Like [`close`](Self::close), before the link goes off: it also waits until the FIN or RST has left the device, even for a
-    /// connection that was closed earlier. The network limits the wait to a few seconds.
+    /// Closes a socket before the link goes off, and waits a few seconds at most until its FIN or RST has left the device. It also
+    /// waits for a connection that was closed earlier.
     ///
     /// The default only closes the socket, which is enough where an operating system runs TCP.
     async fn disconnect(&mut self, socket: usize) {

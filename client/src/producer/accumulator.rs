@@ -300,7 +300,7 @@ impl RecordAccumulator<'_> {
         let Some(head) = sequencer.pending_head(&self.pool) else { return };
         let is_idle = sequencer.idle_head(&self.pool).is_some();
         if is_idle && self.pool[head].needs_backoff() {
-            self.pool[head].on_backoff_started();
+            self.pool[head].clear_needs_backoff();
             brokers.context.back_off(&mut sequencer.backoff);
         }
         let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();

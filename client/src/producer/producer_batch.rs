@@ -179,7 +179,7 @@ impl ProducerBatch {
         self.needs_backoff
     }
 
-    pub fn on_backoff_started(&mut self) {
+    pub fn clear_needs_backoff(&mut self) {
         self.needs_backoff = false;
     }
 

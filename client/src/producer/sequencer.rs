@@ -275,7 +275,7 @@ impl PartitionSequencer {
     /// Ends the backoff, and forgets its cause if that was a lost connection.
     pub fn on_disconnected(&mut self, pool: &mut BatchPool<'_>) {
         if let Some(head) = self.head(pool) {
-            pool[head].on_backoff_started();
+            pool[head].clear_needs_backoff();
         }
         self.backoff.end_pause();
         self.last_error.take_if(|error| matches!(error, Error::Network(_) | Error::TimedOut));

@@ -62,7 +62,7 @@ impl Partitioner<'_> {
             if batch.needs_backoff() {
                 // The application has requeued this batch with `send_again`. The same metadata would refuse it again, so refresh
                 // first.
-                batch.on_backoff_started();
+                batch.clear_needs_backoff();
                 brokers.request_metadata_refresh();
                 brokers.context.wake_now();
                 return;

@@ -184,7 +184,7 @@ fn run_producer(bootstrap: &str, script: impl AsyncFnOnce(&mut Producer<'_, Netw
         config.client.request_buffer_len = 512;
         (config.client.connect_timeout_ms, config.client.max_idle_ms) = (1000, 2000);
         let mut memory = Memory::<_>::new([0; 4096]);
-        let mut producer = Producer::new(network.unbuffered(), &config, &mut memory).unwrap();
+        let mut producer = Producer::new(network, &config, &mut memory).unwrap();
         script(&mut producer, host).await;
         drop(producer);
         connector.close().await;
