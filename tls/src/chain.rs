@@ -2,9 +2,16 @@
 
 use crate::algorithms;
 use core::time::Duration;
+use heapless::Vec;
 use kafka_view_client::NetworkError;
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use webpki::{EndEntityCert, Error, KeyUsage};
+
+/// embedded-tls refuses longer chains.
+pub(crate) const MAX_CHAIN_LEN: usize = 16;
+
+/// How many intermediates may repeat the subject of an earlier one, as a renewed or cross-signed certificate does.
+const MAX_REPEATED_SUBJECTS: usize = 2;
 
 /// What a server's certificate has to satisfy.
 pub(crate) struct Requirements<'a> {
@@ -18,7 +25,7 @@ impl Requirements<'_> {
     /// Checks that `leaf` leads to a root through any of the `intermediates`, and that it is valid for the name.
     pub fn check(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> Result<(), NetworkError> {
         let leaf = EndEntityCert::try_from(leaf).map_err(cause)?;
-        self.check_against_any_root(&leaf, intermediates).map_err(cause)?;
+        self.check_against_any_root(&leaf, &limit_paths(intermediates)).map_err(cause)?;
         leaf.verify_is_valid_for_subject_name(&self.name).map_err(cause)
     }
 
@@ -41,6 +48,38 @@ impl Requirements<'_> {
             }
         }
         Err(most_specific)
+    }
+}
+
+/// Leaves out copies, and the intermediates that repeat a subject too often.
+///
+/// Each repeated subject multiplies the possible paths. rustls-webpki would try 200,000 of them, or check 100 signatures, for each
+/// root. A peer needs no key to cause that, and it would block a microcontroller for minutes.
+fn limit_paths<'a>(intermediates: &'a [CertificateDer<'_>]) -> Vec<CertificateDer<'a>, MAX_CHAIN_LEN> {
+    let mut kept: Vec<CertificateDer<'a>, MAX_CHAIN_LEN> = Vec::new();
+    let mut repeated_subjects = 0;
+    for certificate in intermediates {
+        if kept.contains(certificate) {
+            continue;
+        }
+        if kept.iter().any(|earlier| have_same_subject(earlier, certificate)) {
+            if repeated_subjects == MAX_REPEATED_SUBJECTS {
+                continue;
+            }
+            repeated_subjects += 1;
+        }
+        if kept.push(CertificateDer::from(certificate.as_ref())).is_err() {
+            break;
+        }
+    }
+    kept
+}
+
+/// A certificate that cannot be parsed has no subject, and is in no path.
+fn have_same_subject(first: &CertificateDer<'_>, second: &CertificateDer<'_>) -> bool {
+    match (EndEntityCert::try_from(first), EndEntityCert::try_from(second)) {
+        (Ok(first), Ok(second)) => first.subject() == second.subject(),
+        _ => false,
     }
 }
 

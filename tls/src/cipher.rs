@@ -1,4 +1,4 @@
-//! The cipher suite: AES-128-GCM, with a wrapper that keeps embedded-tls from interpreting records after the handshake.
+//! The cipher suite: AES-128-GCM, with a wrapper that keeps embedded-tls from interpreting what it would mishandle.
 //!
 //! embedded-tls 0.19 panics on most handshake messages that arrive late, and discards the description of an alert. The cipher is
 //! the only code of ours that sees a plaintext before embedded-tls does. So after the handshake, the cipher appends the content
@@ -7,9 +7,14 @@
 //! embedded-tls creates a new cipher for each record, so the cipher cannot remember that the handshake is over. The transport
 //! says so in each record's header, which the cipher receives as the associated data.
 
+use crate::transcript::{TranscriptHash, hide_lists};
 use aes_gcm::aead::{Buffer, Nonce, Result, Tag};
 use aes_gcm::{AeadCore, AeadInPlace, Aes128Gcm, Error, Key, KeyInit, KeySizeUser};
+use embedded_tls::alert::AlertDescription;
 use embedded_tls::{Aes128GcmSha256, TlsCipherSuite};
+
+pub(crate) const ALERT: u8 = 21;
+pub(crate) const HANDSHAKE: u8 = 22;
 
 /// The content type of application data, and the outer type of every encrypted record.
 pub(crate) const APPLICATION_DATA: u8 = 23;
@@ -28,7 +33,7 @@ impl TlsCipherSuite for CipherSuite {
     type Cipher = Cipher;
     type KeyLen = <Aes128GcmSha256 as TlsCipherSuite>::KeyLen;
     type IvLen = <Aes128GcmSha256 as TlsCipherSuite>::IvLen;
-    type Hash = <Aes128GcmSha256 as TlsCipherSuite>::Hash;
+    type Hash = TranscriptHash;
     type LabelBufferSize = <Aes128GcmSha256 as TlsCipherSuite>::LabelBufferSize;
 }
 
@@ -46,9 +51,10 @@ impl AeadInPlace for Cipher {
             return Err(Error); // embedded-tls would panic, because the content type is missing
         }
         if is_after_handshake {
-            record.extend_from_slice(&[APPLICATION_DATA])?; // it takes the place of the tag
+            record.extend_from_slice(&[APPLICATION_DATA]) // it takes the place of the tag
+        } else {
+            filter_handshake_record(record.as_mut())
         }
-        Ok(())
     }
 
     fn encrypt_in_place_detached(&self, nonce: &Nonce<Self>, header: &[u8], text: &mut [u8]) -> Result<Tag<Self>> {
@@ -80,4 +86,32 @@ impl KeyInit for Cipher {
     fn new(key: &Key<Self>) -> Self {
         Cipher(Aes128Gcm::new(key))
     }
+}
+
+/// Prepares a plaintext that arrives during the handshake.
+///
+/// embedded-tls reports every encrypted alert as `InvalidRecord`. So only the alerts about algorithms pass. Any other record fails
+/// here, as a damaged one does, and the client tries again.
+fn filter_handshake_record(plaintext: &mut [u8]) -> Result<()> {
+    match split_plaintext(plaintext) {
+        Some((HANDSHAKE, messages)) => {
+            let len = messages.len();
+            hide_lists(plaintext.get_mut(..len).ok_or(Error)?);
+            Ok(())
+        }
+        Some((ALERT, &[_, description])) => match AlertDescription::of(description) {
+            Some(AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity) => Ok(()),
+            _ => Err(Error),
+        },
+        _ => Err(Error),
+    }
+}
+
+/// Returns the content type and the content of a plaintext, which ends with its content type and any number of zeros.
+pub(crate) fn split_plaintext(mut plaintext: &[u8]) -> Option<(u8, &[u8])> {
+    while let [rest @ .., 0] = plaintext {
+        plaintext = rest;
+    }
+    let (content_type, content) = plaintext.split_last()?;
+    Some((*content_type, content))
 }

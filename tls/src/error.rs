@@ -119,7 +119,10 @@ pub(crate) fn handshake_cause(error: TlsError) -> NetworkError {
             }
             _ => NetworkError::Tls,
         },
-        // A record was damaged on its way, so another attempt may succeed.
+        // Java looks for a certificate that suits the client only after its ServerHello, so its refusal is encrypted. The cipher and
+        // the transport let no other record cause this error.
+        TlsError::InvalidRecord => NetworkError::TlsAlgorithm,
+        // A record was damaged on its way, or the server has given up for another reason. Another attempt may succeed.
         TlsError::CryptoError => NetworkError::TlsInterrupted,
         _ => NetworkError::Tls,
     }

@@ -30,7 +30,8 @@
 //!
 //! # Features
 //!
-//! Without features, every certificate from the broker's up to the root must have a P-256 key. Public CAs need more:
+//! Without features, every certificate from the broker's up to the root must have a P-256 key and a SHA-256 signature. Public
+//! CAs need more:
 //!
 //! | feature | adds |
 //! |---|---|
@@ -40,8 +41,8 @@
 //! The key exchange always uses P-256, and the cipher is AES-128-GCM.
 
 // embedded-tls runs the protocol, rustls-webpki verifies certificates, and RustCrypto's crates do the arithmetic. A received
-// record passes through `transport`, embedded-tls with the `cipher`, and `stream`. Those three modules keep from embedded-tls
-// whatever it would mishandle.
+// record passes through `transport`, embedded-tls with the `cipher`, and `stream`. Those three modules and `transcript` keep
+// from embedded-tls whatever it would mishandle.
 
 #![no_std]
 #![warn(
@@ -64,6 +65,7 @@ mod connector;
 mod error;
 mod provider;
 mod stream;
+mod transcript;
 mod transport;
 mod verifier;
 

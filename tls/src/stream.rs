@@ -1,9 +1,9 @@
 //! A connection after its handshake.
 
 use crate::buffer::LentConnection;
-use crate::cipher::APPLICATION_DATA;
+use crate::cipher::{ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
 use crate::error::{StreamError, alert_cause, stream_cause};
-use crate::transport::{ALERT, HANDSHAKE, Transport};
+use crate::transport::Transport;
 use core::fmt;
 use embedded_io_async::{ErrorType, Read, Write};
 use embedded_tls::TlsError;
@@ -61,15 +61,6 @@ impl<'a, C: Connector> TlsStream<'a, C> {
         self.health = result.as_ref().map(|_| ()).map_err(|error| *error);
         result
     }
-}
-
-/// Returns the content type and the content of a plaintext, which ends with its content type and any number of zeros.
-fn split_plaintext(mut plaintext: &[u8]) -> Option<(u8, &[u8])> {
-    while let [rest @ .., 0] = plaintext {
-        plaintext = rest;
-    }
-    let (content_type, content) = plaintext.split_last()?;
-    Some((*content_type, content))
 }
 
 impl<C: Connector> ErrorType for TlsStream<'_, C> {

@@ -6,15 +6,13 @@
 //! buffer, where the start of the body is still in place. This needs no second buffer.
 
 use crate::buffer::MAX_RECORD_LEN;
-use crate::cipher::{AFTER_HANDSHAKE, APPLICATION_DATA, LEGACY_VERSION};
+use crate::cipher::{AFTER_HANDSHAKE, ALERT, APPLICATION_DATA, HANDSHAKE, LEGACY_VERSION};
 use crate::error::TransportError;
 use embedded_io_async::{ErrorType, Read, Write};
 use kafka_view_client::adapters::{Buffering, Connector};
 
 const HEADER_LEN: usize = 5;
 const CHANGE_CIPHER_SPEC: u8 = 20;
-pub(crate) const ALERT: u8 = 21;
-pub(crate) const HANDSHAKE: u8 = 22;
 
 /// How far the handshake has come, judging by the records that have passed.
 #[derive(Clone, Copy, PartialEq)]

@@ -1,17 +1,15 @@
 //! Follows the server's authentication: its certificate, and then its signature of the handshake.
 
 use crate::algorithms;
-use crate::chain::Requirements;
+use crate::chain::{MAX_CHAIN_LEN, Requirements};
 use crate::cipher::CipherSuite;
+use crate::transcript::TranscriptHash;
 use embedded_tls::{CertificateEntryRef, CertificateRef, CertificateVerifyRef, TlsError, TlsVerifier};
 use heapless::Vec;
 use kafka_view_client::NetworkError;
 use rustls_pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
-use sha2::{Digest, Sha256};
+use sha2::Digest;
 use webpki::RawPublicKeyEntity;
-
-/// embedded-tls refuses longer chains.
-const MAX_CHAIN_LEN: usize = 16;
 
 /// The length of an RSA key of 4,096 bits in a certificate, with room for a long exponent.
 const MAX_KEY_LEN: usize = 560;
@@ -53,7 +51,7 @@ impl<'a> Verifier<'a> {
 
     fn on_certificate(
         &self,
-        transcript: &Sha256,
+        transcript: &TranscriptHash,
         message: &CertificateRef<'_>,
     ) -> Result<Authentication, NetworkError> {
         let Authentication::AwaitingCertificate = self.state else { return Err(NetworkError::TlsUnauthenticated) };
@@ -92,7 +90,7 @@ impl TlsVerifier<CipherSuite> for Verifier<'_> {
         Ok(())
     }
 
-    fn verify_certificate(&mut self, transcript: &Sha256, message: CertificateRef<'_>) -> Result<(), TlsError> {
+    fn verify_certificate(&mut self, transcript: &TranscriptHash, message: CertificateRef<'_>) -> Result<(), TlsError> {
         self.advance(self.on_certificate(transcript, &message))
     }
 

@@ -125,6 +125,20 @@ fn authentication_out_of_order_is_refused() {
     }
 }
 
+/// embedded-tls reads on after Finished, to the end of the record.
+#[test]
+fn messages_in_one_record_need_authentication_too() {
+    let pki = Pki::private_ca();
+    for messages in [
+        &[EncryptedExtensions, Finished, Certificate][..],
+        &[EncryptedExtensions, Certificate, CertificateVerify, Finished, Certificate],
+    ] {
+        let mut server = Scripted::new(&pki, messages);
+        server.is_coalescing = true;
+        assert_eq!(Device::trusting(&[&pki.root()]).ping(server), Err(TlsUnauthenticated), "{messages:?}");
+    }
+}
+
 #[test]
 fn a_server_without_the_certificates_key_is_refused() {
     for key in [[Key::P256; 2], [Key::P384; 2], [Key::Rsa2048(0), Key::Rsa2048(1)]] {
@@ -184,6 +198,26 @@ fn an_unsupported_algorithm_is_named() {
         let pki = Pki::new(leaf, vec![Entity::ca("Root", ca)]);
         assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Err(TlsAlgorithm));
     }
+}
+
+/// Without a limit, the search would exhaust the budget of rustls-webpki, and the cause would be `TlsInvalidCertificate`.
+#[test]
+fn intermediates_that_all_name_each_other_end_the_search_early() {
+    let pki = Pki::new(Key::P256, (0..16).map(|_| Entity::ca("Tangle", Key::P256)).collect());
+    let stranger = Entity::ca("Another Root", Key::P256).self_signed();
+    assert_eq!(Device::trusting(&[&stranger]).ping(Echo::new(&pki)), Err(TlsUnknownCa));
+}
+
+#[test]
+fn copies_and_outdated_intermediates_do_not_hide_the_valid_one() {
+    let mut pki = Pki::private_ca();
+    let mut chain = pki.chain();
+    pki.entities[1].expire();
+    for _ in 0..2 {
+        let expired = pki.entities[1].issued_by(&pki.entities[2]);
+        chain.splice(1..1, vec![expired; 3]);
+    }
+    assert_eq!(verdict(&pki.root(), HOST, || Echo::presenting(chain.clone(), pki.leaf())), Ok(()));
 }
 
 #[test]

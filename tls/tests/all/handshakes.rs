@@ -1,8 +1,8 @@
 //! SNI, client certificates, and servers that do not fit.
 
-use crate::link::{Device, Link};
+use crate::link::{Device, Link, receive};
 use crate::pki::{Entity, HOST, Key, Pki};
-use crate::scripted::{Message, Scripted};
+use crate::scripted::{ALERT, APPLICATION_DATA, HONEST, Message, Scripted};
 use crate::server::{Echo, Server, builder, provider, root_store};
 use kafka_view_client::Error;
 use kafka_view_client::NetworkError::{self, *};
@@ -110,6 +110,49 @@ fn a_server_without_our_key_exchange_is_named() {
     let builder = builder(provider, ALL_VERSIONS);
     let server = Echo::configured(builder.with_no_client_auth(), pki.chain(), pki.leaf());
     assert_eq!(Device::trusting(&[&pki.root()]).ping(server), Err(TlsAlgorithm));
+}
+
+/// OpenSSL 4 lists such groups and schemes by default.
+#[test]
+fn unknown_groups_and_signature_schemes_are_ignored() {
+    use Message::*;
+    let pki = Pki::private_ca();
+    let root = pki.root();
+    let roots = [&root[..]];
+    for messages in [
+        &[UnknownGroups, Certificate, CertificateVerify, Finished][..],
+        &[EncryptedExtensions, UnknownSchemes, Certificate, CertificateVerify, Finished],
+        &[UnknownGroups, UnknownSchemes, Certificate, CertificateVerify, Finished],
+    ] {
+        for is_coalescing in [false, true] {
+            let mut server = Scripted::new(&pki, messages);
+            server.is_coalescing = is_coalescing;
+            server.afterwards = vec![vec![7, APPLICATION_DATA]];
+            let mut device = Device::trusting(&roots);
+            let received = device.connect(&Link::to(server)).and_then(|mut stream| receive(&mut stream));
+            assert_eq!(received, Ok(vec![7]), "{messages:?}, {is_coalescing}");
+        }
+    }
+}
+
+/// Java refuses a client without RSA in this way, and also says in this way that it is shutting down.
+#[test]
+fn an_encrypted_alert_during_the_handshake_is_named() {
+    const CLOSE_NOTIFY: u8 = 0;
+    const HANDSHAKE_FAILURE: u8 = 40;
+    const USER_CANCELED: u8 = 90;
+    let pki = Pki::private_ca();
+    for (description, cause) in
+        [(HANDSHAKE_FAILURE, TlsAlgorithm), (CLOSE_NOTIFY, TlsInterrupted), (USER_CANCELED, TlsInterrupted)]
+    {
+        let mut server = Scripted::new(&pki, HONEST);
+        server.tamper = Box::new(move |record, bytes| {
+            if record == 2 {
+                *bytes = vec![2, description, ALERT, 0];
+            }
+        });
+        assert_eq!(Device::trusting(&[&pki.root()]).ping(server), Err(cause), "{description}");
+    }
 }
 
 #[test]

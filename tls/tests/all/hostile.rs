@@ -148,7 +148,7 @@ proptest! {
     fn no_data_is_accepted_after_a_damaged_handshake(damaged_record in 0..=5_usize, damage in Damage::any()) {
         use Message::*;
         let pki = Pki::private_ca();
-        let mut server = Scripted::new(&pki, &[EncryptedExtensions, CertificateRequest, Certificate, CertificateVerify, Finished]);
+        let mut server = Scripted::new(&pki, &[UnknownGroups, CertificateRequest, Certificate, CertificateVerify, Finished]);
         server.tamper = Box::new(move |record, bytes| {
             if record == damaged_record {
                 damage.apply(bytes);

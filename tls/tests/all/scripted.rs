@@ -16,7 +16,11 @@ pub const APPLICATION_DATA: u8 = 23;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Message {
     EncryptedExtensions,
+    /// With a group that embedded-tls does not know, after another extension.
+    UnknownGroups,
     CertificateRequest,
+    /// A CertificateRequest with more schemes than embedded-tls can store, most of which it does not know.
+    UnknownSchemes,
     Certificate,
     EmptyCertificate,
     CertificateVerify,
@@ -31,6 +35,8 @@ type Tamper = Box<dyn Fn(usize, &mut Vec<u8>)>;
 
 pub struct Scripted {
     pub messages: Vec<Message>,
+    /// Whether the encrypted messages of the handshake share one record.
+    pub is_coalescing: bool,
     pub tamper: Tamper,
     /// The plaintexts of the records after the handshake.
     pub afterwards: Vec<Vec<u8>>,
@@ -43,6 +49,7 @@ impl Scripted {
     pub fn new(pki: &Pki, messages: &[Message]) -> Self {
         Scripted {
             messages: messages.to_vec(),
+            is_coalescing: false,
             tamper: Box::new(|_, _| ()),
             afterwards: Vec::new(),
             chain: pki.chain(),
@@ -56,6 +63,14 @@ impl Scripted {
         match message {
             Message::EncryptedExtensions => handshake_message(8, &[0, 0]),
             Message::CertificateRequest => handshake_message(13, &[0, 0, 8, 0, 13, 0, 4, 0, 2, 4, 3]),
+            Message::UnknownGroups => {
+                handshake_message(8, &with_len(2, &[0, 0, 0, 0, 0, 10, 0, 6, 0, 4, 0, 41, 0, 23]))
+            }
+            Message::UnknownSchemes => {
+                let schemes: Vec<u8> = (0..40).flat_map(|index| [4, index]).collect();
+                let extension = [vec![0, 13], with_len(2, &with_len(2, &schemes))].concat();
+                handshake_message(13, &[vec![0], with_len(2, &extension)].concat())
+            }
             Message::Certificate => {
                 let entries: Vec<_> =
                     self.chain.iter().flat_map(|der| [with_len(3, der), vec![0, 0]].concat()).collect();
@@ -91,9 +106,15 @@ impl Server for Scripted {
             |secret: &[u8], input: &[u8]| hmac_sha256(&expand(secret, "derived", &sha256(&[]), 32), input);
         let handshake_secret = next_secret(&hmac_sha256(&[0; 32], &[0; 32]), &shared_secret);
         let secret = expand(&handshake_secret, "s hs traffic", &sha256(&self.transcript), 32);
-        for (sequence, message) in self.messages.clone().into_iter().enumerate() {
-            let mut plaintext = self.encode(message, &secret);
-            self.transcript.extend(&plaintext);
+        let messages = self.messages.clone();
+        let messages_per_record = if self.is_coalescing { messages.len() } else { 1 };
+        for (sequence, messages) in messages.chunks(messages_per_record).enumerate() {
+            let mut plaintext = Vec::new();
+            for message in messages {
+                let encoded = self.encode(*message, &secret);
+                self.transcript.extend(&encoded);
+                plaintext.extend(encoded);
+            }
             plaintext.push(HANDSHAKE);
             (self.tamper)(1 + sequence, &mut plaintext);
             answer.extend(encrypt(&secret, sequence, &plaintext));
