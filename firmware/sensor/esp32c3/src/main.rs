@@ -4,9 +4,10 @@
 
 use core::future::pending;
 use core::ops::Range;
+use core::pin::pin;
 use embassy_executor::Spawner;
-use embassy_futures::select::{Either, select};
-use embassy_net::StackResources;
+use embassy_futures::select::select;
+use embassy_net::{Runner, StackResources};
 use embassy_time::{Duration, Timer, with_timeout};
 use esp_backtrace as _;
 use esp_bootloader_esp_idf::partitions::{PARTITION_TABLE_MAX_LEN, read_partition_table};
@@ -19,6 +20,7 @@ use esp_radio::wifi::{AuthenticationMethodConfig, Config, ControllerConfig, Inte
 use esp_storage::FlashStorage;
 use kafka_view_client::adapters::BlockingFlash;
 use sensor::{Board, Settings};
+use static_cell::StaticCell;
 
 esp_bootloader_esp_idf::esp_app_desc!();
 
@@ -27,7 +29,7 @@ const SSID: &str = env!("WIFI_SSID", "set WIFI_SSID to the name of the Wi-Fi net
 const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password of the Wi-Fi network");
 
 #[esp_rtos::main]
-async fn main(_spawner: Spawner) -> ! {
+async fn main(spawner: Spawner) -> ! {
     esp_println::logger::init_logger(log::LevelFilter::Info);
     let chip = esp_hal::init(esp_hal::Config::default().with_cpu_clock(CpuClock::max()));
     // esp-radio asks for 100 KiB. The first part is RAM that the bootloader no longer needs.
@@ -36,9 +38,11 @@ async fn main(_spawner: Spawner) -> ! {
     esp_rtos::start(TimerGroup::new(chip.TIMG0).timer0, chip.FROM_CPU_INTR0);
 
     let (seed, stack_seed) = random_seeds(chip.RNG, chip.ADC1);
-    let mut resources = StackResources::<{ sensor::SOCKETS }>::new();
+    static RESOURCES: StaticCell<StackResources<{ sensor::SOCKETS }>> = StaticCell::new();
+    let resources = RESOURCES.init_with(StackResources::new);
     let dhcp = embassy_net::Config::dhcpv4(Default::default());
-    let (stack, mut runner) = embassy_net::new(Interface::station(), dhcp, &mut resources, stack_seed);
+    let (stack, runner) = embassy_net::new(Interface::station(), dhcp, resources, stack_seed);
+    spawner.spawn(run_network(runner).expect("spawned once"));
 
     let mut flash = FlashStorage::new(chip.FLASH);
     let partition = outbox_partition(&mut flash);
@@ -47,8 +51,15 @@ async fn main(_spawner: Spawner) -> ! {
     let thermometer = TemperatureSensor::new(chip.TSENS, Default::default()).expect("the default is valid");
     Timer::after_millis(1).await; // the thermometer settles
     let board = Esp32C3 { wifi: chip.WIFI, thermometer };
-    let Either::First(Err(error)) = select(sensor::run(board, stack, storage, seed, &SETTINGS), runner.run()).await;
+    // Without `pin!`, the compiler copies the future through 16 KB of stack.
+    let Err(error) = pin!(sensor::run(board, stack, storage, seed, &SETTINGS)).await;
     panic!("the sensor gives up: {error}");
+}
+
+/// Polling a socket wakes the runner. If it shared the sensor's task, that task would wake itself, and never sleep.
+#[embassy_executor::task]
+async fn run_network(mut runner: Runner<'static, Interface>) {
+    runner.run().await
 }
 
 /// The generator is truly random only while the ADC or the radio feeds it noise. The ADC is released before the radio starts.

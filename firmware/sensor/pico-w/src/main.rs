@@ -4,11 +4,12 @@
 
 use core::future::pending;
 use core::ops::Range;
+use core::pin::pin;
 use cyw43::{A4, Aligned, Control, JoinOptions, PowerManagementMode, SpiBus};
 use cyw43_pio::{DEFAULT_CLOCK_DIVIDER, PioSpi};
 use embassy_executor::Spawner;
-use embassy_futures::select::{Either, select};
-use embassy_net::{Config, StackResources};
+use embassy_futures::select::select;
+use embassy_net::{Config, Runner, StackResources};
 use embassy_rp::adc::{self, Adc};
 use embassy_rp::flash::{self, Flash};
 use embassy_rp::gpio::{Level, Output};
@@ -76,16 +77,19 @@ async fn main(spawner: Spawner) {
     radio.init(radio_file!("43439A0_clm.bin")).await;
     radio.set_power_management(PowerManagementMode::PowerSave).await;
 
-    let mut resources = StackResources::<{ sensor::SOCKETS }>::new();
+    static RESOURCES: StaticCell<StackResources<{ sensor::SOCKETS }>> = StaticCell::new();
+    let resources = RESOURCES.init_with(StackResources::new);
     let dhcp = Config::dhcpv4(Default::default());
-    let (stack, mut runner) = embassy_net::new(device, dhcp, &mut resources, RoscRng.next_u64());
+    let (stack, runner) = embassy_net::new(device, dhcp, resources, RoscRng.next_u64());
+    spawner.spawn(run_network(runner).expect("spawned once"));
     let flash = Flash::<_, flash::Blocking, { FLASH_LEN as usize }>::new_blocking(chip.FLASH);
     let storage = BlockingFlash::new(flash, OUTBOX);
 
     let adc = Adc::new_blocking(chip.ADC, Default::default());
     let mut board = PicoW { radio, adc, thermometer: adc::Channel::new_temp_sensor(chip.ADC_TEMP_SENSOR) };
     let seed = board.random_seed();
-    let Either::First(Err(error)) = select(sensor::run(board, stack, storage, seed, &SETTINGS), runner.run()).await;
+    // Without `pin!`, the compiler copies the future through 16 KB of stack.
+    let Err(error) = pin!(sensor::run(board, stack, storage, seed, &SETTINGS)).await;
     loop {
         log::error!("the sensor gives up: {error}");
         Timer::after_secs(10).await;
@@ -99,6 +103,12 @@ async fn run_logger(driver: usb::Driver<'static, USB>) {
 
 #[embassy_executor::task]
 async fn run_radio(runner: cyw43::Runner<'static, SpiBus<Output<'static>, PioSpi<'static, PIO0, 0>>>) {
+    runner.run().await
+}
+
+/// Polling a socket wakes the runner. If it shared the sensor's task, that task would wake itself, and never sleep.
+#[embassy_executor::task]
+async fn run_network(mut runner: Runner<'static, cyw43::NetDriver<'static>>) {
     runner.run().await
 }
 
