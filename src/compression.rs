@@ -85,7 +85,13 @@
 //! | snappy, framed | R + a chunk, 32 KiB by default | none |
 //! | lz4, independent blocks | R + a block, which has 64 KiB from Kafka and librdkafka and at most 4 MiB | none |
 //! | lz4, linked blocks | max(64 KiB, R) + a block | none |
-//! | zstd | R + 1 | about twice the frame's window, or twice the limit if that is smaller but at least 128 KiB; and up to 2 MB for a block |
+//! | zstd | R + 1 | up to 3 W, or about 2 W with `zstd-native`; and up to 2 MB for a block |
+//!
+//! W is the frame's window, or the limit if that is smaller, but at least 128 KiB. The decoder's window is W rounded up to a
+//! power of two. `ruzstd` also holds its previous buffer while it grows.
+//!
+//! Only `zstd-native` reports a failed allocation as [`OutOfMemory`](DecompressErrorKind::OutOfMemory). gzip with `native`
+//! panics instead, and the feature `zstd` panics or aborts.
 //!
 //! `docs/performance/stack.md` lists the stack that each codec takes to compress and to decompress.
 
