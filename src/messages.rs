@@ -13,7 +13,7 @@
 
 #[cfg(feature = "alloc")]
 use crate::message::append_encoded;
-use crate::schema::{self, MessageKind, Names, Schema, Tree};
+use crate::schema::{self, ApiNotes, MessageKind, Names, Schema, Tree};
 use crate::{ApiKey, Decode, EncodeError};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -226,6 +226,15 @@ messages! {
     voters_record: VotersRecordView;
 }
 
+/// The APIs that have notes.
+static API_NOTES: &[&ApiNotes] = &[
+    #[cfg(not(test))]
+    offset_fetch::NOTES,
+    share_fetch::NOTES,
+    #[cfg(not(test))]
+    share_acknowledge::NOTES,
+];
+
 /// Any message of this crate, chosen at run time.
 ///
 /// To decode one, pass its [`schema`](Self::schema) to [`Walk`](crate::schema::Walk).
@@ -272,6 +281,14 @@ impl Message {
     #[must_use]
     pub fn names(self) -> &'static Names {
         NAMES.get(self.0).copied().unwrap_or(header::RequestHeaderView::NAMES)
+    }
+
+    /// The version history and the errors of the message's API. [OffsetFetch](offset_fetch::NOTES),
+    /// [ShareFetch](share_fetch::NOTES) and [ShareAcknowledge](share_acknowledge::NOTES) have them.
+    #[must_use]
+    pub fn api_notes(self) -> Option<&'static ApiNotes> {
+        let api_key = self.schema().api_key?;
+        API_NOTES.iter().copied().find(|notes| notes.api_key == api_key)
     }
 
     /// Kafka's name of the message.

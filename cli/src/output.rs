@@ -6,6 +6,7 @@ pub(crate) mod html;
 pub(crate) mod index;
 pub(crate) mod json;
 mod message;
+pub(crate) mod notes;
 pub(crate) mod outbox;
 pub(crate) mod progress;
 pub(crate) mod records;

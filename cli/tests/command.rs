@@ -60,6 +60,28 @@ fn schemas_are_json() {
 }
 
 #[test]
+fn schemas_have_histories_errors_and_the_versions_that_kafka_accepts() {
+    let json = |name| serde_json::from_slice::<Value>(&kafka_view(&["schema", name], b"").stdout).unwrap();
+    let request = json("OffsetFetchRequest");
+    let response = json("OffsetFetchResponse");
+    assert_eq!(request["kafkaVersions"], "1-10");
+    assert_eq!(request["history"][10]["version"], 10);
+    assert_eq!(request["history"], response["history"]);
+    assert_eq!(request.get("errors"), None);
+    let unstable = response["errors"].as_array().unwrap().iter().find(|error| error["code"] == 88).unwrap();
+    assert_eq!(unstable["name"], "UNSTABLE_OFFSET_COMMIT");
+    assert_eq!(unstable["versions"], "7+");
+    assert_eq!(json("LeaderAndIsrRequest").get("kafkaVersions"), Some(&Value::Null));
+    assert_eq!(json("RequestHeader").get("kafkaVersions"), None);
+
+    let table = |name, version| kafka_view(&["schema", name, "--version", version], b"").text().to_owned();
+    assert!(table("OffsetFetch", "7").contains("UNSTABLE_OFFSET_COMMIT"));
+    assert!(!table("OffsetFetch", "6").contains("UNSTABLE_OFFSET_COMMIT"));
+    assert!(table("Fetch", "3").ends_with("Kafka 4.4 no longer accepts Fetch 3, only 4-18.\n"));
+    assert!(!table("Fetch", "4").contains("no longer accepts"));
+}
+
+#[test]
 fn apis() {
     let table = kafka_view(&["apis"], b"");
     let row = table.text().lines().find(|line| line.contains(" ShareFetch ")).unwrap();

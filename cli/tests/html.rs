@@ -67,6 +67,32 @@ fn samples_equal_the_documents() {
 }
 
 #[test]
+fn removed_versions_are_marked() {
+    for (api, version, warning) in [
+        ("OffsetFetch", "0", Some("Kafka 4.4 no longer accepts OffsetFetch 0, only 1-10.")),
+        ("OffsetFetch", "1", None),
+        ("Produce", "2", Some("Kafka 4.4 no longer accepts Produce 2, only 3-13.")),
+        ("StopReplica", "4", Some("Kafka 4.4 no longer accepts any version of StopReplica.")),
+    ] {
+        let page = page(&["sample", api, "--version", version, "--html"], b"");
+        let found = page.split_once("<p class=\"warning\">").and_then(|(_, after)| after.split('<').next());
+        assert_eq!(found, warning);
+    }
+}
+
+#[test]
+fn a_page_has_the_history_and_the_errors() {
+    for notes in Message::all().filter_map(Message::api_notes) {
+        let page = page(&["sample", notes.api_key.name().unwrap(), "--html"], b"");
+        let history = notes.history.iter().map(|note| note.about);
+        let errors = notes.errors.iter().flat_map(|error| [error.code.name().unwrap(), error.cause, error.advice]);
+        for text in history.chain(errors) {
+            assert!(page.contains(text), "{notes:?}: {text}");
+        }
+    }
+}
+
+#[test]
 fn hostile_texts_are_escaped() {
     let name = "</script></pre><img src=x onerror=alert(1)><!--<script>";
     let message = Message::from_name("MetadataRequest").unwrap();

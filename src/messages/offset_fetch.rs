@@ -1,7 +1,10 @@
 //! OffsetFetch: reads the committed offsets of consumer groups.
+//!
+//! [`NOTES`] has the version history, and the errors with what a client should do about each.
 
 use crate::message::is_identified;
-use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
+use crate::schema::api_notes;
+use crate::{Array, BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
     /// Reads the committed offsets of consumer groups: of one up to version 7, of several since version 8 (KIP-709).
@@ -158,6 +161,88 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     }
 }
 
+impl<'a> OffsetFetchRequestView<'a> {
+    /// Iterates over the groups that the request asks about, in any version. Up to version 7, there is exactly one.
+    ///
+    /// ```
+    /// use kafka_view::{Decode, messages::offset_fetch::OffsetFetchRequestView};
+    ///
+    /// let version_1 = OffsetFetchRequestView::decode(b"\0\x01g\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x07", 1)?;
+    /// let version_8 = OffsetFetchRequestView::decode(b"\x02\x02g\x02\x02t\x02\0\0\0\x07\0\0\0\0", 8)?;
+    /// for group in version_1.requested_groups().chain(version_8.requested_groups()) {
+    ///     assert_eq!(group.group_id, "g");
+    ///     let Some(topics) = group.topics() else { continue }; // asks for all topics
+    ///     for topic in topics {
+    ///         assert_eq!(topic.name, "t");
+    ///         assert!(topic.partition_indexes.iter().eq([7]));
+    ///     }
+    /// }
+    /// # Ok::<(), kafka_view::DecodeError>(())
+    /// ```
+    pub fn requested_groups(&self) -> impl Iterator<Item = RequestedGroup<'a>> + use<'a> {
+        // An empty group ID is valid, and so is an empty list of groups. Only the version tells the two apart.
+        let is_batched = self.groups.version() >= 8;
+        let single = (!is_batched).then(|| RequestedGroup::single(self));
+        single.into_iter().chain(self.groups.iter().map(RequestedGroup::batched))
+    }
+}
+
+/// A group whose offsets a request asks for.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct RequestedGroup<'a> {
+    /// The group ID.
+    pub group_id: Str<'a>,
+    /// The member ID; `None` up to version 8, and with the classic protocol (KIP-848).
+    pub member_id: Option<Str<'a>>,
+    /// The member epoch; -1 up to version 8, and with the classic protocol (KIP-848).
+    pub member_epoch: i32,
+    /// `None` asks for all topics.
+    topics: Option<RequestedTopics<'a>>,
+}
+
+/// The topics of a group in both layouts. The array of the other layout is empty.
+#[derive(Clone, Copy, Default)]
+struct RequestedTopics<'a> {
+    single: Array<'a, OffsetFetchRequestTopicView<'a>>,
+    batched: Array<'a, OffsetFetchRequestTopicsView<'a>>,
+}
+
+impl<'a> RequestedGroup<'a> {
+    fn single(request: &OffsetFetchRequestView<'a>) -> Self {
+        let topics = request.topics.map(|single| RequestedTopics { single, ..Default::default() });
+        RequestedGroup { group_id: request.group_id, member_id: None, member_epoch: -1, topics }
+    }
+
+    fn batched(group: OffsetFetchRequestGroupView<'a>) -> Self {
+        let topics = group.topics.map(|batched| RequestedTopics { batched, ..Default::default() });
+        RequestedGroup { group_id: group.group_id, member_id: group.member_id, member_epoch: group.member_epoch, topics }
+    }
+
+    /// Iterates over the topics, or returns `None` if the request asks for all topics with committed offsets.
+    ///
+    /// A topic has a name up to version 9, and an ID from version 10.
+    #[must_use]
+    pub fn topics(&self) -> Option<impl Iterator<Item = OffsetFetchRequestTopicsView<'a>> + use<'a>> {
+        let topics = self.topics?;
+        Some(topics.single.iter().map(|topic| topic.batched()).chain(topics.batched))
+    }
+}
+
+show!(RequestedGroup<'_>, |group| { group_id, member_id, member_epoch });
+
+impl<'a> OffsetFetchRequestTopicView<'a> {
+    /// The same fields in the struct that replaces this one in version 8.
+    fn batched(&self) -> OffsetFetchRequestTopicsView<'a> {
+        OffsetFetchRequestTopicsView {
+            name: self.name,
+            partition_indexes: self.partition_indexes,
+            tag_section: self.tag_section,
+            ..Default::default()
+        }
+    }
+}
+
 impl<'a> OffsetFetchResponseView<'a> {
     /// Iterates over the partitions of all groups and topics, in any version. The [crate's tour](crate#tour) has an
     /// example.
@@ -250,4 +335,63 @@ fn unless_failed<T>(
     items: impl Iterator<Item = T>,
 ) -> impl Iterator<Item = Result<T, BrokerError>> {
     status.err().map(Err).into_iter().chain(items.take_while(move |_| status.is_ok()).map(Ok))
+}
+
+api_notes! {
+    OFFSET_FETCH
+    history {
+        0  "Reads offsets from ZooKeeper. Kafka 4.0 removed this version.";
+        1  "Reads offsets from the group's coordinator. The layout is unchanged.";
+        2  "A null list of topics asks for all offsets of the group. An error of the group is reported once, and no longer \
+            for each partition (KIP-88).";
+        3  "The response reports the throttle time (KIP-124).";
+        4  "A broker responds before it throttles, so the client has to wait for the throttle time itself (KIP-219).";
+        5  "Each offset comes with its leader epoch, so a consumer can detect a truncated log (KIP-320).";
+        6  "Lengths are compact, and structs end with tagged fields (KIP-482).";
+        7  "RequireStable asks for an error instead of an offset that a transaction is about to replace (KIP-447).";
+        8  "A request can name several groups, and each group has its own error (KIP-709).";
+        9  "A member sends its ID and epoch, and the coordinator checks both (KIP-848).";
+        10 "Topic IDs replace topic names (KIP-848). An offset that was committed for another topic ID reads as -1.";
+    }
+    errors {
+        COORDINATOR_LOAD_IN_PROGRESS: group, since 1,
+            "The coordinator is still loading its groups.",
+            "Retry at the same broker after a pause.";
+        COORDINATOR_NOT_AVAILABLE: group, since 1,
+            "The broker's coordinator is starting or shutting down.",
+            "Pause, send FindCoordinator, and retry at the broker that it names.";
+        NOT_COORDINATOR: group, since 1,
+            "Another broker coordinates the group. With RequireStable, the wait for replication may also have timed out.",
+            "Send FindCoordinator, and retry at the broker that it names.";
+        GROUP_AUTHORIZATION_FAILED: group, since 0,
+            "The principal lacks the Describe permission on the group.",
+            "Report the error. A retry fails until the ACLs change.";
+        GROUP_ID_NOT_FOUND: group, since 0,
+            "The group does not exist. Kafka's schema lists this error, but Kafka 4.4 answers as for a group without offsets.",
+            "A member rejoins the group. Other clients report the error.";
+        UNKNOWN_MEMBER_ID: group, since 9,
+            "The group has no member with this ID, for example because its session has expired.",
+            "Give up the assigned partitions, and rejoin with epoch 0.";
+        STALE_MEMBER_EPOCH: group, since 9,
+            "The member epoch differs from the one that the coordinator holds.",
+            "Retry with the epoch from the next heartbeat response.";
+        ILLEGAL_GENERATION: group, since 9,
+            "The member epoch is wrong, and the member uses the classic protocol in a KIP-848 group.",
+            "Rejoin the group. With the classic protocol, send a null member ID and epoch -1.";
+        UNKNOWN_SERVER_ERROR: group, since 0,
+            "The coordinator failed unexpectedly.",
+            "Report the error. The broker's log has the cause.";
+        UNSTABLE_OFFSET_COMMIT: partition, since 7,
+            "RequireStable is set, and an open transaction has committed an offset for the partition.",
+            "Retry after a pause. Do not reset the position: the -1 does not mean that no offset exists.";
+        TOPIC_AUTHORIZATION_FAILED: partition, since 0,
+            "The principal lacks the Describe permission on the topic. A request for all topics omits the topic instead.",
+            "Report the error. A retry fails until the ACLs change.";
+        UNKNOWN_TOPIC_ID: partition, since 10,
+            "The topic was deleted, or the coordinator has not learned of it yet.",
+            "Retry after a pause. If the error persists, look up the topic ID again.";
+        UNKNOWN_TOPIC_OR_PARTITION: partition, since 0,
+            "In version 0, the partition or its offset does not exist. Kafka 4.4 returns offset -1 without an error instead.",
+            "In version 0, treat the partition as having no offset. Otherwise retry after a pause.";
+    }
 }

@@ -1,8 +1,11 @@
 //! ShareAcknowledge: acknowledges records for a share group member (KIP-932).
+//!
+//! [`NOTES`] has the version history, and the errors with what a client should do about each.
 
 pub use super::share_fetch::{AcknowledgementBatch, AcknowledgementBatchView, NodeEndpoint, NodeEndpointView};
 
 use super::share_fetch::renews;
+use crate::schema::api_notes;
 use crate::{Items, Str, Uuid};
 
 message! {
@@ -127,5 +130,63 @@ impl<'a> AcknowledgePartition<'a> {
         acks: impl Into<Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>>,
     ) -> Self {
         Self { partition_index, acknowledgement_batches: acks.into(), ..Default::default() }
+    }
+}
+
+api_notes! {
+    SHARE_ACKNOWLEDGE
+    history {
+        0 "The early access version of Kafka 4.0. Kafka 4.1 removed it.";
+        1 "The first stable version (KIP-932). The layout is unchanged.";
+        2 "A request with IsRenewAck can renew locks, and the response reports how long locks last (KIP-1222).";
+    }
+    errors {
+        SHARE_SESSION_NOT_FOUND: request, since 0,
+            "The broker has no session for the member. A session ends when its connection closes.",
+            "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
+        INVALID_SHARE_SESSION_EPOCH: request, since 0,
+            "The epoch is not the next one of the session. Epoch 0 is always wrong, because only ShareFetch opens a session.",
+            "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
+        GROUP_AUTHORIZATION_FAILED: request, since 0,
+            "The principal lacks the Read permission on the group.",
+            "Report the error. A retry fails until the ACLs change.";
+        UNSUPPORTED_VERSION: request, since 0,
+            "Share groups are disabled in the cluster.",
+            "Report the error. An operator has to enable the feature share.version.";
+        INVALID_REQUEST: request, since 0,
+            "The group ID is null, or the member ID is missing or longer than 36 characters.",
+            "Correct the request. The session's epoch has not advanced.";
+        INVALID_RECORD_STATE: partition, since 0,
+            "The member does not hold a record, usually because its lock has expired. Or the group does not allow renewals.",
+            "Do not retry: none of the partition's acknowledgements took effect. Expect the records to be delivered again.";
+        INVALID_REQUEST: partition, since 0,
+            "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
+             renewal lacks IsRenewAck.",
+            "Correct the acknowledgements.";
+        NOT_LEADER_OR_FOLLOWER: partition, since 0,
+            "Another broker leads the partition, or has taken over the group's state for it.",
+            "Drop the acknowledgements: the new leader delivers those records again. Fetch from CurrentLeader, or refresh the \
+             metadata if it is unknown.";
+        UNKNOWN_TOPIC_ID: partition, since 0,
+            "The topic was deleted, or the broker has not learned of it yet.",
+            "Drop the acknowledgements, and refresh the metadata.";
+        UNKNOWN_TOPIC_OR_PARTITION: partition, since 0,
+            "The broker does not know the partition, or no longer holds the group's state for it, as after a change of leader.",
+            "Drop the acknowledgements, and refresh the metadata.";
+        TOPIC_AUTHORIZATION_FAILED: partition, since 0,
+            "The principal lacks the Read permission on the topic.",
+            "Report the error. A retry fails until the ACLs change.";
+        COORDINATOR_NOT_AVAILABLE: partition, since 0,
+            "The broker cannot write the group's state to the share coordinator.",
+            "Retry at the same broker after a pause. FindCoordinator does not help.";
+        GROUP_ID_NOT_FOUND: partition, since 0,
+            "The share coordinator does not know the group.",
+            "Report the error, and drop the acknowledgements.";
+        KAFKA_STORAGE_ERROR: partition, since 0,
+            "A disk has failed. Kafka's schema lists this error, but Kafka 4.4 does not return it for an acknowledgement.",
+            "Refresh the metadata. Retry if the leader is unchanged, and otherwise drop the acknowledgements.";
+        UNKNOWN_SERVER_ERROR: request partition, since 0,
+            "The broker or the share coordinator failed unexpectedly.",
+            "Report the acknowledgements as failed. The broker's log has the cause.";
     }
 }

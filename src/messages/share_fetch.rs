@@ -1,7 +1,10 @@
 //! ShareFetch: fetches records for a share group member, and acknowledges earlier ones (KIP-932).
+//!
+//! [`NOTES`] has the version history, and the errors with what a client should do about each.
 
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
+use crate::schema::api_notes;
 use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
@@ -239,4 +242,81 @@ impl AcknowledgeType {
 /// Whether any of the acknowledgements renews a lock.
 pub(super) fn renews<'a>(batches: Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>) -> bool {
     batches.iter().any(|batch| batch.acknowledge_types.iter().any(|kind| kind == AcknowledgeType::RENEW.0))
+}
+
+api_notes! {
+    SHARE_FETCH
+    history {
+        0 "The early access version of Kafka 4.0. Kafka 4.1 removed it.";
+        1 "The first stable version (KIP-932). MaxRecords and BatchSize replace the byte limit per partition. The response \
+           reports how long locks last, and its records cannot be null.";
+        2 "ShareAcquireMode can make MaxRecords a strict limit (KIP-1206). A request with IsRenewAck renews locks, and \
+           fetches nothing (KIP-1222).";
+    }
+    errors {
+        SHARE_SESSION_NOT_FOUND: request, since 0,
+            "The broker has no session for the member. A session ends when its connection closes.",
+            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records again.";
+        INVALID_SHARE_SESSION_EPOCH: request, since 0,
+            "The epoch is not the next one of the session.",
+            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records again.";
+        SHARE_SESSION_LIMIT_REACHED: request, since 1,
+            "The broker has no room for another session. It delays this response by MaxWaitMs.",
+            "Retry with epoch 0 after a pause.";
+        GROUP_AUTHORIZATION_FAILED: request, since 0,
+            "The principal lacks the Read permission on the group.",
+            "Report the error. A retry fails until the ACLs change.";
+        UNSUPPORTED_VERSION: request, since 0,
+            "Share groups are disabled in the cluster.",
+            "Report the error. An operator has to enable the feature share.version.";
+        INVALID_REQUEST: request, since 0,
+            "The group ID is null, the member ID is missing or longer than 36 characters, a request with epoch 0 has \
+             acknowledgements, or a request with IsRenewAck has a limit or wait time other than 0.",
+            "Correct the request. The session's epoch has not advanced.";
+        NOT_LEADER_OR_FOLLOWER: partition acknowledgement, since 0,
+            "Another broker leads the partition, or has taken over the group's state for it.",
+            "Fetch from CurrentLeader, or refresh the metadata if it is unknown. Drop the partition's acknowledgements: the \
+             new leader delivers those records again.";
+        FENCED_LEADER_EPOCH: partition, since 0,
+            "The leader epoch has changed since the broker loaded the group's state for the partition.",
+            "Fetch from CurrentLeader, or refresh the metadata if it is unknown.";
+        UNKNOWN_TOPIC_ID: partition acknowledgement, since 0,
+            "The topic was deleted, or the broker has not learned of it yet.",
+            "Refresh the metadata, and drop the partition's acknowledgements.";
+        UNKNOWN_TOPIC_OR_PARTITION: partition acknowledgement, since 0,
+            "The broker does not know the partition. For an acknowledgement, it may also no longer hold the group's state for \
+             the partition.",
+            "Refresh the metadata, and drop the partition's acknowledgements.";
+        INCONSISTENT_TOPIC_ID: partition, since 0,
+            "The broker's log belongs to another topic with the same name.",
+            "Refresh the metadata, and retry.";
+        OFFSET_NOT_AVAILABLE: partition, since 0,
+            "The broker cannot determine yet at which offset the group starts.",
+            "Refresh the metadata, and retry after a pause.";
+        KAFKA_STORAGE_ERROR: partition, since 0,
+            "The disk with the partition's log has failed.",
+            "Refresh the metadata, and fetch from the new leader.";
+        CORRUPT_MESSAGE: partition, since 0,
+            "The broker has found a damaged batch in its log.",
+            "Report the error. A retry reads the same batch.";
+        TOPIC_AUTHORIZATION_FAILED: partition acknowledgement, since 0,
+            "The principal lacks the Read permission on the topic.",
+            "Report the error. A retry fails until the ACLs change.";
+        COORDINATOR_NOT_AVAILABLE: partition acknowledgement, since 0,
+            "The broker cannot read or write the group's state at the share coordinator.",
+            "Retry at the same broker after a pause. FindCoordinator does not help.";
+        GROUP_ID_NOT_FOUND: partition acknowledgement, since 0,
+            "The share coordinator does not know the group.",
+            "Report the error, and drop the partition's acknowledgements.";
+        INVALID_RECORD_STATE: acknowledgement, since 0,
+            "The member does not hold a record, usually because its lock has expired. Or the group does not allow renewals.",
+            "Do not retry: none of the partition's acknowledgements took effect. Expect the records to be delivered again.";
+        INVALID_REQUEST: acknowledgement, since 0,
+            "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
+             renewal lacks IsRenewAck.",
+            "Correct the acknowledgements.";
+        UNKNOWN_SERVER_ERROR: request partition acknowledgement, since 0,
+            "The broker or the share coordinator failed unexpectedly.",
+            "Fetch again after a pause, and report the acknowledgements as failed. The broker's log has the cause.";
+    }
 }

@@ -77,6 +77,11 @@ impl<'a, T> Array<'a, T> {
         self.count
     }
 
+    /// The version of the message that the array was read from. 0 if that version lacks the array.
+    pub(crate) const fn version(&self) -> i16 {
+        self.version
+    }
+
     /// The bytes of the elements, without the count before them.
     #[must_use]
     pub const fn as_bytes(&self) -> &'a [u8] {

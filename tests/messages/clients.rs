@@ -89,6 +89,53 @@ fn a_failed_request_or_group_hides_only_its_own_partitions() {
 }
 
 #[test]
+fn requested_groups_are_alike_in_every_version() {
+    let partition_indexes = (&[3, 5]).into();
+    let single = [OffsetFetchRequestTopic { name: "t".into(), partition_indexes, ..Default::default() }];
+    let batched =
+        [OffsetFetchRequestTopics { name: "t".into(), topic_id: ID, partition_indexes, ..Default::default() }];
+    let member = OffsetFetchRequestGroup {
+        member_id: Some("m".into()),
+        member_epoch: 4,
+        ..OffsetFetchRequestGroup::new("g", &batched)
+    };
+    let groups = [member, OffsetFetchRequestGroup::all_topics("h")];
+    for version in OffsetFetchRequest::SCHEMA.versions() {
+        let request = match version {
+            ..=7 => OffsetFetchRequest::single_group("g", Some((&single).into()), version),
+            _ => OffsetFetchRequest::new(&groups),
+        };
+        let found: Vec<_> = view::<OffsetFetchRequestView<'_>>(&request, version).requested_groups().collect();
+        let ids: Vec<_> = found.iter().map(|group| group.group_id.to_string()).collect();
+        assert_eq!(ids, if version >= 8 { &["g", "h"][..] } else { &["g"] });
+        let member = if version >= 9 { (Some("m".into()), 4) } else { (None, -1) };
+        assert_eq!((found[0].member_id, found[0].member_epoch), member);
+        let topics: Vec<_> = found[0].topics().unwrap().collect();
+        assert_eq!(topics.len(), 1);
+        let topic = if version >= 10 { ("".into(), ID) } else { ("t".into(), Uuid::ZERO) };
+        assert_eq!((topics[0].name, topics[0].topic_id), topic);
+        assert!(topics[0].partition_indexes.iter().eq([3, 5]));
+    }
+}
+
+#[test]
+fn all_topics_no_topics_and_no_groups_differ() {
+    let topic_counts = |request: &OffsetFetchRequest<'_>, version| -> Vec<_> {
+        let groups = view::<OffsetFetchRequestView<'_>>(request, version).requested_groups();
+        groups.map(|group| group.topics().map(Iterator::count)).collect()
+    };
+    for version in 2..=7 {
+        assert_eq!(topic_counts(&OffsetFetchRequest::single_group("", None, version), version), [None]);
+        assert_eq!(topic_counts(&OffsetFetchRequest::default(), version), [Some(0)]);
+    }
+    let groups = [OffsetFetchRequestGroup::all_topics(""), OffsetFetchRequestGroup::default()];
+    for version in 8..=10 {
+        assert_eq!(topic_counts(&OffsetFetchRequest::new(&groups), version), [None, Some(0)]);
+        assert_eq!(topic_counts(&OffsetFetchRequest::default(), version), []);
+    }
+}
+
+#[test]
 fn a_failed_lookup_is_never_node_0() {
     let (key, host) = (Str::from("g"), Str::from("kafka"));
     for version in FindCoordinatorResponse::SCHEMA.versions() {

@@ -7,6 +7,7 @@ mod error_codes;
 mod facts;
 mod headers;
 mod inputs;
+mod notes;
 mod padding;
 mod pieces;
 mod rewrite;

@@ -82,9 +82,17 @@ fn acknowledgements_do_not_allocate() {
 
 #[test]
 fn offsets_coordinators_and_versions_do_not_allocate() {
-    let mut counts = [0; 3];
+    let mut counts = [0; 4];
     for (message, version, body) in bodies() {
         armed(|| match message.name() {
+            "OffsetFetchRequest" => {
+                show(message.api_notes());
+                let request = offset_fetch::OffsetFetchRequestView::decode(&body, version).unwrap();
+                for group in request.requested_groups() {
+                    show(group);
+                    counts[3] += group.topics().map_or(0, Iterator::count);
+                }
+            }
             "OffsetFetchResponse" => {
                 let response = offset_fetch::OffsetFetchResponseView::decode(&body, version).unwrap();
                 counts[0] += response.committed_offsets().inspect(|committed| show(committed)).count();

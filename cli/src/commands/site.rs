@@ -5,6 +5,7 @@ use crate::error::Error;
 use crate::inspect::changes::{ABOUT_ENCODING, Change, Changes};
 use crate::names;
 use crate::output::html::{Assets, Page, SCRIPT, STYLES, document};
+use crate::output::notes::{CURRENT_KAFKA, is_removed};
 use crate::output::schema;
 use crate::value::{first_sentence, snake_case};
 use kafka_view::ApiKey;
@@ -72,7 +73,13 @@ impl Api {
             nav.versions aria-label={ "Versions of " (self.name) } {
                 @if current.is_some() { span { "version" } }
                 @for version in self.versions() {
-                    a href=(file(self.name, version)) aria-current=[(Some(version) == current).then_some("page")] { (version) }
+                    a href=(file(self.name, version)) aria-current=[(Some(version) == current).then_some("page")] {
+                        @if is_removed(self.key, version) {
+                            s title={ (CURRENT_KAFKA) " no longer accepts this version" } { (version) }
+                        } @else {
+                            (version)
+                        }
+                    }
                 }
             }
         }
@@ -149,6 +156,7 @@ fn index(apis: &[Api]) -> Markup {
             div {
                 h1 { "The Kafka protocol, byte by byte" }
                 p { "Every request and response in every version: what each byte means, and what changed." }
+                p { (CURRENT_KAFKA) " no longer accepts the versions that are " s { "struck through" } "." }
             }
             dl.facts {
                 div { dt { "APIs" } dd { (apis.len()) } }

@@ -3,6 +3,7 @@
 //! A page holds the rows of [`crate::inspect`] and the bytes of each message as JSON. The script in `html/` draws them.
 //! Without it, the page shows the same text as a terminal.
 
+use super::notes::{self, CURRENT_KAFKA};
 use super::schema;
 use super::text::Text;
 use crate::error::Error;
@@ -69,6 +70,7 @@ impl Page {
                     div {
                         h1 { (message.name) @if let Some(version) = message.version { " " span { "v" (version) } } }
                         p { (about) }
+                        (version_notes(message))
                         @for note in &message.notes { p.note { (note) } }
                     }
                     (facts(message))
@@ -111,6 +113,7 @@ impl Page {
         let main = html! {
             @for section in &self.sections { (section) }
             @for message in &self.schemas {
+                (notes::to_html(*message))
                 details.schema data-name=(message.name()) open {
                     summary { h2 { (message.name()) " in Kafka's schema JSON" } }
                     pre { (schema::to_kafka_text(&schema::to_json(*message))) }
@@ -177,15 +180,30 @@ fn name(message: &Explained) -> String {
     format!("{:04x} {}{version}", message.start, message.name)
 }
 
+/// What the version of a message changed, and a warning if Kafka no longer accepts that version.
+fn version_notes(message: &Explained) -> Markup {
+    let (Some(declaration), Some(version)) = (Message::from_name(&message.name), message.version) else {
+        return Markup::default();
+    };
+    html! {
+        @if let Some(warning) = notes::removal_warning(declaration, version) { p.warning { (warning) } }
+        @if let Some(note) = notes::history(declaration).iter().find(|note| note.version == version) {
+            p.note { "Version " (version) ": " (note.about) }
+        }
+    }
+}
+
 /// What is known about a message as a whole.
 fn facts(message: &Explained) -> Markup {
     let table = Message::from_name(&message.name).map(Message::schema);
+    let api = table.and_then(|table| table.api_key);
     let records_counts = || message.rows.iter().filter(|row| row.name == "recordsCount");
     let records: i64 =
         records_counts().filter_map(|row| row.value.as_ref()?.parse::<i64>().ok()).filter(|count| *count > 0).sum();
     let facts = [
-        ("API key", table.and_then(|table| table.api_key).map(|api| api.0.to_string())),
+        ("API key", api.map(|api| api.0.to_string())),
         ("versions", table.map(|table| schema::versions(table.versions()))),
+        (CURRENT_KAFKA, api.map(|api| api.kafka_versions().map_or_else(|| "removed".to_owned(), schema::versions))),
         ("flexible", table.map(|table| schema::from_on(table.flexible_from()))),
         ("header", message.header_version.map(|version| format!("v{version}"))),
         ("bytes", Some(message.end.saturating_sub(message.start).to_string())),

@@ -348,6 +348,59 @@ test('all pages are accessible in both colour schemes, wide and narrow', async (
   }
 });
 
+test('at 1,500 pixels, each field shows its meaning, and nothing is clipped', async () => {
+  kafkaView(['site', join(folder, 'site')]);
+  await browser.resize(1500, 900);
+  // The last two have very long names.
+  for (const api of ['ShareFetch-2', 'OffsetFetch-10', 'DescribeShareGroupOffsets-0', 'DescribeTopicPartitions-0']) {
+    await browser.open(`file://${folder}/site/${api}.html#response`);
+    const { clipped, meanings, uuidLines } = await browser.run(() => {
+      const all = (selector) => [...document.querySelectorAll(`.message:not([hidden]) ${selector}`)];
+      const uuid = new Range();
+      uuid.selectNode(all('.value').find(({ textContent }) => textContent.startsWith('00000000-')).firstChild);
+      return {
+        clipped: all('.field > *').filter((cell) => cell.scrollWidth > cell.clientWidth),
+        meanings: all('.field .about').map(({ innerText }) => innerText),
+        uuidLines: uuid.getClientRects().length,
+      };
+    });
+    assert.deepEqual([clipped.length, uuidLines], [0, 1], api);
+    assert(meanings.includes('The partition index.'), api);
+  }
+});
+
+test('in a long tree, a linked field is in view, and scrolling and folding do not make the rows jump', async () => {
+  const topics = Array.from({ length: 2000 }, (_, i) => ({ name: `topic-${i}` }));
+  const body = kafkaView(['encode', 'MetadataRequest', '--version', '12'], JSON.stringify({ topics }));
+  const url = page('long.html', ['explain', '--request', 'Metadata', '--version', '12', '--body', '-'], body);
+  await browser.open(`${url}#at=0x${body.indexOf('topic-1000').toString(16)}`);
+  const { isInView, jumps } = await browser.run(async () => {
+    const frame = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+    const tree = document.querySelector('.tree');
+    const top = (found) => found.getBoundingClientRect().top - tree.getBoundingClientRect().top;
+    await frame();
+    const selected = tree.querySelector('[aria-selected="true"]');
+    const result = { isInView: top(selected) > 0 && top(selected) < tree.clientHeight, jumps: [] };
+    const measure = async (act, distance) => {
+      const field = [...tree.querySelectorAll('[aria-expanded]')].find((found) => top(found) > 0);
+      const before = top(field);
+      act(field);
+      await frame();
+      const after = top(tree.querySelector(`[data-row="${field.dataset.row}"]`));
+      result.jumps.push(Math.abs(after - before - distance));
+    };
+    for (let i = 0; i < 20; i++) await measure(() => (tree.scrollTop -= 200), 200);
+    const fold = [...tree.querySelectorAll('[aria-expanded]')].find((found) => top(found) > 150);
+    const before = top(fold);
+    fold.querySelector('.fold').click();
+    await frame();
+    result.jumps.push(Math.abs(top(tree.querySelector(`[data-row="${fold.dataset.row}"]`)) - before));
+    return result;
+  });
+  assert(isInView);
+  assert(Math.max(...jumps) < 2, `${jumps}`);
+});
+
 test('a site: from the index to an API, its versions and their differences', async () => {
   kafkaView(['site', join(folder, 'site')]);
   await browser.open(`file://${folder}/site/index.html`);

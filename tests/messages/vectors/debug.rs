@@ -250,6 +250,9 @@ fn debug_of_all_other_types() {
         Part: Events::<CreateTopicsRequestView<'_>>::new(&body, 7).unwrap().next().unwrap().unwrap();
         Events: Events::<CreateTopicsRequestView<'_>>::new(&body, 7).unwrap();
         Message: message;
+        ApiNotes: share_fetch::NOTES;
+        VersionNote: share_fetch::NOTES.history[0];
+        ErrorNote: share_fetch::NOTES.errors[0];
         Schema: message.schema();
         MessageKind: message.schema().kind;
         FieldType: message.schema().field(id).unwrap().field_type();
@@ -358,6 +361,8 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
     OffsetFetchResponse { topics: (&topics).into(), ..Default::default() }.append_to(1, &mut offsets).unwrap();
     let committed = OffsetFetchResponseView::decode(&offsets, 1).unwrap().committed_offsets().next().unwrap().unwrap();
     let error = committed.offset.unwrap_err();
+    let mut request = Vec::new();
+    OffsetFetchRequest::single_group(text, None, 7).append_to(7, &mut request).unwrap();
 
     let ranges = [AcquiredRecords { last_offset: 1, delivery_count: 1, ..Default::default() }];
     let partitions =
@@ -389,6 +394,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
         ShareAcquireMode: ShareAcquireMode(i8::MIN);
         VersionError: VersionError::MissingTopicNameOrId;
         CommittedOffset: committed;
+        RequestedGroup: OffsetFetchRequestView::decode(&request, 7).unwrap().requested_groups().next().unwrap();
         BrokerError: error;
         ErrorScope: error.scope;
         ShareError: ShareError::from(error);

@@ -69,6 +69,12 @@ fn acknowledgements() {
 }
 
 fn responses() {
+    if let Ok(request) = offset_fetch::OffsetFetchRequestView::decode(input(), number()) {
+        for group in request.requested_groups() {
+            show(group);
+            group.topics().into_iter().flatten().for_each(output);
+        }
+    }
     if let Ok(response) = offset_fetch::OffsetFetchResponseView::decode(input(), number()) {
         for committed in response.committed_offsets() {
             report(committed);

@@ -644,6 +644,9 @@ extern "C" fn main() -> i32 {
     kafka_view::__for_each_message!(each_type! {});
     for message in Message::all() {
         let (schema, names) = (message.schema(), message.names());
+        if let Some(notes) = message.api_notes() {
+            show((notes, notes.history.first(), notes.errors.first()));
+        }
         facts(schema, names);
         if let Err(error) = schema::skip(schema, input(), number()) {
             look_at_error(error);

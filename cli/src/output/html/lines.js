@@ -1,6 +1,6 @@
 // A message may have a million bytes and hundreds of thousands of fields. Their lines exist only near the visible part.
 
-/** Lines of equal height in an element that scrolls. They are in blocks, and those far from view are empty. */
+/** Lines in an element that scrolls. They are in blocks. A block far from view is empty, and has an estimated height. */
 class Lines {
   static BLOCK = 32;
   /** So few lines are always drawn, so that the browser's own search finds them. */
@@ -16,31 +16,45 @@ class Lines {
   /** Sets the number of lines and draws all again. */
   reset(length) {
     this.length = length;
-    this.root.replaceChildren(
-      ...Array.from({ length: Math.ceil(length / Lines.BLOCK) }, (_, i) => {
-        const lines = Math.min(Lines.BLOCK, length - i * Lines.BLOCK);
-        return element('div', { class: 'block', role: 'presentation', style: `--lines: ${lines}` });
-      }),
-    );
+    this.blocks = Array.from({ length: Math.ceil(length / Lines.BLOCK) }, (_, i) => {
+      const lines = Math.min(Lines.BLOCK, length - i * Lines.BLOCK);
+      return element('div', { class: 'block', role: 'presentation', style: `--lines: ${lines}` });
+    });
+    this.root.replaceChildren(...this.blocks);
     this.filled = new Set();
     this.update();
   }
 
   /** Fills the blocks near the visible part, and empties the others. */
   update() {
-    const isNear = (block) => block >= first && block <= last;
-    const height = this.root.firstChild?.offsetHeight || 1;
-    const above = this.scroller.getBoundingClientRect().top - this.root.getBoundingClientRect().top;
-    let first = Math.floor(above / height) - 1;
-    let last = Math.floor((above + this.scroller.clientHeight) / height) + 1;
-    if (this.length <= Lines.FEW) [first, last] = [0, Infinity];
-    for (const block of this.filled) {
-      // The keyboard reaches the tree through the one line that has the tab index 0.
-      if (isNear(block) || this.root.children[block].querySelector('[tabindex="0"]')) continue;
-      this.root.children[block].replaceChildren();
-      this.filled.delete(block);
+    if (this.length <= Lines.FEW) this.fillAll();
+    else if (this.scroller.clientHeight) this.fillVisible();
+  }
+
+  fillVisible() {
+    const view = this.scroller.getBoundingClientRect();
+    const first = this.blockAt(view.top);
+    const last = this.blockAt(view.bottom);
+    // Filling a block changes its height. The lines that are already on the screen must not move.
+    const visible = this.blocks.slice(first, last + 1);
+    const anchor = visible.find((block) => block.firstChild) ?? visible[0];
+    const before = anchor.getBoundingClientRect().top;
+    for (const block of this.filled) if (block < first - 1 || block > last + 1) this.empty(block);
+    for (let block = Math.max(first - 1, 0); block <= last + 1 && block < this.blocks.length; block++) this.fill(block);
+    const shift = anchor.getBoundingClientRect().top - before;
+    if (shift) this.scroller.scrollTop += shift;
+  }
+
+  /** The first block that ends below a height in the window, or else the last block. */
+  blockAt(y) {
+    let low = 0;
+    let high = this.blocks.length - 1;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.blocks[middle].getBoundingClientRect().bottom > y) high = middle;
+      else low = middle + 1;
     }
-    for (let block = Math.max(first, 0); block <= last && block < this.root.children.length; block++) this.fill(block);
+    return low;
   }
 
   fill(block) {
@@ -48,18 +62,25 @@ class Lines {
     this.filled.add(block);
     const first = block * Lines.BLOCK;
     const lines = Array.from({ length: Math.min(Lines.BLOCK, this.length - first) }, (_, i) => this.draw(first + i));
-    this.root.children[block].replaceChildren(...lines);
+    this.blocks[block].replaceChildren(...lines);
+  }
+
+  empty(block) {
+    // The keyboard reaches the tree through the one line that has the tab index 0.
+    if (this.blocks[block].querySelector('[tabindex="0"]')) return;
+    this.blocks[block].replaceChildren();
+    this.filled.delete(block);
   }
 
   fillAll() {
-    for (let block = 0; block < this.root.children.length; block++) this.fill(block);
+    for (let block = 0; block < this.blocks.length; block++) this.fill(block);
   }
 
   /** Draws lines again if they are drawn. */
   redraw(first = 0, last = Infinity) {
     for (const block of this.filled) {
       const start = block * Lines.BLOCK;
-      const lines = this.root.children[block].children;
+      const lines = this.blocks[block].children;
       for (let i = Math.max(0, first - start); i < lines.length && start + i <= last; i++)
         lines[i].replaceWith(this.draw(start + i));
     }
@@ -67,7 +88,7 @@ class Lines {
 
   /** The element of a line if it is drawn. */
   drawn(line) {
-    return this.root.children[Math.floor(line / Lines.BLOCK)]?.children[line % Lines.BLOCK];
+    return this.blocks[Math.floor(line / Lines.BLOCK)]?.children[line % Lines.BLOCK];
   }
 
   /** Draws a line, and scrolls until it is visible. */
@@ -78,6 +99,7 @@ class Lines {
     const margin = 2 * place.height;
     if (place.top < view.top + margin || place.bottom > view.bottom - margin) {
       this.scroller.scrollTop += place.top - view.top - view.height / 3;
+      this.update();
     }
     return found;
   }

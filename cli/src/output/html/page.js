@@ -13,8 +13,8 @@ function showMessages(sections, input, output) {
       if (link.hash === `#${section.id}`) link.setAttribute('aria-current', 'true');
       else link.removeAttribute('aria-current');
     }
-    for (const schema of document.querySelectorAll('.schema')) {
-      schema.hidden = schema.dataset.name !== section.dataset.name;
+    for (const reference of document.querySelectorAll('.notes, .schema')) {
+      reference.hidden = reference.dataset.name !== section.dataset.name;
     }
     for (const list of document.querySelectorAll('details.messages')) list.open = false;
     if (!views.has(section)) views.set(section, new View(section));

@@ -148,15 +148,16 @@ class View {
       'aria-setsize': row.parent.children,
       'aria-expanded': row.children ? !this.folded.has(row) : undefined,
     };
-    const cell = (name, text, more) => element('span', { class: name }, text, element('small', {}, more));
+    const name = element('span', { class: 'name' }, element('span', { class: 'fold' }), row.name);
+    const cell = (classes, text, more) => element('span', { class: classes }, text, element('small', {}, more));
     return element(
       'div',
       attributes,
-      element('span', { class: 'name' }, element('span', { class: 'fold' }), row.name),
-      element('span', { class: 'kind' }, row.kind),
+      element('span', { class: 'label' }, name, element('span', { class: 'kind' }, row.kind)),
       cell(isNumber ? 'value number' : 'value', value, prefix && ` ${prefix}`),
       // A plus sign marks an offset in decompressed records.
       cell('place', (row.isInner ? '+' : '') + hex(row.from, this.digits), ` +${row.to - row.from}`),
+      element('span', { class: 'about' }, row.about),
     );
   }
 
@@ -306,9 +307,10 @@ class View {
 
   toggle(row) {
     if (!this.folded.delete(row)) this.folded.add(row);
-    const { scrollTop } = this.tree;
+    const before = this.fields.drawn(row.line).getBoundingClientRect().top;
     this.fold();
-    this.tree.scrollTop = scrollTop;
+    const after = this.fields.reveal(row.line).getBoundingClientRect().top;
+    this.tree.scrollTop += after - before;
   }
 
   /** Draws all lines for paper, or only the visible ones for the screen. */
