@@ -71,7 +71,7 @@ where
 
     const BUFFERING: Buffering = Buffering::Buffered;
 
-    fn classify(error: StreamError) -> NetworkError {
+    fn classify_error(error: StreamError) -> NetworkError {
         error.0
     }
 
@@ -95,14 +95,12 @@ where
         }
     }
 
-    async fn disconnect(&mut self, socket: usize, stream: Self::Stream) {
-        if let Some(inner_stream) = stream.close().await {
-            self.inner.disconnect(socket, inner_stream).await;
-        }
-    }
-
-    async fn wait_until_closed(&mut self, socket: usize) {
-        self.inner.wait_until_closed(socket).await;
+    async fn disconnect(&mut self, socket: usize, stream: Option<Self::Stream>) {
+        let inner_stream = match stream {
+            Some(stream) => stream.close().await,
+            None => None,
+        };
+        self.inner.disconnect(socket, inner_stream).await;
     }
 }
 

@@ -104,7 +104,7 @@ async fn fill<C: Connector>(
     received: &mut usize,
 ) -> Result<(), TransportError> {
     while let Some(space @ [_, ..]) = buffer.get_mut(*received..) {
-        match stream.read(space).await.map_err(C::classify)? {
+        match stream.read(space).await.map_err(C::classify_error)? {
             0 => return Err(TransportError::Closed),
             len => *received += len,
         }
@@ -133,7 +133,7 @@ impl<C: Connector> Write for Transport<C> {
         if self.phase == Phase::AwaitingServerFinished {
             self.phase = Phase::Established;
         }
-        match self.stream.write(bytes).await.map_err(C::classify)? {
+        match self.stream.write(bytes).await.map_err(C::classify_error)? {
             0 => Err(TransportError::Closed), // `write_all` would panic
             len => Ok(len),
         }
@@ -141,7 +141,7 @@ impl<C: Connector> Write for Transport<C> {
 
     async fn flush(&mut self) -> Result<(), TransportError> {
         if C::BUFFERING != Buffering::Unbuffered {
-            self.stream.flush().await.map_err(C::classify)?;
+            self.stream.flush().await.map_err(C::classify_error)?;
         }
         Ok(())
     }

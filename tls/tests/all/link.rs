@@ -57,12 +57,8 @@ impl Connector for Link {
         Ok(self.clone())
     }
 
-    async fn disconnect(&mut self, _: usize, _: Link) {
-        self.state().endings.push("disconnect");
-    }
-
-    async fn wait_until_closed(&mut self, _: usize) {
-        self.state().endings.push("wait_until_closed");
+    async fn disconnect(&mut self, _: usize, stream: Option<Link>) {
+        self.state().endings.push(if stream.is_some() { "with a stream" } else { "without a stream" });
     }
 }
 

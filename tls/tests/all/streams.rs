@@ -166,9 +166,11 @@ fn disconnecting_sends_close_notify_and_frees_the_buffer() {
         } else {
             finish(network.disconnect(0));
             assert!(server.0.borrow_mut().process_new_packets().unwrap().peer_has_closed());
-            assert_eq!(std::mem::take(&mut link.state().endings), ["disconnect", "wait_until_closed"]);
+            assert_eq!(std::mem::take(&mut link.state().endings), ["with a stream"]);
         }
     }
+    finish(network.disconnect(0));
+    assert_eq!(link.state().endings, ["without a stream"]);
 }
 
 /// A link for each socket, which needs no flush.
