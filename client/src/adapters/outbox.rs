@@ -4,7 +4,7 @@ use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_li
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
-use crate::producer::{Memory, Record};
+use crate::producer::{Flushed, Memory, Record};
 use crate::time::{NEVER, Time, millis};
 use core::fmt;
 use core::time::Duration;
@@ -157,8 +157,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.flush_timeout(Duration::MAX).await.map(drop)
     }
 
-    /// Like [`flush`](Self::flush), for at most `timeout`. Returns whether no record is left. Otherwise the remaining records
-    /// are confirmed, and the [`status`](Self::status) shows any obstacle.
+    /// Like [`flush`](Self::flush), for at most `timeout`. If the time runs out, the remaining records
+    /// are confirmed, and the [`status`](Self::status) shows any obstacle until you [`disconnect`](Self::disconnect).
     ///
     /// Unlike [`run_for`](Self::run_for), it breaks off a connect or a write that would outlast the timeout. So leave enough time
     /// to connect. Work on the storage is never broken off.
@@ -166,7 +166,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// # Errors
     ///
     /// The errors of `flush`.
-    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, OutboxError<S::Error>> {
+    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<Flushed, OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(timeout));
         self.sync().await?;
         self.machine.flush();
@@ -174,7 +174,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.forward_until(OutboxWaitCondition::Empty, deadline, &mut held_since).await?;
         match self.machine.take_refused() {
             Some(error) => Err(error),
-            None => Ok(self.machine.is_empty()),
+            None if self.machine.is_empty() => Ok(Flushed::All),
+            None => Ok(Flushed::TimedOut),
         }
     }
 

@@ -3,7 +3,7 @@
 use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
 use crate::error::Error;
-use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
+use crate::producer::{self, Delivery, Flushed, Memory, Outcome, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, Time, millis};
 use core::fmt;
 use core::time::Duration;
@@ -175,8 +175,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.drive_until(ProducerWaitCondition::Empty, NEVER).await
     }
 
-    /// Like [`flush`](Self::flush), for at most `timeout`. Returns whether every accepted record has its outcome. The other
-    /// records stay queued.
+    /// Like [`flush`](Self::flush), for at most `timeout`. If the time runs out, the records without an outcome stay queued.
     ///
     /// Unlike [`run_for`](Self::run_for), it breaks off a connect or a write that would outlast the timeout. So leave enough time
     /// to connect.
@@ -184,13 +183,14 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// # Errors
     ///
     /// The errors of `flush`.
-    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, ProduceError> {
+    pub async fn flush_timeout(&mut self, timeout: Duration) -> Result<Flushed, ProduceError> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(timeout));
         self.machine.flush();
         self.drive_until(ProducerWaitCondition::Empty, deadline).await?;
         match self.reporter.undelivered.take() {
             Some(error) => Err(error),
-            None => Ok(self.machine.is_empty()),
+            None if self.machine.is_empty() => Ok(Flushed::All),
+            None => Ok(Flushed::TimedOut),
         }
     }
 

@@ -3,7 +3,7 @@
 use crate::adapters::{self, Blocking, Network, block_on};
 use crate::error::Error;
 use crate::outbox::{self, Handler, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
-use crate::producer::{Memory, Record};
+use crate::producer::{Flushed, Memory, Record};
 use core::fmt;
 use core::time::Duration;
 
@@ -77,7 +77,7 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
     }
 
     /// Like [`flush`](Self::flush), for at most `timeout`. See [`adapters::Outbox::flush_timeout`].
-    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, OutboxError<S::Error>> {
+    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<Flushed, OutboxError<S::Error>> {
         block_on(self.0.flush_timeout(timeout))
     }
 

@@ -2,7 +2,7 @@
 
 use crate::adapters::{self, Blocking, Network, block_on};
 use crate::error::Error;
-use crate::producer::{self, Delivery, Memory, ProduceError, ProducerConfig, Record};
+use crate::producer::{self, Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
@@ -76,7 +76,7 @@ impl<'m, N: Network + Blocking, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N,
     }
 
     /// Like [`flush`](Self::flush), for at most `timeout`. See [`adapters::Producer::flush_timeout`].
-    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<bool, ProduceError> {
+    pub fn flush_timeout(&mut self, timeout: Duration) -> Result<Flushed, ProduceError> {
         block_on(self.0.flush_timeout(timeout))
     }
 

@@ -25,7 +25,7 @@ pub struct OutboxConfig<'a> {
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum WhenFull {
-    /// Backpressure: `send` waits, and `try_send` fails with [`Error::Full`].
+    /// Backpressure: `send` waits, and `try_send` fails with [`OutboxError::Full`](super::OutboxError::Full).
     Wait,
     /// The records of the oldest sector are discarded to make room, and count as [dropped](super::Status::dropped).
     DropOldest,

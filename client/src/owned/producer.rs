@@ -13,7 +13,7 @@ use super::{
 };
 use crate::adapters::{self, Network};
 use crate::error::Error;
-use crate::producer::{Delivery, Memory, ProduceError, ProducerConfig, Record};
+use crate::producer::{Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
@@ -91,8 +91,8 @@ explained_methods! {
         /// records stay queued.
         async fn flush() -> Result<(), ClientError>;
 
-        /// Like `flush`, for at most `timeout`. Returns `false` if records are still queued; `last_failure` then says why.
-        async fn flush_timeout(timeout: Duration) -> Result<bool, ClientError>;
+        /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
+        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ClientError>;
 
         /// Sends and receives for a time. Use it instead of sleeping. It ends early with the errors of `flush`.
         async fn run_for(duration: Duration) -> Result<(), ClientError>;
@@ -147,7 +147,7 @@ forward! {
         async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ProduceError>;
         async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ProduceError>;
         async fn flush() -> Result<(), ProduceError>;
-        async fn flush_timeout(timeout: Duration) -> Result<bool, ProduceError>;
+        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError>;
         async fn disconnect() -> ();
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
     }

@@ -13,7 +13,7 @@ use super::shared_state::{SendCall, SendCallProgress, SharedProducerState};
 use super::shared_task::producer_task;
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
-use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
+use crate::producer::{Flushed, ProduceError, Producer, ProducerConfig, Record};
 use core::fmt;
 use core::future::poll_fn;
 use core::marker::PhantomData;
@@ -89,11 +89,11 @@ impl SharedProducer<Tokio> {
         Err(ClientError::new(error.into(), facts))
     }
 
-    /// Like `flush`, for at most `timeout`. Returns `false` if records are still queued; `last_failure` then says why.
-    pub async fn flush_timeout(&self, timeout: Duration) -> Result<bool, ClientError> {
+    /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
+    pub async fn flush_timeout(&self, timeout: Duration) -> Result<Flushed, ClientError> {
         match tokio::time::timeout(timeout, self.flush()).await {
-            Ok(result) => result.map(|()| true),
-            Err(_) => Ok(false),
+            Ok(result) => result.map(|()| Flushed::All),
+            Err(_) => Ok(Flushed::TimedOut),
         }
     }
 

@@ -2,15 +2,16 @@
 
 use core::fmt::Display;
 use kafka_view_client::outbox::Status;
+use kafka_view_client::producer::Flushed;
 use log::{info, warn};
 
 /// Logs why readings still wait, if they do, and the outbox's counters.
-pub fn forward(outcome: Result<bool, impl Display>, status: &Status) {
+pub fn forward(outcome: Result<Flushed, impl Display>, status: &Status) {
     match (outcome, status.obstacle) {
-        (Ok(true), _) => {}
+        (Ok(Flushed::All), _) => {}
         (Err(error), _) => warn!("not forwarded: {error}"),
-        (Ok(false), Some(obstacle)) => warn!("not forwarded: {obstacle}"),
-        (Ok(false), None) => warn!("not forwarded: the time is up"),
+        (Ok(Flushed::TimedOut), Some(obstacle)) => warn!("not forwarded: {obstacle}"),
+        (Ok(Flushed::TimedOut), None) => warn!("not forwarded: the time is up"),
     }
     let Status { accepted, records, possible_duplicates, refused, damaged, .. } = status;
     info!(

@@ -4,6 +4,7 @@ use super::copied_record::CopiedRecord;
 use crate::outbox::Status;
 use crate::owned::error::ClientError;
 use crate::owned::reply::Reply;
+use crate::producer::Flushed;
 use core::time::Duration;
 use std::collections::VecDeque;
 use std::string::String;
@@ -12,7 +13,7 @@ use std::time::Instant;
 /// One call of a handle.
 pub(super) enum OutboxCommand {
     Append(AppendCall),
-    Flush { timeout: Duration, reply: Reply<bool> },
+    Flush { timeout: Duration, reply: Reply<Flushed> },
     Ready(Reply<()>),
     Disconnect(Reply<()>),
     Bind { cluster_id: Option<String>, reply: Reply<()> },

@@ -7,7 +7,7 @@ use crate::owned::runtime::Std;
 #[cfg(feature = "tokio")]
 use crate::owned::runtime::Tokio;
 use crate::owned::settings::ClientSettings;
-use crate::producer::Record;
+use crate::producer::{Flushed, Record};
 use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
@@ -131,14 +131,14 @@ outbox_methods! {
     /// exist. See [`Client`](crate::Client#mistakes-show-at-the-start).
     fn ready() -> ();
 
-    /// Waits until the cluster has all records that were sent before this call, for at most `timeout`. Returns whether it has
-    /// them. If not, they stay in the outbox, and `last_failure` says why.
+    /// Waits until the cluster has all records that were sent before this call, for at most `timeout`. If the time runs
+    /// out, they stay in the outbox, and `last_failure` says why.
     ///
     /// # Errors
     ///
     /// The records are blocked by something that an operator has to fix, such as a wrong password or a missing topic. Or the
     /// cluster has refused records for good since the last flush, or the file has failed.
-    fn flush_timeout(timeout: Duration) -> bool;
+    fn flush_timeout(timeout: Duration) -> Flushed;
 
     /// Closes all connections, for example before a modem is switched off. The outbox keeps storing records, and stays off the
     /// network until the next flush or `ready`, or until a `send` has to wait for room.

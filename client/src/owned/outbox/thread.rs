@@ -10,7 +10,7 @@ use crate::owned::error::ClientError;
 use crate::owned::non_waiting::NonWaitingNetwork;
 use crate::owned::reply::{PendingReply, Reply, lock, reply_channel};
 use crate::owned::settings::ClientSettings;
-use crate::producer::{Memory, Record};
+use crate::producer::{Flushed, Memory, Record};
 use crate::time::millis;
 use core::time::Duration;
 use std::path::Path;
@@ -82,7 +82,7 @@ impl OutboxThread {
         self.call(|reply| OutboxCommand::Append(AppendCall { records, waits_for_room: false, reply }))
     }
 
-    pub fn flush_timeout(&self, timeout: Duration) -> PendingReply<bool> {
+    pub fn flush_timeout(&self, timeout: Duration) -> PendingReply<Flushed> {
         self.call(|reply| OutboxCommand::Flush { timeout, reply })
     }
 

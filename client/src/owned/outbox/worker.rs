@@ -11,6 +11,7 @@ use crate::owned::explain::explain;
 use crate::owned::non_waiting::NonWaitingNetwork;
 use crate::owned::ready_calls::ReadyCalls;
 use crate::owned::reply::{Reply, lock};
+use crate::producer::Flushed;
 use crate::time::{NEVER, millis};
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
@@ -57,7 +58,7 @@ enum Forwarding {
 struct FlushCall {
     end: u64,
     deadline: u64,
-    reply: Reply<bool>,
+    reply: Reply<Flushed>,
 }
 
 impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
@@ -231,7 +232,8 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
                 continue;
             } else if is_flushed || now >= call.deadline {
                 let refused = self.outbox.machine_mut().take_refused();
-                call.reply.send(refused.map_or(Ok(is_flushed), |error| Err(self.explain(error))));
+                let flushed = if is_flushed { Flushed::All } else { Flushed::TimedOut };
+                call.reply.send(refused.map_or(Ok(flushed), |error| Err(self.explain(error))));
             } else {
                 self.flushes.push(call);
             }

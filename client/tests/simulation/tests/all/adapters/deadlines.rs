@@ -11,7 +11,7 @@ use kafka_view_client::blocking::{Consumer, GroupConsumer, Outbox, Producer, Sha
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
 use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig};
-use kafka_view_client::producer::{self, ProducerConfig, Record};
+use kafka_view_client::producer::{self, Flushed, ProducerConfig, Record};
 use kafka_view_client::share::{self, ShareConfig};
 use kafka_view_client::{Address, NetworkError, Time};
 use std::cell::{Cell, RefCell};
@@ -232,7 +232,7 @@ fn a_flush_ends_at_its_timeout_and_the_next_wake_has_no_outage() {
     let mut outbox = Outbox::open(drive, device.network::<1>(), &config, &mut memory).unwrap();
     device.silence(0);
     outbox.send(TOPIC, None, &0u32.to_be_bytes()).unwrap();
-    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(false)));
+    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(Flushed::TimedOut)));
     assert!((300..=300 + SLACK_MS).contains(&elapsed), "{elapsed} ms");
     assert!(matches!(outbox.status().obstacle, Some(Obstacle::Outage(_))));
     outbox.disconnect();
@@ -240,16 +240,16 @@ fn a_flush_ends_at_its_timeout_and_the_next_wake_has_no_outage() {
 
     // The uptime stands still during the sleep, so a backoff would show.
     device.world.borrow_mut().cluster.nodes[0].is_up = true;
-    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(true))), 0);
+    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(Flushed::All))), 0);
 
     device.write_ms.set(1_000_000);
     outbox.send(TOPIC, None, &1u32.to_be_bytes()).unwrap();
-    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(false)));
+    let elapsed = device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(Flushed::TimedOut)));
     assert!(elapsed <= 300 + SLACK_MS, "{elapsed} ms");
     outbox.disconnect();
     assert_eq!(outbox.status().obstacle, None);
     device.write_ms.set(0);
-    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(true))), 0);
+    assert_eq!(device.time(|| assert_eq!(outbox.flush_timeout(LIMITS[1]), Ok(Flushed::All))), 0);
     assert_stored(&device.world.borrow().cluster, 2);
 }
 

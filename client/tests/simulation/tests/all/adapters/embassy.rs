@@ -14,7 +14,7 @@ use embedded_io_async::Write;
 use kafka_view::ApiKey;
 use kafka_view_client::NetworkError;
 use kafka_view_client::adapters::{Clock, EmbassyClock, EmbassyConnector, EmbeddedNetwork, Producer};
-use kafka_view_client::producer::{Memory, ProducerConfig, Record};
+use kafka_view_client::producer::{Flushed, Memory, ProducerConfig, Record};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -266,10 +266,10 @@ fn disconnect_follows_a_flush_that_ends_at_any_point() {
     for timeout_ms in (0..200).step_by(5) {
         run_producer("broker-0", async |producer, host| {
             producer.try_send(&Record::new(TOPIC, &[0; 4]).partition(1)).unwrap();
-            producer.flush_timeout(Duration::from_millis(timeout_ms)).await.unwrap();
+            let _ = producer.flush_timeout(Duration::from_millis(timeout_ms)).await.unwrap();
             producer.disconnect().await;
             sleep(host).await;
-            assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(true));
+            assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(Flushed::All));
             assert_eq!(producer.machine().last_error(), None);
             assert_stored(&host.cluster.borrow(), 1);
         });
@@ -295,11 +295,11 @@ fn a_dead_link_holds_up_neither_a_flush_nor_disconnect() {
         host.uplink.is_off.set(true);
         producer.try_send(&Record::new(TOPIC, &[0; 4])).unwrap();
         let start = Instant::now();
-        assert_eq!(producer.flush_timeout(Duration::from_millis(300)).await, Ok(false));
+        assert_eq!(producer.flush_timeout(Duration::from_millis(300)).await, Ok(Flushed::TimedOut));
         assert!(start.elapsed().as_millis() < 350);
         producer.disconnect().await;
         sleep(host).await;
-        assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(true));
+        assert_eq!(producer.flush_timeout(Duration::from_secs(1)).await, Ok(Flushed::All));
 
         host.uplink.is_off.set(true);
         let start = Instant::now();

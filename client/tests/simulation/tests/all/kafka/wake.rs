@@ -7,7 +7,7 @@ use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
 use kafka_view_client::blocking::{Outbox, Producer};
 use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
-use kafka_view_client::producer::{Memory, ProducerConfig};
+use kafka_view_client::producer::{Flushed, Memory, ProducerConfig};
 use kafka_view_client::{Address, Config, NetworkError, Sasl, Time};
 use std::cell::Cell;
 use std::time::Duration;
@@ -129,7 +129,7 @@ fn producer_wakes(client: Config<'static>, topic: &str, first: u32) -> [Usage; 3
     let mut producer = Producer::new(sensor.modem(), &config, &mut memory).unwrap();
     sensor.wakes(first, |reading| {
         producer.send(topic, None, reading).unwrap();
-        assert_eq!(producer.flush_timeout(PATIENCE), Ok(true));
+        assert_eq!(producer.flush_timeout(PATIENCE), Ok(Flushed::All));
         producer.disconnect();
     })
 }
@@ -143,7 +143,7 @@ fn outbox_wakes(client: Config<'static>, topic: &str, first: u32) -> [Usage; 3] 
     let mut outbox = Outbox::open(drive, sensor.modem(), &config, &mut memory).unwrap();
     sensor.wakes(first, |reading| {
         outbox.send(topic, None, reading).unwrap();
-        assert_eq!(outbox.flush_timeout(PATIENCE), Ok(true));
+        assert_eq!(outbox.flush_timeout(PATIENCE), Ok(Flushed::All));
         outbox.disconnect();
     })
 }

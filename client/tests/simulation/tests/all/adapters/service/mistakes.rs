@@ -6,6 +6,7 @@ use client_simulation::model::{Fault, PASSWORD, Profile, USER};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::consumer::Start;
 use kafka_view_client::owned::{DeliveryError, ErrorKind};
+use kafka_view_client::producer::Flushed;
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::AcknowledgeType;
 use kafka_view_client::{AuthError, Client, ClientError, Error, NetworkError, Sasl};
@@ -336,7 +337,7 @@ fn an_outage_after_the_start_names_the_leader() {
     let mut producer = broker.client().lazy().producer().unwrap();
     producer.send(TOPIC, None, b"").unwrap();
     while producer.last_failure().is_none() {
-        assert!(!producer.flush_timeout(Duration::from_millis(50)).unwrap());
+        assert_eq!(producer.flush_timeout(Duration::from_millis(50)).unwrap(), Flushed::TimedOut);
     }
     assert_mentions(&producer.last_failure().unwrap(), &[&format!("broker 0 at {} refused", closed.address)]);
 }

@@ -6,6 +6,7 @@ use kafka_view::records::RecordHeader;
 use kafka_view_client::Client;
 use kafka_view_client::outbox::OutboxError;
 use kafka_view_client::owned::ErrorKind;
+use kafka_view_client::producer::Flushed;
 use kafka_view_client::producer::Record;
 use std::io;
 use std::sync::mpsc::channel;
@@ -30,7 +31,7 @@ async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
     tasks.join_all().await;
     assert_eq!(outbox.status().records, 100);
     while outbox.last_failure().is_none() {
-        assert!(!outbox.flush_timeout(Duration::from_millis(20)).await.unwrap());
+        assert_eq!(outbox.flush_timeout(Duration::from_millis(20)).await.unwrap(), Flushed::TimedOut);
     }
     assert_eq!(outbox.last_failure().unwrap().address(), Some(closed.address.as_str()));
     let in_use = client.outbox(&file.0).await.unwrap_err();
