@@ -8,7 +8,8 @@ impl ErrorCode {
     /// What a client does about the code in a response of this API. It differs from [`action`](Self::action) where Kafka's
     /// Java producer or consumer has a rule for that API.
     ///
-    /// A producer with a transactional ID uses [`action_in_transaction`](Self::action_in_transaction).
+    /// A producer with a transactional ID uses [`action_in_transaction`](Self::action_in_transaction). For the
+    /// `acknowledge_error_code` in a ShareFetch response, pass [`ApiKey::SHARE_ACKNOWLEDGE`].
     ///
     /// ```
     /// use kafka_view::{ApiKey, ErrorAction, ErrorCode};

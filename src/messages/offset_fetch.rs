@@ -216,7 +216,12 @@ impl<'a> RequestedGroup<'a> {
 
     fn batched(group: OffsetFetchRequestGroupView<'a>) -> Self {
         let topics = group.topics.map(|batched| RequestedTopics { batched, ..Default::default() });
-        RequestedGroup { group_id: group.group_id, member_id: group.member_id, member_epoch: group.member_epoch, topics }
+        RequestedGroup {
+            group_id: group.group_id,
+            member_id: group.member_id,
+            member_epoch: group.member_epoch,
+            topics,
+        }
     }
 
     /// Iterates over the topics, or returns `None` if the request asks for all topics with committed offsets.
@@ -350,7 +355,7 @@ api_notes! {
         6  "Lengths are compact, and structs end with tagged fields (KIP-482).";
         7  "RequireStable asks for an error instead of an offset that a transaction is about to replace (KIP-447).";
         8  "A request can name several groups, and each group has its own error (KIP-709).";
-        9  "A member sends its ID and epoch, and the coordinator checks both (KIP-848).";
+        9  "A member sends its ID and epoch (KIP-848). The coordinator checks both, except in a classic group.";
         10 "Topic IDs replace topic names (KIP-848). An offset that was committed for another topic ID reads as -1.";
     }
     errors {
@@ -368,22 +373,23 @@ api_notes! {
             "Report the error. A retry fails until the ACLs change.";
         GROUP_ID_NOT_FOUND: group, since 0,
             "The group does not exist. Kafka's schema lists this error, but Kafka 4.4 answers as for a group without offsets.",
-            "A member rejoins the group. Other clients report the error.";
+            "Report the error.";
         UNKNOWN_MEMBER_ID: group, since 9,
             "The group has no member with this ID, for example because its session has expired.",
-            "Give up the assigned partitions, and rejoin with epoch 0.";
+            "Give up the assigned partitions, and rejoin with epoch 0. A client outside the group must send a null member ID, \
+             not an empty one, and epoch -1.";
         STALE_MEMBER_EPOCH: group, since 9,
             "The member epoch differs from the one that the coordinator holds.",
             "Retry with the epoch from the next heartbeat response.";
         ILLEGAL_GENERATION: group, since 9,
             "The member epoch is wrong, and the member uses the classic protocol in a KIP-848 group.",
-            "Rejoin the group. With the classic protocol, send a null member ID and epoch -1.";
+            "Rejoin the group. A classic member avoids this check by sending a null member ID and epoch -1.";
         UNKNOWN_SERVER_ERROR: group, since 0,
             "The coordinator failed unexpectedly.",
             "Report the error. The broker's log has the cause.";
         UNSTABLE_OFFSET_COMMIT: partition, since 7,
-            "RequireStable is set, and an open transaction has committed an offset for the partition.",
-            "Retry after a pause. Do not reset the position: the -1 does not mean that no offset exists.";
+            "RequireStable is set, and an open transaction has a pending offset for the partition.",
+            "Retry after a pause. Do not reset the position, although the offset reads as -1.";
         TOPIC_AUTHORIZATION_FAILED: partition, since 0,
             "The principal lacks the Describe permission on the topic. A request for all topics omits the topic instead.",
             "Report the error. A retry fails until the ACLs change.";

@@ -154,11 +154,13 @@ api_notes! {
             "Share groups are disabled in the cluster.",
             "Report the error. An operator has to enable the feature share.version.";
         INVALID_REQUEST: request, since 0,
-            "The group ID is null, or the member ID is missing or longer than 36 characters.",
+            "The group ID is null, or the member ID is null, empty or longer than 36 characters.",
             "Correct the request. The session's epoch has not advanced.";
         INVALID_RECORD_STATE: partition, since 0,
-            "The member does not hold a record, usually because its lock has expired. Or the group does not allow renewals.",
-            "Do not retry: none of the partition's acknowledgements took effect. Expect the records to be delivered again.";
+            "The member does not hold one of the records, usually because the lock has expired, or the group does not allow \
+             renewals.",
+            "Do not retry. Except for renewals, none of the partition's acknowledgements took effect, so expect the records to \
+             be delivered again.";
         INVALID_REQUEST: partition, since 0,
             "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
              renewal lacks IsRenewAck.",
@@ -166,7 +168,7 @@ api_notes! {
         NOT_LEADER_OR_FOLLOWER: partition, since 0,
             "Another broker leads the partition, or has taken over the group's state for it.",
             "Drop the acknowledgements: the new leader delivers those records again. Fetch from CurrentLeader, or refresh the \
-             metadata if it is unknown.";
+             metadata if its ID is -1.";
         UNKNOWN_TOPIC_ID: partition, since 0,
             "The topic was deleted, or the broker has not learned of it yet.",
             "Drop the acknowledgements, and refresh the metadata.";
@@ -179,9 +181,6 @@ api_notes! {
         COORDINATOR_NOT_AVAILABLE: partition, since 0,
             "The broker cannot write the group's state to the share coordinator.",
             "Retry at the same broker after a pause. FindCoordinator does not help.";
-        GROUP_ID_NOT_FOUND: partition, since 0,
-            "The share coordinator does not know the group.",
-            "Report the error, and drop the acknowledgements.";
         KAFKA_STORAGE_ERROR: partition, since 0,
             "A disk has failed. Kafka's schema lists this error, but Kafka 4.4 does not return it for an acknowledgement.",
             "Refresh the metadata. Retry if the leader is unchanged, and otherwise drop the acknowledgements.";

@@ -256,10 +256,12 @@ api_notes! {
     errors {
         SHARE_SESSION_NOT_FOUND: request, since 0,
             "The broker has no session for the member. A session ends when its connection closes.",
-            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records again.";
+            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records to be \
+             delivered again.";
         INVALID_SHARE_SESSION_EPOCH: request, since 0,
             "The epoch is not the next one of the session.",
-            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records again.";
+            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records to be \
+             delivered again.";
         SHARE_SESSION_LIMIT_REACHED: request, since 1,
             "The broker has no room for another session. It delays this response by MaxWaitMs.",
             "Retry with epoch 0 after a pause.";
@@ -270,23 +272,22 @@ api_notes! {
             "Share groups are disabled in the cluster.",
             "Report the error. An operator has to enable the feature share.version.";
         INVALID_REQUEST: request, since 0,
-            "The group ID is null, the member ID is missing or longer than 36 characters, a request with epoch 0 has \
-             acknowledgements, or a request with IsRenewAck has a limit or wait time other than 0.",
+            "The group ID is null, the member ID is null, empty or longer than 36 characters, a request with epoch 0 has \
+             acknowledgements, or IsRenewAck is set and MaxWaitMs, MinBytes, MaxBytes or MaxRecords is not 0.",
             "Correct the request. The session's epoch has not advanced.";
-        NOT_LEADER_OR_FOLLOWER: partition acknowledgement, since 0,
+        NOT_LEADER_OR_FOLLOWER: partition, since 0,
             "Another broker leads the partition, or has taken over the group's state for it.",
-            "Fetch from CurrentLeader, or refresh the metadata if it is unknown. Drop the partition's acknowledgements: the \
-             new leader delivers those records again.";
+            "Fetch from CurrentLeader, or refresh the metadata if its ID is -1.";
         FENCED_LEADER_EPOCH: partition, since 0,
             "The leader epoch has changed since the broker loaded the group's state for the partition.",
-            "Fetch from CurrentLeader, or refresh the metadata if it is unknown.";
+            "Fetch from CurrentLeader, or refresh the metadata if its ID is -1.";
         UNKNOWN_TOPIC_ID: partition acknowledgement, since 0,
             "The topic was deleted, or the broker has not learned of it yet.",
-            "Refresh the metadata, and drop the partition's acknowledgements.";
+            "Refresh the metadata. Drop the acknowledgements if they have failed.";
         UNKNOWN_TOPIC_OR_PARTITION: partition acknowledgement, since 0,
-            "The broker does not know the partition. For an acknowledgement, it may also no longer hold the group's state for \
-             the partition.",
-            "Refresh the metadata, and drop the partition's acknowledgements.";
+            "The broker does not know the partition. For an acknowledgement, the broker may instead no longer hold the group's \
+             state for the partition, as after a change of leader.",
+            "Refresh the metadata. Drop the acknowledgements if they have failed.";
         INCONSISTENT_TOPIC_ID: partition, since 0,
             "The broker's log belongs to another topic with the same name.",
             "Refresh the metadata, and retry.";
@@ -305,18 +306,22 @@ api_notes! {
         COORDINATOR_NOT_AVAILABLE: partition acknowledgement, since 0,
             "The broker cannot read or write the group's state at the share coordinator.",
             "Retry at the same broker after a pause. FindCoordinator does not help.";
-        GROUP_ID_NOT_FOUND: partition acknowledgement, since 0,
-            "The share coordinator does not know the group.",
-            "Report the error, and drop the partition's acknowledgements.";
+        NOT_LEADER_OR_FOLLOWER: acknowledgement, since 0,
+            "Another broker has taken over the group's state for the partition.",
+            "Drop the acknowledgements: the new leader delivers those records again. Ignore CurrentLeader, which reads as \
+             broker 0 unless the partition's ErrorCode reports a change of leader too.";
         INVALID_RECORD_STATE: acknowledgement, since 0,
-            "The member does not hold a record, usually because its lock has expired. Or the group does not allow renewals.",
-            "Do not retry: none of the partition's acknowledgements took effect. Expect the records to be delivered again.";
+            "The member does not hold one of the records, usually because the lock has expired, or the group does not allow \
+             renewals.",
+            "Do not retry. Except for renewals, none of the partition's acknowledgements took effect, so expect the records to \
+             be delivered again.";
         INVALID_REQUEST: acknowledgement, since 0,
             "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
              renewal lacks IsRenewAck.",
             "Correct the acknowledgements.";
         UNKNOWN_SERVER_ERROR: request partition acknowledgement, since 0,
-            "The broker or the share coordinator failed unexpectedly.",
-            "Fetch again after a pause, and report the acknowledgements as failed. The broker's log has the cause.";
+            "The broker or the share coordinator failed unexpectedly, or the group has no state for the partition because no \
+             member has subscribed to the topic yet.",
+            "Fetch again after a pause, and report any acknowledgements that have failed. The broker's log has the cause.";
     }
 }

@@ -34,6 +34,8 @@ pub struct ErrorNote {
     pub code: ErrorCode,
     /// What the error can apply to: `request`, `group`, `partition`, or `acknowledgement` for the `acknowledge_error_code` of
     /// a partition.
+    ///
+    /// OffsetFetch reports the error of a group for each partition up to version 1, and for the request in versions 2 to 7.
     pub levels: &'static [&'static str],
     /// The first version that can carry the error.
     pub since: i16,
@@ -70,7 +72,7 @@ macro_rules! api_notes {
         ///
         /// # Errors
         ///
-        /// These are the errors of Kafka 4.4. Other brokers may return more.
+        /// The list follows the broker and the schemas of Kafka 4.4. Other brokers may return other errors.
         ///
         /// | error | level and versions | cause | what a client should do |
         /// |---|---|---|---|
