@@ -115,17 +115,19 @@ pub enum NetworkError {
     /// The peer closed or reset the connection. A listener that expects SASL or TLS does this if the client does not use it.
     /// See [`LoginFailure`](crate::LoginFailure).
     Closed,
-    /// TLS failed, for example because a certificate is not trusted.
+    /// TLS failed. On a host, this covers every cause, such as an untrusted certificate. On a device, it covers those that
+    /// have no variant below, such as a peer that does not speak TLS.
     Tls,
     /// Connecting or writing took too long.
     TimedOut,
     /// Any other failure.
     Other,
-    /// The peer closed the connection during the TLS handshake. A listener without TLS does this, and so does a broken link.
+    /// The TLS handshake was cut off or damaged, so another attempt may succeed. A listener without TLS also causes this.
     TlsInterrupted,
     /// The peer does not offer TLS 1.3.
     TlsVersion,
-    /// The peer's certificates or its key exchange need an algorithm that this build lacks.
+    /// The peer's certificates, key exchange or cipher need an algorithm that this build lacks. An old server that offers only
+    /// TLS 1.2 may refuse the handshake in the same way.
     TlsAlgorithm,
     /// A TLS record does not fit into the buffer.
     TlsBufferTooSmall,
@@ -137,7 +139,7 @@ pub enum NetworkError {
     TlsExpired,
     /// A certificate is not valid yet, by the device's clock.
     TlsNotYetValid,
-    /// The device has no date with which to check a certificate's expiry.
+    /// The device has no date with which to check a certificate's expiry. It is not retriable, so wait for the date first.
     TlsNoDate,
     /// A certificate is malformed or misused, for example because its issuer is not a CA.
     TlsInvalidCertificate,
@@ -178,6 +180,8 @@ impl fmt::Display for NetworkError {
         })
     }
 }
+
+impl core::error::Error for NetworkError {}
 
 impl From<NetworkError> for Error {
     fn from(error: NetworkError) -> Self {

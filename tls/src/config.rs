@@ -15,8 +15,17 @@ use rustls_pki_types::CertificateDer;
 #[must_use]
 pub struct TlsConfig<'a> {
     pub(crate) roots: &'a [&'a [u8]],
-    pub(crate) requires_date: bool,
+    pub(crate) date_policy: DatePolicy,
     pub(crate) identity: Option<ClientIdentity<'a>>,
+}
+
+/// Whether connecting needs a date. If the clock has one, the expiry is always checked.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum DatePolicy {
+    /// Without a date, connecting fails.
+    Required,
+    /// Without a date, the expiry goes unchecked.
+    Optional,
 }
 
 #[derive(Clone, Copy)]
@@ -29,7 +38,7 @@ pub(crate) struct ClientIdentity<'a> {
 impl<'a> TlsConfig<'a> {
     /// Trusts these root CAs, each a certificate in DER. A broker's own self-signed certificate may be one of them.
     pub const fn new(roots: &'a [&'a [u8]]) -> Self {
-        TlsConfig { roots, requires_date: true, identity: None }
+        TlsConfig { roots, date_policy: DatePolicy::Required, identity: None }
     }
 
     /// Leaves the expiry of certificates unchecked while the clock has no date. Otherwise, connecting fails until it has one.
@@ -37,12 +46,12 @@ impl<'a> TlsConfig<'a> {
     /// The chain and the name are still verified. But anyone who has the key of an expired certificate for the broker's name can
     /// then pose as the broker.
     pub const fn ignore_expiry_without_date(mut self) -> Self {
-        self.requires_date = false;
+        self.date_policy = DatePolicy::Optional;
         self
     }
 
     /// Presents this certificate to a broker that asks for one (mTLS).
-    pub const fn client_certificate(mut self, client: &'a ClientCertificate<'a>) -> Self {
+    pub const fn with_client_certificate(mut self, client: &'a ClientCertificate<'a>) -> Self {
         self.identity = Some(ClientIdentity { certificate: client.certificate, signer: &client.key });
         self
     }
@@ -64,7 +73,7 @@ impl fmt::Debug for TlsConfig<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("TlsConfig")
             .field("roots", &self.roots.len())
-            .field("requires_date", &self.requires_date)
+            .field("date_policy", &self.date_policy)
             .field("has_client_certificate", &self.identity.is_some())
             .finish()
     }

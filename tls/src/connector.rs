@@ -2,8 +2,8 @@
 
 use crate::buffer::SocketBuffer;
 use crate::chain::Requirements;
-use crate::config::TlsConfig;
-use crate::error::{ConfigError, StreamError, handshake_cause};
+use crate::config::{DatePolicy, TlsConfig};
+use crate::error::{ConfigError, handshake_cause};
 use crate::provider::Provider;
 use crate::stream::TlsStream;
 use crate::transport::Transport;
@@ -54,7 +54,10 @@ impl<'a, C: Connector, K: Clock, R: FnMut(&mut [u8]), const SOCKETS: usize> TlsC
     /// The date for checking certificates, or `None` if their expiry may go unchecked.
     fn date(&mut self) -> Result<Option<UnixTime>, NetworkError> {
         let Some(unix_ms) = self.clock.now().unix_ms else {
-            return if self.config.requires_date { Err(NetworkError::TlsNoDate) } else { Ok(None) };
+            return match self.config.date_policy {
+                DatePolicy::Required => Err(NetworkError::TlsNoDate),
+                DatePolicy::Optional => Ok(None),
+            };
         };
         let since_1970 = Duration::from_millis(u64::try_from(unix_ms).unwrap_or(0));
         Ok(Some(UnixTime::since_unix_epoch(since_1970)))
@@ -71,8 +74,8 @@ where
 
     const BUFFERING: Buffering = Buffering::Buffered;
 
-    fn classify_error(error: StreamError) -> NetworkError {
-        error.0
+    fn classify_error(error: NetworkError) -> NetworkError {
+        error
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
@@ -88,10 +91,11 @@ where
 
         let mut provider = Provider::new(&mut self.random, Verifier::new(requirements), self.config.identity);
         let result = connection.as_mut().open(TlsContext::new(&hello, &mut provider)).await;
+        let verifier = provider.into_verifier();
         match result {
-            Ok(()) if provider.verdict().is_authenticated() => Ok(TlsStream::new(connection)),
+            Ok(()) if verifier.is_authenticated() => Ok(TlsStream::new(connection)),
             Ok(()) => Err(NetworkError::TlsUnauthenticated),
-            Err(error) => Err(provider.verdict().failure().unwrap_or(handshake_cause(error))),
+            Err(error) => Err(verifier.failure().unwrap_or(handshake_cause(error))),
         }
     }
 

@@ -46,28 +46,6 @@ impl fmt::Display for ConfigError {
 
 impl core::error::Error for ConfigError {}
 
-/// Why a [`TlsStream`](crate::TlsStream) has failed. The stream keeps failing in the same way.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StreamError(pub NetworkError);
-
-impl fmt::Display for StreamError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl core::error::Error for StreamError {}
-
-impl embedded_io_async::Error for StreamError {
-    fn kind(&self) -> ErrorKind {
-        match self.0 {
-            NetworkError::Closed => ErrorKind::ConnectionReset,
-            NetworkError::TimedOut => ErrorKind::TimedOut,
-            _ => ErrorKind::Other,
-        }
-    }
-}
-
 /// Why the transport has failed. embedded-tls passes on only the `kind`, so each variant has its own.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum TransportError {

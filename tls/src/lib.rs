@@ -72,5 +72,5 @@ mod verifier;
 pub use buffer::{BUFFER_LEN, MIN_BUFFER_LEN};
 pub use config::{ClientCertificate, TlsConfig};
 pub use connector::TlsConnector;
-pub use error::{ConfigError, StreamError};
+pub use error::ConfigError;
 pub use stream::TlsStream;

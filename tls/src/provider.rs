@@ -23,8 +23,8 @@ impl<'a> Provider<'a> {
         Provider { random, verifier, identity }
     }
 
-    pub fn verdict(&self) -> &Verifier<'a> {
-        &self.verifier
+    pub fn into_verifier(self) -> Verifier<'a> {
+        self.verifier
     }
 }
 
@@ -33,7 +33,7 @@ impl CryptoProvider for Provider<'_> {
     type Signature = DerSignature;
 
     fn rng(&mut self) -> impl CryptoRngCore {
-        HardwareRng(&mut *self.random)
+        ClosureRng(&mut *self.random)
     }
 
     fn verifier(&mut self) -> Result<&mut impl TlsVerifier<CipherSuite>, TlsError> {
@@ -58,11 +58,12 @@ impl Signer<DerSignature> for ClientIdentity<'_> {
     }
 }
 
-struct HardwareRng<'a>(&'a mut dyn FnMut(&mut [u8]));
+/// The application's `random` closure, behind the traits that embedded-tls needs.
+struct ClosureRng<'a>(&'a mut dyn FnMut(&mut [u8]));
 
-impl CryptoRng for HardwareRng<'_> {}
+impl CryptoRng for ClosureRng<'_> {}
 
-impl RngCore for HardwareRng<'_> {
+impl RngCore for ClosureRng<'_> {
     fn next_u32(&mut self) -> u32 {
         impls::next_u32_via_fill(self)
     }

@@ -2,7 +2,7 @@
 
 use crate::buffer::LentConnection;
 use crate::cipher::{ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
-use crate::error::{StreamError, alert_cause, stream_cause};
+use crate::error::{alert_cause, stream_cause};
 use crate::transport::Transport;
 use core::fmt;
 use embedded_io_async::{ErrorType, Read, Write};
@@ -12,12 +12,13 @@ use kafka_view_client::adapters::Connector;
 
 /// A connection of a [`TlsConnector`](crate::TlsConnector).
 ///
-/// `read` is cancel-safe. Canceling `write` or `flush` ends the connection.
+/// `read` is cancel-safe. Canceling `write` or `flush` ends the connection. After an error, the stream keeps
+/// failing in the same way.
 pub struct TlsStream<'a, C: Connector + 'a> {
     connection: LentConnection<'a, Transport<C>>,
     /// An error once the connection has ended. It is also an error during each write, in case the write is canceled: embedded-tls
     /// would then encrypt the next record with the same nonce.
-    health: Result<(), StreamError>,
+    health: Result<(), NetworkError>,
 }
 
 impl<'a, C: Connector> TlsStream<'a, C> {
@@ -50,42 +51,42 @@ impl<'a, C: Connector> TlsStream<'a, C> {
         }
     }
 
-    fn begin_write(&mut self) -> Result<(), StreamError> {
+    fn begin_write(&mut self) -> Result<(), NetworkError> {
         self.health?;
-        self.health = Err(StreamError(NetworkError::Closed));
+        self.health = Err(NetworkError::Closed);
         Ok(())
     }
 
-    fn end_write<T>(&mut self, result: Result<T, TlsError>) -> Result<T, StreamError> {
-        let result = result.map_err(|error| StreamError(stream_cause(error)));
+    fn end_write<T>(&mut self, result: Result<T, TlsError>) -> Result<T, NetworkError> {
+        let result = result.map_err(stream_cause);
         self.health = result.as_ref().map(|_| ()).map_err(|error| *error);
         result
     }
 }
 
 impl<C: Connector> ErrorType for TlsStream<'_, C> {
-    type Error = StreamError;
+    type Error = NetworkError;
 }
 
 impl<C: Connector> Read for TlsStream<'_, C> {
-    async fn read(&mut self, out: &mut [u8]) -> Result<usize, StreamError> {
+    async fn read(&mut self, out: &mut [u8]) -> Result<usize, NetworkError> {
         self.health?;
         if out.is_empty() {
             return Ok(0);
         }
-        let result = self.read_application_data(out).await.map_err(StreamError);
+        let result = self.read_application_data(out).await;
         result.inspect_err(|error| self.health = Err(*error))
     }
 }
 
 impl<C: Connector> Write for TlsStream<'_, C> {
-    async fn write(&mut self, bytes: &[u8]) -> Result<usize, StreamError> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, NetworkError> {
         self.begin_write()?;
         let result = self.connection.as_mut().write(bytes).await;
         self.end_write(result)
     }
 
-    async fn flush(&mut self) -> Result<(), StreamError> {
+    async fn flush(&mut self) -> Result<(), NetworkError> {
         self.begin_write()?;
         let result = self.connection.as_mut().flush().await;
         self.end_write(result)

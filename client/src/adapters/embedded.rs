@@ -348,3 +348,16 @@ fn classify_stream_error(error: impl embedded_io_async::Error) -> NetworkError {
         _ => NetworkError::Other,
     }
 }
+
+/// Lets a stream fail with a `NetworkError`. The `kind` loses most causes, so its connector should return the error itself from
+/// [`Connector::classify_error`].
+impl embedded_io_async::Error for NetworkError {
+    fn kind(&self) -> ErrorKind {
+        match self {
+            NetworkError::Refused => ErrorKind::ConnectionRefused,
+            NetworkError::Closed => ErrorKind::ConnectionReset,
+            NetworkError::TimedOut => ErrorKind::TimedOut,
+            _ => ErrorKind::Other,
+        }
+    }
+}

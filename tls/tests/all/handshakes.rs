@@ -41,7 +41,7 @@ fn ping_as(client: Option<&ClientCertificate<'_>>, ca: &Entity) -> Result<(), Ne
     let roots = [&root[..]];
     let mut device = Device::trusting(&roots);
     if let Some(client) = client {
-        device.config = device.config.client_certificate(client);
+        device.config = device.config.with_client_certificate(client);
     }
     device.ping(server)
 }
@@ -82,7 +82,7 @@ fn an_unauthenticated_server_does_not_get_the_client_certificate() {
         let root = pki.root();
         let roots = [&root[..]];
         let mut device = Device::trusting(&roots);
-        device.config = device.config.client_certificate(&client);
+        device.config = device.config.with_client_certificate(&client);
         let link = Link::to(Scripted::new(&pki, messages));
         drop(device.connect(&link));
         let sent = &link.state().from_device;

@@ -141,26 +141,39 @@ fn seeded(cases: u32) -> ProptestConfig {
     }
 }
 
+/// Runs a handshake with every kind of message, whose records `tamper` may change, and reads once.
+fn first_data_after_handshake(tamper: impl Fn(usize, &mut Vec<u8>) + 'static) -> Result<Vec<u8>, NetworkError> {
+    use Message::*;
+    let pki = Pki::private_ca();
+    let mut server =
+        Scripted::new(&pki, &[UnknownGroups, CertificateRequest, Certificate, CertificateVerify, Finished]);
+    server.tamper = Box::new(tamper);
+    server.afterwards = vec![plaintext(b"data", APPLICATION_DATA)];
+    let root = pki.root();
+    let roots = [&root[..]];
+    let mut device = Device::trusting(&roots);
+    let mut stream = device.connect(&Link::to(server))?;
+    receive(&mut stream)
+}
+
+/// The control for the next test.
+#[test]
+fn data_is_accepted_after_an_undamaged_handshake() {
+    assert_eq!(first_data_after_handshake(|_, _| {}), Ok(b"data".to_vec()));
+}
+
 proptest! {
     #![proptest_config(seeded(64))]
 
     #[test]
     fn no_data_is_accepted_after_a_damaged_handshake(damaged_record in 0..=5_usize, damage in Damage::any()) {
-        use Message::*;
-        let pki = Pki::private_ca();
-        let mut server = Scripted::new(&pki, &[UnknownGroups, CertificateRequest, Certificate, CertificateVerify, Finished]);
-        server.tamper = Box::new(move |record, bytes| {
+        let received = first_data_after_handshake(move |record, bytes| {
             if record == damaged_record {
                 damage.apply(bytes);
             }
         });
-        server.afterwards = vec![plaintext(b"data", APPLICATION_DATA)];
-        let root = pki.root();
-        let roots = [&root[..]];
-        let mut device = Device::trusting(&roots);
-        let is_accepted = device.connect(&Link::to(server)).and_then(|mut stream| receive(&mut stream)).is_ok();
         // The server signs its ServerHello as it has sent it, so a change to the random bytes there is no fault.
-        prop_assert!(!is_accepted || damaged_record == 0);
+        prop_assert!(received.is_err() || damaged_record == 0);
     }
 }
 

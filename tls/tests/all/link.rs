@@ -173,14 +173,14 @@ impl<'a> Device<'a> {
 }
 
 pub fn send<C: Connector>(stream: &mut TlsStream<'_, C>, bytes: &[u8]) -> Result<(), NetworkError> {
-    finish(stream.write_all(bytes)).map_err(|error| error.0)?;
-    finish(stream.flush()).map_err(|error| error.0)
+    finish(stream.write_all(bytes))?;
+    finish(stream.flush())
 }
 
 /// Reads once.
 pub fn receive<C: Connector>(stream: &mut TlsStream<'_, C>) -> Result<Vec<u8>, NetworkError> {
     let mut bytes = vec![0; 1 << 15];
-    let len = finish(stream.read(&mut bytes)).map_err(|error| error.0)?;
+    let len = finish(stream.read(&mut bytes))?;
     bytes.truncate(len);
     Ok(bytes)
 }

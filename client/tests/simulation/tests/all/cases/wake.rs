@@ -144,7 +144,7 @@ macro_rules! with_each_sensor {
 }
 
 #[test]
-fn a_wake_costs_what_the_manual_says() {
+fn a_wake_takes_fixed_connections_round_trips_and_bytes() {
     let one_broker = [(1, 6, 716), (1, 5, 435), (1, 5, 521)];
     let via_leader = [(1, 6, 770), (1, 5, 473), (1, 5, 575)];
     let via_other_address = [(2, 11, 1165), (1, 5, 473), (1, 5, 575)];
