@@ -61,17 +61,18 @@ make_chain() {
   cat "$out/$1-broker.key" "$out/$1-broker.crt" "$out/$1-intermediate.crt" >"$out/$1.pem"
 }
 
-# Creates the chains `ec`, as from a private CA; `rsa` and `secp`, like the RSA and ECDSA chains of Let's Encrypt; and `slow`, which
-# has P-384 keys below an RSA root.
+# Creates a chain like a private CA's, two like the RSA and ECDSA chains of Let's Encrypt, and the slowest one to verify.
 make_chains() {
-  make_chain ec P-256 P-256 P-256
+  make_chain p256 P-256 P-256 P-256
   make_chain rsa 4096 2048 2048
-  make_chain secp P-384 P-384 P-256
-  make_chain slow 4096 P-384 P-384
+  make_chain p256_below_p384 P-384 P-384 P-256
+  make_chain p384_below_rsa 4096 P-384 P-384
 }
 
-# The port of each chain's listener. The listener `relayed` has the chain `ec`, and advertises the port of a relay.
-declare -A ports=([ec]=$((port + 2)) [rsa]=$((port + 3)) [secp]=$((port + 4)) [slow]=$((port + 5)) [relayed]=$((port + 6)))
+# The port of each chain's listener. The listener `relayed` has the chain `p256`, and advertises the port of a relay.
+declare -A ports=(
+  [p256]=$((port + 2)) [rsa]=$((port + 3)) [p256_below_p384]=$((port + 4)) [p384_below_rsa]=$((port + 5)) [relayed]=$((port + 6))
+)
 relay_port=$((port + 7))
 
 # Starts a broker with these listeners, and a plaintext one for the tools.
@@ -83,7 +84,7 @@ start_broker() {
     advertised+=,${name^^}://$host:$([ "$name" = relayed ] && echo $relay_port || echo "${ports[$name]}")
     protocols+=,${name^^}:SASL_SSL
     properties+=(
-      "listener.name.$name.ssl.keystore.location=$out/${name/relayed/ec}.pem"
+      "listener.name.$name.ssl.keystore.location=$out/${name/relayed/p256}.pem"
       "listener.name.$name.plain.sasl.jaas.config=$security.plain.PlainLoginModule required user_sensor=\"sensor-secret\";"
       "listener.name.$name.scram-sha-"{256,512}".sasl.jaas.config=$security.scram.ScramLoginModule required;"
     )
@@ -100,11 +101,11 @@ start_broker() {
 kafka() { "$cluster" tool "$1" --bootstrap-server "$KAFKA_BROKER" "${@:2}" >/dev/null; }
 
 # ELF CHAIN [QEMU_OPTION...]: starts the sensor with a blank flash, and stops it after one forward to the topic `dateless`. The
-# environment can override the bootstrap list and the root CA.
+# environment can override the bootstrap list, the root CA and the number of forwards.
 forward_once() {
   rm -f "$out/once.flash"
   KAFKA_BOOTSTRAP=${KAFKA_BOOTSTRAP:-$host:${ports[$2]}} KAFKA_ROOT_CA=${KAFKA_ROOT_CA:-$out/$2.der} \
-    SENSOR_FLASH=$out/once.flash SENSOR_TOPIC=dateless SENSOR_FORWARDS=1 \
+    SENSOR_FLASH=$out/once.flash SENSOR_TOPIC=dateless SENSOR_FORWARDS=${SENSOR_FORWARDS:-1} \
     timeout 300 qemu/run "$1" "${@:3}" >"$out/printed" || { cat "$out/printed" >&2; fail "the sensor failed"; }
 }
 

@@ -8,7 +8,7 @@ use embedded_storage::nor_flash::NorFlash;
 use kafka_view_client::adapters::{BlockingFlash, EmbassyConnector, EmbeddedNetwork, Outbox};
 use kafka_view_client::outbox::OutboxError;
 use kafka_view_client::producer::{Memory, Record};
-use kafka_view_tls::{BUFFER_LEN, TlsConfig, TlsConnector};
+use kafka_view_tls::{BUFFER_LEN, TlsConnector};
 use rand_chacha::{ChaCha20Rng, rand_core::RngCore, rand_core::SeedableRng};
 
 /// Runs the sensor. The secrecy of TLS depends on `seed`, which must be truly random at each start.
@@ -26,9 +26,9 @@ pub async fn run<F: NorFlash>(
     let mut sent = [0; 1024];
     let mut records = [0; BUFFER_LEN];
     let tcp = EmbassyConnector::new(stack, [TcpSocket::new(stack, &mut received, &mut sent)]);
-    let trust = TlsConfig::new(settings.root_cas).ignore_expiry_without_date();
-    let tls = TlsConnector::new(&tcp, trust, settings.clock, |bytes| generator.fill_bytes(bytes), [&mut records])?;
-    let network = EmbeddedNetwork::<_, _>::new(tls, settings.clock, entropy);
+    let random = |bytes: &mut [u8]| generator.fill_bytes(bytes);
+    let tls = TlsConnector::new(&tcp, settings.tls_config(), settings.clock(), random, [&mut records])?;
+    let network = EmbeddedNetwork::<_, _>::new(tls, settings.clock(), entropy);
     let config = settings.outbox_config();
     let mut memory = Memory::<_>::new([0; 4096]);
     let mut outbox = Outbox::open(flash, network, &config, &mut memory).await?;
@@ -45,10 +45,10 @@ pub async fn run<F: NorFlash>(
             }
             if wake == 0 {
                 let forward = async || {
-                    if with_timeout(settings.link_limit, stack.wait_config_up()).await.is_err() {
+                    if with_timeout(settings.join_timeout, stack.wait_config_up()).await.is_err() {
                         return log::warn!("not forwarded: the link is down, or DHCP does not answer");
                     }
-                    let outcome = outbox.flush_timeout(settings.link_limit.into()).await;
+                    let outcome = outbox.flush_timeout(settings.flush_timeout.into()).await;
                     report::forward(outcome, &outbox.status());
                     outbox.disconnect().await;
                 };

@@ -3,8 +3,9 @@
 use core::num::NonZeroU32;
 use embassy_time::Duration;
 use kafka_view_client::Sasl;
-use kafka_view_client::adapters::{Clock, EmbassyClock};
+use kafka_view_client::adapters::EmbassyClock;
 use kafka_view_client::outbox::OutboxConfig;
+use kafka_view_tls::TlsConfig;
 
 /// The settings of a sensor.
 pub struct Settings<'a> {
@@ -18,16 +19,18 @@ pub struct Settings<'a> {
     pub topic: &'a str,
     /// The key of the records, which selects their partition. Default: `sensor-1`.
     pub name: &'a str,
-    /// Default: a clock without a date.
+    /// A clock that knows the date. The sensor does not connect while that clock lacks one. Default: `None`.
     ///
-    /// Without a date, the expiry of certificates goes unchecked, and the topic needs `message.timestamp.type=LogAppendTime`.
-    pub clock: EmbassyClock,
+    /// With `None`, the expiry of certificates goes unchecked, and the topic needs `message.timestamp.type=LogAppendTime`.
+    pub wall_clock: Option<EmbassyClock>,
     /// The time between two readings. Default: 10 s.
     pub interval: Duration,
     /// The sensor forwards at its first wake, and then once in this many. Default: 6.
     pub wakes_per_forward: NonZeroU32,
-    /// How long joining the network may take, and then how long forwarding may. Default: 30 s.
-    pub link_limit: Duration,
+    /// How long joining the network may take, with DHCP. Default: 30 s.
+    pub join_timeout: Duration,
+    /// How long forwarding may take after that. Default: 30 s.
+    pub flush_timeout: Duration,
     /// How long DNS, TCP and the TLS handshake may take together. Default: 10 s.
     pub connect_timeout_ms: u32,
 }
@@ -41,21 +44,33 @@ impl<'a> Settings<'a> {
             root_cas,
             topic: "readings",
             name: "sensor-1",
-            clock: EmbassyClock::new(),
+            wall_clock: None,
             interval: Duration::from_secs(10),
             wakes_per_forward: NonZeroU32::new(6).expect("it is not 0"),
-            link_limit: Duration::from_secs(30),
+            join_timeout: Duration::from_secs(30),
+            flush_timeout: Duration::from_secs(30),
             connect_timeout_ms: 10_000,
         }
     }
 
+    pub(crate) fn clock(&self) -> EmbassyClock {
+        self.wall_clock.unwrap_or_default()
+    }
+
+    pub(crate) fn tls_config(&self) -> TlsConfig<'a> {
+        let config = TlsConfig::new(self.root_cas);
+        match self.wall_clock {
+            Some(_) => config,
+            None => config.ignore_expiry_without_date(),
+        }
+    }
+
     pub(crate) fn outbox_config(&self) -> OutboxConfig<'a> {
-        let mut clock = self.clock;
         let mut config = OutboxConfig::new(self.bootstrap);
         config.producer.client.client_id = self.name;
         config.producer.client.sasl = Some(self.sasl);
         config.producer.client.connect_timeout_ms = self.connect_timeout_ms;
-        config.producer.log_append_time = clock.now().unix_ms.is_none();
+        config.producer.log_append_time = self.wall_clock.is_none();
         config
     }
 }

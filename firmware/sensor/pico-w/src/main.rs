@@ -24,7 +24,7 @@ use static_cell::StaticCell;
 
 /// A handshake can take several seconds on a Cortex-M0+, so the time limits are longer than by default.
 const SETTINGS: Settings<'_> =
-    Settings { connect_timeout_ms: 30_000, link_limit: Duration::from_secs(60), ..sensor::settings_from_env!() };
+    Settings { connect_timeout_ms: 30_000, flush_timeout: Duration::from_secs(60), ..sensor::settings_from_env!() };
 const SSID: &str = env!("WIFI_SSID", "set WIFI_SSID to the name of the Wi-Fi network");
 const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password of the Wi-Fi network");
 

@@ -48,14 +48,20 @@ impl Arguments {
         const MECHANISMS: &str = "KAFKA_MECHANISM must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
         let mechanism: String<16> = argument(2, MECHANISMS);
         let Some(sasl) = sensor::sasl(&mechanism, &self.user, &self.password) else { emulator::exit(Err(MECHANISMS)) };
-        let date: u32 = argument(9, "SENSOR_DATE: seconds since 1970");
+        let wall_clock = match argument::<i64>(9, "SENSOR_DATE: seconds since 1970") {
+            0 => None,
+            ..0 => Some(EmbassyClock::new()),
+            seconds => Some(EmbassyClock::with_date(seconds.saturating_mul(1000))),
+        };
+        let timeout = Duration::from_secs(argument::<u32>(12, "SENSOR_TIMEOUT: seconds").into());
         Settings {
             topic: &self.topic,
             name: &self.name,
-            clock: if date == 0 { EmbassyClock::new() } else { EmbassyClock::with_date(i64::from(date) * 1000) },
+            wall_clock,
             interval: Duration::from_millis(argument::<u32>(10, "SENSOR_INTERVAL: milliseconds").into()),
             wakes_per_forward: argument(11, "SENSOR_WAKES: a number above 0"),
-            link_limit: Duration::from_secs(argument::<u32>(12, "SENSOR_LIMIT: seconds").into()),
+            join_timeout: timeout,
+            flush_timeout: timeout,
             ..Settings::new(&self.bootstrap, sasl, root_cas)
         }
     }
