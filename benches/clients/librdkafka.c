@@ -17,6 +17,7 @@ static size_t values_len, value_len;
 static uint64_t count, done;
 static uint8_t *seen; // one bit per record
 static double start;
+static bool is_tuned;
 
 static double now(void) {
     struct timespec time;
@@ -44,6 +45,7 @@ static void delivered(rd_kafka_t *client, const rd_kafka_message_t *record, void
 static void produce(rd_kafka_conf_t *config, const char *name, const char *codec, double seconds, bool one_at_a_time) {
     set(config, "enable.idempotence", "true");
     set(config, "compression.codec", codec);
+    if (is_tuned) set(config, "queue.buffering.max.messages", "500000");
     rd_kafka_conf_set_dr_msg_cb(config, delivered);
     rd_kafka_t *client = create(RD_KAFKA_PRODUCER, config);
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
@@ -82,6 +84,11 @@ static void received(rd_kafka_message_t *record, void *opaque) {
 static rd_kafka_t *create_consumer(rd_kafka_conf_t *config) {
     set(config, "check.crcs", "true");
     set(config, "fetch.queue.backoff.ms", "1"); // by default, a full queue stops fetching for a second
+    if (is_tuned) {
+        set(config, "max.partition.fetch.bytes", "52428800");
+        set(config, "queued.min.messages", "1000000");
+        set(config, "queued.max.messages.kbytes", "262144");
+    }
     if (!(seen = calloc(count / 8 + 1, 1))) err(1, "calloc");
     return create(RD_KAFKA_CONSUMER, config);
 }
@@ -115,9 +122,10 @@ static void consume(rd_kafka_conf_t *config, const char *name, int partitions) {
 }
 
 int main(int argc, char **argv) {
-    if (argc != 12) errx(2, "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES");
+    if (argc != 12) errx(2, "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC SETTINGS GROUP VALUE_LEN VALUES");
     const char *work = argv[1], *topic = argv[3];
     count = atoll(argv[5]);
+    is_tuned = !strcmp(argv[8], "tuned");
     value_len = atoll(argv[10]);
     FILE *file = fopen(argv[11], "rb");
     if (!file || !(values_len = fread(values, 1, sizeof values, file))) err(1, "%s", argv[11]);

@@ -1,8 +1,8 @@
-// Each client has a program, which takes WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES.
+// Each client has a program, which takes WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC SETTINGS GROUP VALUE_LEN VALUES.
 //
 // A producer sends COUNT records, or stops early after SECONDS. A consumer receives COUNT records, and fails if one is wrong
 // or repeated. VALUES is a file of readings, from which records.Values.Of cuts the values. The program prints the number of
-// records, and the seconds since the first.
+// records, and the seconds since the first. rows.go lists the SETTINGS; a program ignores those that are for other clients.
 
 package main
 
@@ -120,7 +120,7 @@ func (b *bench) measure(r row, client string, topic topic, relayed bool) (f figu
 	memory := filepath.Join(b.programs, "memory")
 	arguments := slices.Concat([]string{programSeconds, "/usr/bin/time", "-f", "%M", "-o", memory}, b.wrapper, []string{
 		filepath.Join(b.programs, client), string(r.work), address, topic.name, strconv.Itoa(r.partitions), strconv.Itoa(r.records),
-		producerSeconds, r.codec, strconv.Itoa(r.mib), group, strconv.Itoa(r.valueLen), filepath.Join(b.programs, "values"),
+		producerSeconds, r.codec, string(r.settings), group, strconv.Itoa(r.valueLen), filepath.Join(b.programs, "values"),
 	})
 	command := exec.Command("timeout", arguments...)
 	command.Stderr = os.Stderr

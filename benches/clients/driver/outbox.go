@@ -32,10 +32,10 @@ const (
 var (
 	groups   = []struct{ len, records int }{{1, 2_000}, {100, 100_000}, {10_000, 1_000_000}}
 	backlogs = []row{
-		{produce, 1, 0, "none", defaultMiB, 1_000_000, small},
-		{produce, 12, 0, "none", defaultMiB, 1_000_000, small},
-		{produce, 1, thinLink, "none", defaultMiB, 120_000, small},
-		{produce, 12, thinLink, "none", defaultMiB, 120_000, small},
+		{produce, 1, 0, "none", defaults, 1_000_000, small},
+		{produce, 12, 0, "none", defaults, 1_000_000, small},
+		{produce, 1, thinLink, "none", defaults, 120_000, small},
+		{produce, 12, thinLink, "none", defaults, 120_000, small},
 	}
 )
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -21,12 +22,14 @@ type table struct {
 
 func always(work) bool { return true }
 
+var rateTable = table{
+	title: "Thousands of records per second", ratio: "× the faster peer", format: "%.1f", better: math.Max,
+	has:    func(w work) bool { return w != latency },
+	figure: func(f figures) float64 { return f.perSecond / 1000 },
+}
+
 var tables = []table{
-	{
-		title: "Thousands of records per second", ratio: "× the faster peer", format: "%.1f", better: math.Max,
-		has:    func(w work) bool { return w != latency },
-		figure: func(f figures) float64 { return f.perSecond / 1000 },
-	},
+	rateTable,
 	{
 		title: "Latency of one record, in ms", ratio: "× the faster peer", format: "%.2f", better: math.Min,
 		has:    func(w work) bool { return w == latency },
@@ -41,12 +44,43 @@ var tables = []table{
 }
 
 func report(results []result, clients []string) {
+	printTypicalRate(results)
 	for _, t := range tables {
 		shown := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !t.has(r.work) })
 		if len(shown) > 0 {
 			t.print(shown, clients)
 		}
 	}
+}
+
+// A rowRatio is our rate in one row, divided by the faster peer's.
+type rowRatio struct {
+	name  string
+	ratio float64
+}
+
+// printTypicalRate prints the median ratio of the workloads with small values, in which kafka-view has its default settings.
+// A workload with a tuned row counts once, with its lower ratio, so that tuning that slows the peers cannot raise the figure.
+func printTypicalRate(results []result) {
+	lowest := map[string]rowRatio{}
+	for _, r := range results {
+		ratio, ok := rateTable.ratioOf(r)
+		if !ok || !rateTable.has(r.work) || r.valueLen != small || r.settings == moreMemory {
+			continue
+		}
+		if other, ok := lowest[r.workload()]; !ok || ratio < other.ratio {
+			lowest[r.workload()] = rowRatio{r.name(), ratio}
+		}
+	}
+	if len(lowest) == 0 {
+		return
+	}
+	sorted := slices.SortedFunc(maps.Values(lowest), func(a, b rowRatio) int { return cmp.Compare(a.ratio, b.ratio) })
+	last := len(sorted) - 1
+	typical := (sorted[last/2].ratio + sorted[len(sorted)/2].ratio) / 2
+	fmt.Printf("\n**The typical rate is %.2f times the faster peer's.** That is the median of %d workloads with values of %d bytes.\n",
+		typical, len(sorted), small)
+	fmt.Printf("They range from %.2f (`%s`) to %.2f (`%s`).\n", sorted[0].ratio, sorted[0].name, sorted[last].ratio, sorted[last].name)
 }
 
 func (t table) print(results []result, clients []string) {

@@ -19,11 +19,19 @@ const (
 
 func (w work) reads() bool { return w == consume || w == group || w == share }
 
+// settings says which clients depart from their defaults.
+type settings string
+
 const (
-	far        = 40 * time.Millisecond
-	defaultMiB = 4
-	small      = records.ReadingLen
-	large      = 20_000
+	defaults   settings = "default"
+	moreMemory settings = "16mib" // for kafka-view
+	tunedPeers settings = "tuned" // the peers fetch and queue more
+)
+
+const (
+	far   = 40 * time.Millisecond
+	small = records.ReadingLen
+	large = 20_000
 )
 
 // A row is one workload, which every client runs.
@@ -32,37 +40,46 @@ type row struct {
 	partitions int
 	roundTrip  time.Duration // added by the relay
 	codec      string
-	mib        int // the memory of kafka-view-client
+	settings   settings
 	records    int
 	valueLen   int
 }
 
+// A consumer's first response is not timed, and is larger with tuned peers. Their rows have enough records for several responses.
 var rows = []row{
-	{produce, 1, 0, "none", defaultMiB, 1_000_000, small},
-	{produce, 12, 0, "none", defaultMiB, 1_000_000, small},
-	{produce, 100, 0, "none", defaultMiB, 1_000_000, small},
-	{produce, 500, 0, "none", defaultMiB, 700_000, small},
-	{produce, 12, 0, "lz4", defaultMiB, 1_000_000, small},
-	{produce, 12, 0, "none", defaultMiB, 10_000, large},
-	{produce, 1, far, "none", defaultMiB, 700_000, small},
-	{produce, 1, far, "none", 16, 700_000, small},
-	{produce, 100, far, "none", defaultMiB, 700_000, small},
-	{produce, 100, far, "none", 16, 700_000, small},
-	{consume, 1, 0, "none", defaultMiB, 2_000_000, small},
-	{consume, 100, 0, "none", defaultMiB, 2_000_000, small},
-	{consume, 500, 0, "none", defaultMiB, 2_000_000, small},
-	{consume, 12, 0, "lz4", defaultMiB, 2_000_000, small},
-	{consume, 12, 0, "none", defaultMiB, 20_000, large},
-	{consume, 1, far, "none", defaultMiB, 300_000, small},
-	{consume, 100, far, "none", defaultMiB, 2_000_000, small},
-	{group, 100, 0, "none", defaultMiB, 2_000_000, small},
-	{group, 12, 0, "none", defaultMiB, 20_000, large},
-	{share, 12, 0, "none", defaultMiB, 500_000, small},
-	{share, 12, 0, "lz4", defaultMiB, 500_000, small},
-	{share, 12, 0, "none", defaultMiB, 20_000, large},
-	{share, 12, far, "none", defaultMiB, 100_000, small},
-	{latency, 1, 0, "none", defaultMiB, 2_000, small},
-	{latency, 1, far, "none", defaultMiB, 20, small},
+	{produce, 1, 0, "none", defaults, 1_000_000, small},
+	{produce, 12, 0, "none", defaults, 1_000_000, small},
+	{produce, 100, 0, "none", defaults, 1_000_000, small},
+	{produce, 500, 0, "none", defaults, 700_000, small},
+	{produce, 12, 0, "lz4", defaults, 1_000_000, small},
+	{produce, 12, 0, "none", defaults, 10_000, large},
+	{produce, 1, far, "none", defaults, 700_000, small},
+	{produce, 1, far, "none", tunedPeers, 700_000, small},
+	{produce, 1, far, "none", moreMemory, 700_000, small},
+	{produce, 100, far, "none", defaults, 700_000, small},
+	{produce, 100, far, "none", tunedPeers, 700_000, small},
+	{produce, 100, far, "none", moreMemory, 700_000, small},
+	{consume, 1, 0, "none", defaults, 2_000_000, small},
+	{consume, 1, 0, "none", tunedPeers, 2_000_000, small},
+	{consume, 100, 0, "none", defaults, 2_000_000, small},
+	{consume, 500, 0, "none", defaults, 2_000_000, small},
+	{consume, 12, 0, "lz4", defaults, 2_000_000, small},
+	{consume, 12, 0, "none", defaults, 20_000, large},
+	{consume, 1, far, "none", defaults, 300_000, small},
+	{consume, 1, far, "none", tunedPeers, 2_000_000, small},
+	{consume, 100, far, "none", defaults, 2_000_000, small},
+	{consume, 100, far, "none", tunedPeers, 2_000_000, small},
+	{group, 100, 0, "none", defaults, 2_000_000, small},
+	{group, 12, 0, "none", defaults, 20_000, large},
+	{share, 12, 0, "none", defaults, 500_000, small},
+	{share, 12, 0, "none", tunedPeers, 500_000, small},
+	{share, 12, 0, "lz4", defaults, 500_000, small},
+	{share, 12, 0, "lz4", tunedPeers, 500_000, small},
+	{share, 12, 0, "none", defaults, 20_000, large},
+	{share, 12, far, "none", defaults, 100_000, small},
+	{share, 12, far, "none", tunedPeers, 500_000, small},
+	{latency, 1, 0, "none", defaults, 2_000, small},
+	{latency, 1, far, "none", defaults, 20, small},
 }
 
 // name selects the row on the command line.
@@ -77,10 +94,16 @@ func (r row) name() string {
 	if r.valueLen != small {
 		name += fmt.Sprintf("-%dkb", r.valueLen/1000)
 	}
-	if r.mib != defaultMiB {
-		name += fmt.Sprintf("-%dmib", r.mib)
+	if r.settings != defaults {
+		name += "-" + string(r.settings)
 	}
 	return name
+}
+
+// workload is the name of the row that does the same work with default settings.
+func (r row) workload() string {
+	r.settings = defaults
+	return r.name()
 }
 
 const ours = "kafka-view"

@@ -24,12 +24,13 @@ type task struct {
 	broker, topic, codec, group string
 	count, valueLen             int
 	timeLimit                   time.Duration
+	isTuned                     bool
 	values                      records.Values
 }
 
 func main() {
 	if len(os.Args) != 12 {
-		log.Fatal("usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES")
+		log.Fatal("usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC SETTINGS GROUP VALUE_LEN VALUES")
 	}
 	t := task{
 		broker:    os.Args[2],
@@ -37,6 +38,7 @@ func main() {
 		count:     must(strconv.Atoi(os.Args[5])),
 		timeLimit: must(time.ParseDuration(os.Args[6] + "s")),
 		codec:     os.Args[7],
+		isTuned:   os.Args[8] == "tuned",
 		group:     os.Args[9],
 		valueLen:  must(strconv.Atoi(os.Args[10])),
 		values:    must(os.ReadFile(os.Args[11])),
@@ -59,6 +61,9 @@ func main() {
 }
 
 func (t task) client(options ...kgo.Opt) *kgo.Client {
+	if t.isTuned {
+		options = append(options, kgo.MaxBufferedRecords(500_000), kgo.FetchMaxPartitionBytes(50<<20))
+	}
 	return must(kgo.NewClient(append(options, kgo.SeedBrokers(t.broker))...))
 }
 
@@ -91,7 +96,11 @@ func (t task) produce(oneAtATime bool) (sent int, elapsed time.Duration) {
 
 func (t task) share() time.Duration {
 	confirm := kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) { check(results.Error()) })
-	client := t.client(kgo.ConsumeTopics(t.topic), kgo.ShareGroup(t.group), confirm)
+	options := []kgo.Opt{kgo.ConsumeTopics(t.topic), kgo.ShareGroup(t.group), confirm}
+	if t.isTuned {
+		options = append(options, kgo.ShareMaxRecords(50_000))
+	}
+	client := t.client(options...)
 	elapsed := t.receive(client, func(record *kgo.Record) { record.Ack(kgo.AckAccept) })
 	check(client.FlushAcks(ctx))
 	client.Close()

@@ -1,11 +1,8 @@
 //! The benchmark's program for kafka-view-client. `driver/measure.go` describes its arguments and output.
 
-use kafka_view_client::adapters::StdNetwork;
-use kafka_view_client::blocking::{Consumer, GroupConsumer, Producer, ShareConsumer};
-use kafka_view_client::consumer::{self, ConsumerConfig, Start};
-use kafka_view_client::group::{self, GroupConfig};
-use kafka_view_client::producer::{self, Compression, ProducerConfig};
-use kafka_view_client::share::{self, ShareConfig};
+use kafka_view_client::Client;
+use kafka_view_client::consumer::Start;
+use kafka_view_client::producer::Compression;
 use std::time::{Duration, Instant};
 
 const READING_LEN: usize = 100;
@@ -14,12 +11,10 @@ const RECORDS_PER_CLOCK_READING: usize = 1024;
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 struct Task {
-    broker: String,
+    client: Client,
     topic: String,
     count: usize,
     time_limit: Duration,
-    compression: Option<Compression>,
-    memory_len: usize,
     group: String,
     value_len: usize,
     values: Vec<u8>,
@@ -27,15 +22,20 @@ struct Task {
 
 fn main() -> Result<()> {
     let args: Vec<_> = std::env::args().skip(1).collect();
-    let [work, broker, topic, _, count, seconds, codec, mib, group, value_len, values] = <[_; 11]>::try_from(args)
-        .map_err(|_| "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES")?;
+    let [work, broker, topic, _, count, seconds, codec, settings, group, value_len, values] = <[_; 11]>::try_from(args)
+        .map_err(|_| "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC SETTINGS GROUP VALUE_LEN VALUES")?;
+    let mut client = Client::new(broker);
+    if codec == "lz4" {
+        client = client.configure_producer(|config| config.compression = Some(Compression::LZ4));
+    }
+    if settings == "16mib" {
+        client = client.memory(16 << 20);
+    }
     let task = Task {
-        broker,
+        client,
         topic,
         count: count.parse()?,
         time_limit: Duration::from_secs(seconds.parse()?),
-        compression: (codec == "lz4").then_some(Compression::LZ4),
-        memory_len: mib.parse::<usize>()? << 20,
         group,
         value_len: value_len.parse()?,
         values: std::fs::read(values)?,
@@ -59,11 +59,9 @@ impl Task {
     }
 
     fn produce(&self, one_at_a_time: bool) -> Result<(usize, Duration)> {
-        let mut config = ProducerConfig::new(&self.broker);
-        config.compression = self.compression;
-        let mut memory = producer::Memory::on_heap(self.memory_len);
-        let mut producer = Producer::connect(StdNetwork::new()?, &config, &mut memory)?;
-        let (mut start, mut sent) = (Instant::now(), 0);
+        let mut producer = self.client.producer()?;
+        let mut start = Instant::now();
+        let mut sent = 0;
         while sent < self.count && (sent % RECORDS_PER_CLOCK_READING != 0 || start.elapsed() < self.time_limit) {
             producer.send(&self.topic, Some(&(sent as u64).to_be_bytes()), self.value(sent))?;
             if one_at_a_time || sent == 0 {
@@ -79,9 +77,7 @@ impl Task {
     }
 
     fn consume(&self) -> Result<(usize, Duration)> {
-        let config = ConsumerConfig::new(&self.broker);
-        let mut memory = consumer::Memory::on_heap(self.memory_len);
-        let mut consumer = Consumer::new(StdNetwork::new()?, &config, &mut memory)?;
+        let mut consumer = self.client.consumer()?;
         consumer.assign_all(&self.topic, Start::Earliest)?;
         let mut arrivals = Arrivals::new(self);
         for _ in 0..self.count {
@@ -92,10 +88,7 @@ impl Task {
     }
 
     fn group(&self) -> Result<(usize, Duration)> {
-        let topics = [self.topic.as_str()];
-        let config = GroupConfig::new(&self.broker, &self.group, &topics);
-        let mut memory = group::Memory::on_heap(self.memory_len);
-        let mut consumer = GroupConsumer::new(StdNetwork::new()?, &config, &mut memory)?;
+        let mut consumer = self.client.group_consumer(&self.group, &[&self.topic])?;
         let mut arrivals = Arrivals::new(self);
         for _ in 0..self.count {
             let record = consumer.recv()?;
@@ -105,10 +98,7 @@ impl Task {
     }
 
     fn share(&self) -> Result<(usize, Duration)> {
-        let topics = [self.topic.as_str()];
-        let config = ShareConfig::new(&self.broker, &self.group, &topics);
-        let mut memory = share::Memory::on_heap(self.memory_len);
-        let mut consumer = ShareConsumer::new(StdNetwork::new()?, &config, &mut memory)?;
+        let mut consumer = self.client.share_consumer(&self.group, &[&self.topic])?;
         let mut arrivals = Arrivals::new(self);
         for _ in 0..self.count {
             let job = consumer.recv()?;

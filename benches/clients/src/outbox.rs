@@ -50,7 +50,8 @@ impl Values {
     }
 }
 
-/// Runs `work` with the outbox of `docs/outbox.md`. A new file gets `len` bytes.
+/// Runs `work` with a blocking outbox, which has the default configuration and as much memory as a `Client` would give it.
+/// A new file gets `len` bytes.
 fn with_outbox(
     broker: &str,
     file: impl AsRef<Path>,
