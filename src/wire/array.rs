@@ -78,6 +78,7 @@ impl<'a, T> Array<'a, T> {
     }
 
     /// The version of the message that the array was read from. 0 if that version lacks the array.
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out OffsetFetch"))]
     pub(crate) const fn version(&self) -> i16 {
         self.version
     }
