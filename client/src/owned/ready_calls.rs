@@ -17,6 +17,11 @@ impl ReadyCalls {
         self.0.push((ReadyCheck::start(client.as_brokers_mut(), now), reply));
     }
 
+    #[cfg(all(feature = "file", unix))]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Answers the calls whose checks have ended. Returns the uptime at which to call this again.
     pub fn answer<'m, M: ClusterClient<'m>>(
         &mut self,

@@ -156,8 +156,9 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
             "receive again to continue at the reset position, or choose a position if `reset` is `Reset::Fail`"
         }
         ErrorKind::Consume(ConsumeError::NoOffset { .. }) => "choose a position, or set auto.offset.reset",
-        ErrorKind::Outbox(OutboxError::Foreign | OutboxError::OtherGeometry) => {
-            "choose another path, or delete the file"
+        ErrorKind::Outbox(OutboxError::Foreign) => "choose another path",
+        ErrorKind::Outbox(OutboxError::OtherGeometry) => {
+            "restore the file's original size, because it may hold records"
         }
         ErrorKind::Outbox(OutboxError::Held(Obstacle::OtherCluster)) => {
             "correct the bootstrap list, or call `Outbox::bind` to forward to the new cluster"
@@ -207,7 +208,8 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
         }
         Error::Authentication(AuthError::NotEnabled) => "use the broker's SASL port, or connect without a login",
         Error::Unsupported(ApiKey::METADATA) => "use a broker's port, because this one seems to be a controller's",
-        Error::Unsupported(ApiKey::SHARE_GROUP_HEARTBEAT) => {
+        Error::Unsupported(ApiKey::SHARE_GROUP_HEARTBEAT)
+        | Error::Broker(ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::UNSUPPORTED_VERSION) => {
             "share groups need Kafka 4.1 or later, with the feature share.version=1"
         }
         Error::Invalid(Invalid::Bootstrap) => "only properties accept a prefix such as SSL://",
@@ -236,7 +238,8 @@ fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> 
             "if the cluster has fewer than three brokers, lower offsets.topic.replication.factor"
         }
         ErrorCode::GROUP_ID_NOT_FOUND => {
-            "choose another name, because consumer groups and share groups cannot share one"
+            "if a classic group has this name, stop its members or check group.consumer.migration.policy; \
+             otherwise choose another name, because consumer groups and share groups cannot share one"
         }
         _ => return None,
     })

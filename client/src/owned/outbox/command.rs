@@ -8,12 +8,13 @@ use crate::producer::Flushed;
 use core::time::Duration;
 use std::collections::VecDeque;
 use std::string::String;
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 /// One call of a handle.
 pub(super) enum OutboxCommand {
     Append(AppendCall),
-    Flush { timeout: Duration, reply: Reply<Flushed> },
+    Flush { timeout: Duration, reported: Arc<Mutex<DiscardCounts>>, reply: Reply<Flushed> },
     Ready(Reply<()>),
     Disconnect(Reply<()>),
     Bind { cluster_id: Option<String>, reply: Reply<()> },
@@ -28,6 +29,19 @@ pub(super) struct AppendCall {
     pub records: VecDeque<CopiedRecord>,
     pub waits_for_room: bool,
     pub reply: Reply<()>,
+}
+
+/// How many records have left the outbox without reaching the cluster.
+#[derive(Clone, Copy)]
+pub(super) struct DiscardCounts {
+    pub refused: u64,
+    pub dropped: u64,
+}
+
+impl From<&Status> for DiscardCounts {
+    fn from(status: &Status) -> Self {
+        DiscardCounts { refused: status.refused, dropped: status.dropped }
+    }
 }
 
 /// A call that ends the thread. It is answered once the file is unlocked.

@@ -1,5 +1,6 @@
 //! The public handle of an outbox, with its blocking and its async methods.
 
+use super::command::DiscardCounts;
 use super::thread::OutboxThread;
 use crate::outbox::Status;
 use crate::owned::error::ClientError;
@@ -12,7 +13,7 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// A producer whose queue is a file. Its records survive outages, restarts and power cuts.
 ///
@@ -46,9 +47,12 @@ use std::sync::Arc;
 /// [`status`](Self::status). The module [`outbox`](crate::outbox) states the guarantees.
 ///
 /// Dropping the last handle closes the outbox, and waits for at most a second for the records in flight. An `Outbox<Std>` blocks
-/// for that, and an `Outbox<Tokio>` leaves it to the thread. The remaining records are forwarded after the next start.
+/// for that, and an `Outbox<Tokio>` leaves it to the thread. The remaining records are forwarded after the next start. Await
+/// `close` if you want to open the file again.
 pub struct Outbox<N> {
     thread: Arc<OutboxThread>,
+    /// The counts when this handle was created or last flushed. The next flush reports only newer ones.
+    reported: Arc<Mutex<DiscardCounts>>,
     network: PhantomData<fn() -> N>,
 }
 
@@ -60,7 +64,7 @@ macro_rules! outbox_methods {
             pub(in crate::owned) fn open(settings: &ClientSettings, path: &Path) -> Result<Self, ClientError> {
                 let (thread, opened) = OutboxThread::spawn(settings, path, true)?;
                 opened.wait()?;
-                Ok(Outbox { thread: thread.into(), network: PhantomData })
+                Ok(Outbox::new(thread.into()))
             }
 
             $(
@@ -69,6 +73,11 @@ macro_rules! outbox_methods {
                     self.thread.$name($($argument),*).wait()
                 }
             )*
+
+            #[doc = flush_timeout_docs!()]
+            pub fn flush_timeout(&self, timeout: Duration) -> Result<Flushed, ClientError> {
+                self.thread.flush_timeout(timeout, Arc::clone(&self.reported)).wait()
+            }
 
             #[doc = flush_docs!()]
             pub fn flush(&self) -> Result<(), ClientError> {
@@ -83,7 +92,7 @@ macro_rules! outbox_methods {
             pub(in crate::owned) async fn open(settings: &ClientSettings, path: &Path) -> Result<Self, ClientError> {
                 let (thread, opened) = OutboxThread::spawn(settings, path, false)?;
                 opened.await?;
-                Ok(Outbox { thread: thread.into(), network: PhantomData })
+                Ok(Outbox::new(thread.into()))
             }
 
             $(
@@ -92,6 +101,11 @@ macro_rules! outbox_methods {
                     self.thread.$name($($argument),*).await
                 }
             )*
+
+            #[doc = flush_timeout_docs!()]
+            pub async fn flush_timeout(&self, timeout: Duration) -> Result<Flushed, ClientError> {
+                self.thread.flush_timeout(timeout, Arc::clone(&self.reported)).await
+            }
 
             #[doc = flush_docs!()]
             pub async fn flush(&self) -> Result<(), ClientError> {
@@ -105,6 +119,18 @@ macro_rules! flush_docs {
     () => {
         "Waits until the cluster has all records that were sent before this call. It waits through any outage, so prefer \
          `flush_timeout` where that could be too long.\n\n# Errors\n\nThe errors of `flush_timeout`."
+    };
+}
+
+macro_rules! flush_timeout_docs {
+    () => {
+        "Waits until the cluster has all records that were sent before this call, for at most `timeout`. If the time runs out, \
+         they stay in the outbox, and `last_failure` says why.\n\n# Errors\n\n\
+         The records are blocked by something that an operator has to fix, such as a wrong password or a missing topic, or the \
+         file has failed.\n\n\
+         Or records were discarded since this handle was cloned or last flushed: `OutboxError::Refused` if the cluster refused \
+         them, and `OutboxError::Full` if `WhenFull::DropOldest` dropped them. A handle reports that only once, so give each task \
+         that flushes its own clone."
     };
 }
 
@@ -131,17 +157,9 @@ outbox_methods! {
     /// exist. See [`Client`](crate::Client#mistakes-show-at-the-start).
     fn ready() -> ();
 
-    /// Waits until the cluster has all records that were sent before this call, for at most `timeout`. If the time runs
-    /// out, they stay in the outbox, and `last_failure` says why.
-    ///
-    /// # Errors
-    ///
-    /// The records are blocked by something that an operator has to fix, such as a wrong password or a missing topic. Or the
-    /// cluster has refused records for good since the last flush, or the file has failed.
-    fn flush_timeout(timeout: Duration) -> Flushed;
-
     /// Closes all connections, for example before a modem is switched off. The outbox keeps storing records, and stays off the
-    /// network until the next flush or `ready`, or until a `send` has to wait for room.
+    /// network until the next flush, `ready` or `refuse_next`, or until a `send` has to wait for room. If such a call is
+    /// waiting already, the outbox connects again at once.
     fn disconnect() -> ();
 
     /// Gives up the record that blocks the queue, such as one for a misspelled topic. The record goes to the
@@ -161,6 +179,11 @@ outbox_methods! {
 }
 
 impl<N> Outbox<N> {
+    fn new(thread: Arc<OutboxThread>) -> Self {
+        let reported = Arc::new(Mutex::new(DiscardCounts::from(&thread.status())));
+        Outbox { thread, reported, network: PhantomData }
+    }
+
     /// The backlog and the counters. It returns at once.
     ///
     /// The main fields are `records`, which counts the waiting records, `age_ms` of the oldest of them, and `free_bytes`.
@@ -178,7 +201,7 @@ impl<N> Outbox<N> {
 
 impl<N> Clone for Outbox<N> {
     fn clone(&self) -> Self {
-        Outbox { thread: Arc::clone(&self.thread), network: PhantomData }
+        Outbox::new(Arc::clone(&self.thread))
     }
 }
 

@@ -1,18 +1,19 @@
 //! Starts an outbox's thread, sends it commands, and ends it with the last handle.
 
-use super::command::{AppendCall, CloseCall, OutboxCommand, OutboxReport};
+use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
 use super::copied_record::CopiedRecord;
 use super::worker::OutboxWorker;
 use crate::adapters::{self, FileStorage, ThreadedDnsNetwork};
 use crate::error::Error;
-use crate::outbox::{Status, StoredRecord};
+use crate::outbox::{Handler, Status, StoredRecord};
 use crate::owned::error::ClientError;
 use crate::owned::non_waiting::NonWaitingNetwork;
 use crate::owned::reply::{PendingReply, Reply, lock, reply_channel};
-use crate::owned::settings::ClientSettings;
+use crate::owned::settings::{ClientSettings, RefusalHandler};
 use crate::producer::{Flushed, Memory, Record};
 use crate::time::millis;
 use core::time::Duration;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -82,8 +83,8 @@ impl OutboxThread {
         self.call(|reply| OutboxCommand::Append(AppendCall { records, waits_for_room: false, reply }))
     }
 
-    pub fn flush_timeout(&self, timeout: Duration) -> PendingReply<Flushed> {
-        self.call(|reply| OutboxCommand::Flush { timeout, reply })
+    pub fn flush_timeout(&self, timeout: Duration, reported: Arc<Mutex<DiscardCounts>>) -> PendingReply<Flushed> {
+        self.call(|reply| OutboxCommand::Flush { timeout, reported, reply })
     }
 
     pub fn ready(&self) -> PendingReply<()> {
@@ -139,6 +140,16 @@ impl Drop for OutboxThread {
     }
 }
 
+/// The application's handler. If it panics, the record stays in the queue, and the thread lives on.
+struct UnwindGuard(Option<RefusalHandler>);
+
+impl Handler for UnwindGuard {
+    fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
+        let Some(handler) = &self.0 else { return true };
+        catch_unwind(AssertUnwindSafe(|| handler(record, cause))).is_ok()
+    }
+}
+
 /// Opens the outbox, takes `opened` to report that, and runs until the outbox is closed. Returns the reply to the closing call,
 /// with its result.
 fn open_and_run(
@@ -153,11 +164,7 @@ fn open_and_run(
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
     let outbox = adapters::Outbox::new(storage, NonWaitingNetwork::new(&mut network), &config, &mut memory)?;
-    let mut outbox = outbox.on_refusal(|record: &StoredRecord<'_>, cause: Error| {
-        if let Some(handler) = &settings.on_refusal {
-            handler(record, cause);
-        }
-    });
+    let mut outbox = outbox.with_handler(UnwindGuard(settings.on_refusal.clone()));
     settings.apply_to(outbox.machine_mut());
     let worker = OutboxWorker::open(outbox, path, report)?;
     if let Some(opened) = opened.take() {

@@ -2,10 +2,10 @@
 //!
 //! The loop blocks only on the file and in one place on the network, where a new command wakes it.
 
-use super::command::{AppendCall, CloseCall, OutboxCommand, OutboxReport};
+use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
 use crate::adapters::{self, FileStorage, Network, ThreadedDnsNetwork, block_on, fail_if_held_too_long};
 use crate::error::Error;
-use crate::outbox::{OutboxError, Status, StoredRecord};
+use crate::outbox::{Handler, OutboxError, Status};
 use crate::owned::error::{ClientError, ErrorFacts, ErrorKind};
 use crate::owned::explain::explain;
 use crate::owned::non_waiting::NonWaitingNetwork;
@@ -42,6 +42,8 @@ pub(super) struct OutboxWorker<'m, 'n, H> {
     has_failed_append: bool,
     /// Since when the waiting calls have seen an obstacle that needs an operator, or `NEVER`.
     held_since: u64,
+    /// Why the cluster last refused a record.
+    refusal_cause: Option<Error>,
 }
 
 enum Forwarding {
@@ -58,10 +60,12 @@ enum Forwarding {
 struct FlushCall {
     end: u64,
     deadline: u64,
+    /// The discarded records that the calling handle already knows of.
+    reported: Arc<Mutex<DiscardCounts>>,
     reply: Reply<Flushed>,
 }
 
-impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
+impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
     /// Reads the file, and publishes the first report.
     pub fn open(
         outbox: FileOutbox<'m, 'n, H>,
@@ -78,6 +82,7 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
             ready_calls: ReadyCalls::default(),
             has_failed_append: false,
             held_since: NEVER,
+            refusal_cause: None,
         };
         block_on(worker.outbox.sync()).map_err(|error| worker.explain(error))?;
         worker.publish_report();
@@ -93,6 +98,9 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
                 }
             }
             self.append_and_sync();
+            if !self.flushes.is_empty() || !self.ready_calls.is_empty() {
+                self.reconnect();
+            }
             let forward_at = self.forward();
             // Forwarding may have made room for the calls that wait.
             let has_appended = self.append_and_sync();
@@ -108,15 +116,13 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
         let now = self.now();
         match command {
             OutboxCommand::Append(call) => self.appends.push_back(call),
-            OutboxCommand::Flush { timeout, reply } => {
+            OutboxCommand::Flush { timeout, reported, reply } => {
                 self.append_and_sync();
-                self.reconnect();
                 self.outbox.machine_mut().flush();
                 let end = self.outbox.status().accepted;
-                self.flushes.push(FlushCall { end, deadline: now.saturating_add(millis(timeout)), reply });
+                self.flushes.push(FlushCall { end, deadline: now.saturating_add(millis(timeout)), reported, reply });
             }
             OutboxCommand::Ready(reply) => {
-                self.reconnect();
                 self.ready_calls.start(self.outbox.machine_mut(), now, reply);
             }
             OutboxCommand::Disconnect(reply) => {
@@ -128,7 +134,13 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
                 let result = block_on(self.outbox.bind(cluster_id.as_deref()));
                 reply.send(result.map_err(|error| self.explain(error)));
             }
-            OutboxCommand::RefuseNext(reply) => reply.send(Ok(self.outbox.refuse_next())),
+            OutboxCommand::RefuseNext(reply) => {
+                let is_refusing = self.outbox.refuse_next();
+                if is_refusing {
+                    self.reconnect(); // the record leaves as a part of forwarding
+                }
+                reply.send(Ok(is_refusing));
+            }
             OutboxCommand::Repartition(reply) => {
                 self.outbox.machine_mut().repartition();
                 reply.send(Ok(()));
@@ -219,6 +231,8 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
         };
         let retry_at = now + FORWARDING_RETRY_MS;
         self.forwarding = Forwarding::Failed { error: self.explain(error), retry_at };
+        // A socket that nobody serves would end every wait at once.
+        block_on(self.outbox.disconnect());
         retry_at
     }
 
@@ -231,9 +245,9 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
             if call.reply.is_canceled() {
                 continue;
             } else if is_flushed || now >= call.deadline {
-                let refused = self.outbox.machine_mut().take_refused();
+                let discarded = self.report_discarded(&status, &call.reported);
                 let flushed = if is_flushed { Flushed::All } else { Flushed::TimedOut };
-                call.reply.send(refused.map_or(Ok(flushed), |error| Err(self.explain(error))));
+                call.reply.send(discarded.map_or(Ok(flushed), |error| Err(self.explain(error))));
             } else {
                 self.flushes.push(call);
             }
@@ -252,6 +266,22 @@ impl<'m, 'n, H: FnMut(&StoredRecord<'_>, Error)> OutboxWorker<'m, 'n, H> {
         let network = network.inner.diagnostics();
         let check_at = self.ready_calls.answer(machine, now, |machine, error| explain(error.into(), machine, &network));
         self.flushes.iter().map(|call| call.deadline).fold(gives_up_at.min(check_at), u64::min)
+    }
+
+    /// The error for the records that were discarded since a handle's last flush, if there are any.
+    fn report_discarded(&mut self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<OutboxError<io::Error>> {
+        if let Some(OutboxError::Refused { cause, .. }) = self.outbox.machine_mut().take_refused() {
+            self.refusal_cause = Some(cause);
+        }
+        let mut reported = lock(reported);
+        if let Some(cause) = self.refusal_cause.filter(|_| status.refused > reported.refused) {
+            let records = status.refused - reported.refused;
+            reported.refused = status.refused;
+            return Some(OutboxError::Refused { records, cause });
+        }
+        let has_dropped = status.dropped > reported.dropped;
+        reported.dropped = status.dropped;
+        has_dropped.then_some(OutboxError::Full)
     }
 
     /// Fails if calls wait for records that cannot leave without an operator. Otherwise returns when to check again.

@@ -4,10 +4,9 @@ use super::tcp_broker::{ClosedPort, TcpBroker, TestFile};
 use crate::adapters::TOPIC;
 use kafka_view::records::RecordHeader;
 use kafka_view_client::Client;
-use kafka_view_client::outbox::OutboxError;
+use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
 use kafka_view_client::owned::ErrorKind;
-use kafka_view_client::producer::Flushed;
-use kafka_view_client::producer::Record;
+use kafka_view_client::producer::{Flushed, Record};
 use std::io;
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -99,6 +98,58 @@ fn a_record_that_blocks_the_queue_can_be_given_up() {
     assert_eq!(refused.recv().unwrap(), "ordres");
     assert!(matches!(outbox.flush().unwrap_err().kind(), ErrorKind::Outbox(OutboxError::Refused { records: 1, .. })));
     assert_eq!(broker.values(), ["kept"]);
+}
+
+#[test]
+fn each_handle_learns_of_a_record_that_is_given_up_while_disconnected() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("handles.outbox");
+    let outbox = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO).outbox(&file.0).unwrap();
+    let other = outbox.clone();
+    outbox.send("ordres", None, b"lost").unwrap();
+    outbox.flush().unwrap_err();
+    outbox.disconnect().unwrap();
+    assert!(outbox.refuse_next().unwrap());
+    while outbox.status().records > 0 {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    for handle in [&other, &outbox] {
+        let kind = handle.flush().unwrap_err().kind();
+        assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Refused { records: 1, .. })), "{kind:?}");
+        handle.flush().unwrap();
+    }
+}
+
+#[test]
+fn a_flush_reports_that_records_were_dropped() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("dropping.outbox");
+    let client = broker.client().outbox_size(SIZE).configure_outbox(|config| config.when_full = WhenFull::DropOldest);
+    let outbox = client.outbox(&file.0).unwrap();
+    outbox.disconnect().unwrap();
+    let value = vec![b'x'; 500_000];
+    while outbox.status().dropped == 0 {
+        outbox.send(TOPIC, None, &value).unwrap();
+    }
+    assert_eq!(outbox.flush().unwrap_err().kind(), ErrorKind::Outbox(OutboxError::Full));
+    outbox.flush().unwrap();
+}
+
+#[test]
+fn a_handler_that_panics_keeps_its_record() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("panic.outbox");
+    let client = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO);
+    let outbox = client.on_refusal(|_, _| panic!("a bug in the handler")).outbox(&file.0).unwrap();
+    outbox.send("ordres", None, b"kept").unwrap();
+    outbox.flush().unwrap_err();
+    assert!(outbox.refuse_next().unwrap());
+    while !matches!(outbox.status().obstacle, Some(Obstacle::Handler(_))) {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    outbox.send(TOPIC, None, b"kept").unwrap();
+    let status = outbox.status();
+    assert_eq!((status.records, status.refused), (2, 0));
 }
 
 #[test]
