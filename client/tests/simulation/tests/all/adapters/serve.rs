@@ -130,6 +130,7 @@ async fn the_part_of_a_response_that_exceeds_the_memory_is_fetched_again() {
 }
 
 #[tokio::test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
 async fn a_backlog_in_many_partitions_is_fetched_about_once_with_the_default_limits() {
     let stage = Stage::new(48, 0);
     for partition in 0..48 {
@@ -144,6 +145,7 @@ async fn a_backlog_in_many_partitions_is_fetched_about_once_with_the_default_lim
 }
 
 #[tokio::test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
 async fn many_partitions_with_large_records_do_not_exceed_the_memory() {
     let stage = Stage::new(120, 0);
     (0..120).for_each(|partition| stage.write_sized(partition, MIB));

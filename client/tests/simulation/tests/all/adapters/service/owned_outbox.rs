@@ -66,6 +66,7 @@ fn a_record_keeps_all_its_parts() {
 }
 
 #[test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
 fn a_full_outbox_refuses_try_send_and_makes_room_for_send() {
     let broker = TcpBroker::start();
     let file = TestFile::new("full.outbox");
@@ -121,6 +122,7 @@ fn each_handle_learns_of_a_record_that_is_given_up_while_disconnected() {
 }
 
 #[test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
 fn a_flush_reports_that_records_were_dropped() {
     let broker = TcpBroker::start();
     let file = TestFile::new("dropping.outbox");
