@@ -1,0 +1,1 @@
+//! This package has no code: see its `Cargo.toml`.
