@@ -541,11 +541,11 @@ fn one_id_for_all_requests() {
     for version in (0..i16::MAX).step_by(one_of(4)) {
         requests.extend(request(18, version, 7, &[0xff, 0xff, 0]));
     }
-    let responses = response(7, &[0, 0, 0]).repeat(20_000 / one_of(2));
+    let responses = response(7, &[0, 0, 0]).repeat(20_000 / one_of(10));
     let start = std::time::Instant::now();
     let conversation = Conversation::new(&requests, &responses, None).unwrap();
     println!("{:?}", start.elapsed());
-    assert!(conversation.stream(Dir::S2c).len() > 200_000 / one_of(2));
+    assert!(conversation.stream(Dir::S2c).len() > 200_000 / one_of(10));
     assert!(start.elapsed() < LONG);
     let read = conversation.take(10_000).count();
     println!("{:?}", start.elapsed());

@@ -1,5 +1,6 @@
 //! `json --lines` and `encode --lines`: round trips, entries, and answers to invalid lines.
 
+use crate::common::cases::one_of;
 use crate::common::{VECTORS, kafka_view};
 use serde_json::{Value, json};
 
@@ -228,11 +229,12 @@ fn a_line_beyond_a_limit_is_refused_and_the_next_is_answered() {
     let next = r#"{"entry":"uvarint","hex":"07"}"#.to_owned();
     let many = 4_000_001;
     let nodes = format!("{many:08x}{}", "0000".repeat(many));
-    for (line, limit) in [
+    let cases = [
         (" ".repeat((128 << 20) + 1), "the line exceeds the limit of 128 MiB"),
         (format!("[{}0]", "0,".repeat(many)), "the line exceeds the limit of 4000000 values"),
         (format!(r#"{{"message":"MetadataRequest","version":1,"hex":"{nodes}"}}"#), "the answer exceeds the limit"),
-    ] {
+    ];
+    for (line, limit) in cases.into_iter().step_by(one_of(3)) {
         let answers = answers("json", &[line, next.clone()]);
         assert!(answers[0]["ok"] == false && answers[0]["kind"].as_str().unwrap().contains(limit), "{}", answers[0]);
         assert_eq!((answers.len(), answers[1]["json"].as_u64()), (2, Some(7)));

@@ -1,5 +1,6 @@
 //! `records` on outboxes, which the client writes into memory.
 
+use crate::common::cases::is_thorough;
 use crate::common::{Output, Temporary, golden, kafka_view, lines};
 use kafka_view::records::{RecordHeader, crc32c};
 use kafka_view_client::Time;
@@ -274,7 +275,10 @@ fn what_cannot_be_read_is_named() {
         image
     };
     let giant = |header: &mut [u8]| {
-        header[7] = 21;
+        // An unoptimized build is slow to scan sectors of 2 MiB.
+        if is_thorough() {
+            header[7] = 21;
+        }
         header[8..16].copy_from_slice(&[0, 0, 0, 1, 0xff, 0xff, 0xff, 0]);
     };
     for (options, image, error) in [

@@ -222,6 +222,7 @@ fn answer(request: &[u8], body: &[u8]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use test_support::cases::one_of;
     use test_support::rng::Rng;
 
     /// The messages that Kafka's serializers wrote for the library's tests, whole and damaged.
@@ -230,7 +231,7 @@ mod tests {
         let mut rng = Rng::new(1);
         let mut inputs = 0;
         for file in std::fs::read_dir("../tests/data/messages").unwrap() {
-            for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
+            for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines().step_by(one_of(4)) {
                 let row: serde_json::Value = serde_json::from_str(line).unwrap();
                 let name = row["message"].as_str().unwrap();
                 let (Some(api), Some(version)) = (row["apiKey"].as_u64(), row["version"].as_u64()) else { continue };
@@ -250,6 +251,6 @@ mod tests {
                 }
             }
         }
-        assert!(inputs > 3000, "{inputs}");
+        assert!(inputs > 3000 / one_of(4), "{inputs}");
     }
 }

@@ -13,6 +13,7 @@ use kafka_view::{ApiKey, Decode, Encode, Uuid, frame};
 use std::io::Write;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use test_support::cases::one_of;
 
 /// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
 #[test]
@@ -203,7 +204,7 @@ fn refusing_takes_little_memory() {
     broker.delay.store(1000, Ordering::Relaxed);
     let acls = vec![Default::default(); 1000];
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
-    let mut clients: Vec<_> = (0..30).map(|_| gateway.client()).collect();
+    let mut clients: Vec<_> = (0..30 / one_of(5)).map(|_| gateway.client()).collect();
     for client in &mut clients {
         // The clients take turns, so each may wait for most of the work.
         client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();

@@ -1,10 +1,16 @@
 //! A sample of the seeded schedules. `simulate` runs more.
 
 use client_simulation::schedule::{self, Client};
+use test_support::cases::{is_thorough, one_of};
 
-/// Also checks that the schedules reach `events`, without which they would prove little.
+/// A thorough run also checks that the schedules reach `events`, without which they would prove little.
 fn run(client: Client, events: &[&str]) {
-    let tally = schedule::run_all(client, 0..250).unwrap_or_else(|failure| panic!("{failure}"));
+    let tally = schedule::run_all(client, 0..250 / one_of(5_u64)).unwrap_or_else(|failure| panic!("{failure}"));
+    assert!(matches!(client, Client::Hostile) || !tally.contains_key("unsupported version"));
+    // Fewer schedules can miss a rare event.
+    if !is_thorough() {
+        return;
+    }
     for event in ["faulty request", "write cut", "leader moved", "re-authentication", "sleep"].iter().chain(events) {
         assert!(tally.contains_key(event), "no schedule has the event '{event}': {tally:#?}");
     }
@@ -17,7 +23,6 @@ fn run(client: Client, events: &[&str]) {
             assert!(tally.contains_key(event), "no schedule has the event '{event}'");
         }
     }
-    assert!(matches!(client, Client::Hostile) || !tally.contains_key("unsupported version"));
 }
 
 #[test]

@@ -10,6 +10,7 @@ use kafka_view_client::consumer::{self, Consumer, ConsumerConfig, Start};
 use kafka_view_client::group::GroupConfig;
 use kafka_view_client::share::{self, ShareConfig, ShareConsumer};
 use std::collections::BTreeSet;
+use test_support::cases::one_of;
 
 const BOOTSTRAP: &str = "broker-0";
 const MEMORY_LEN: usize = 4 << 20;
@@ -103,7 +104,7 @@ fn run_all_jobs(app: &mut ShareApp<'_, '_>, count: usize) {
 fn a_share_consumer_fills_a_poor_link_and_uses_up_no_job() {
     // The model holds few such records, and three leaders would need longer to even out the first break.
     let small = Backlog::all(100).filter(|backlog| backlog.leaders == 1);
-    for backlog in small.chain([2000, 20_000].into_iter().flat_map(Backlog::all)) {
+    for backlog in small.chain([2000, 20_000].into_iter().flat_map(Backlog::all)).step_by(one_of(5)) {
         with_share_consumer(&mut backlog.world(), |app| {
             let count = backlog.write(app.world, &mut app.writer);
             run_all_jobs(app, count);

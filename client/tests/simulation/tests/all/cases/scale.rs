@@ -17,9 +17,15 @@ use kafka_view_client::producer::{self, Compression, Outcome, Producer, Producer
 use kafka_view_client::share::{self, AcknowledgeType, ShareConfig, ShareConsumer};
 use kafka_view_client::{Config, Error, Machine, Resource};
 use std::collections::BTreeSet;
+use test_support::cases::one_of;
 
 const BOOTSTRAP: &str = "broker-0";
 const LEN: usize = 4 << 20;
+
+/// The brokers in the consumers' slow tests. Each leads 100 partitions.
+fn many_brokers() -> usize {
+    100 / one_of(5_usize)
+}
 
 /// A cluster whose brokers lead the partitions in turn, and the names of its topics.
 fn world(brokers: usize, topics: usize, partitions: i32) -> (World, Vec<&'static str>) {
@@ -266,8 +272,9 @@ fn records_without_a_key_spread_over_a_topic_or_get_an_error() {
 
 #[test]
 fn a_consumer_reads_many_partitions_with_one_connection_per_broker() {
-    for (topics, partitions) in [(1000, 10), (1, 10_000)] {
-        let (mut world, names) = world(100, topics, partitions);
+    let brokers = many_brokers();
+    for (topics, partitions) in [(10 * brokers, 10), (1, 100 * brokers as i32)] {
+        let (mut world, names) = world(brokers, topics, partitions);
         let mut missing = BTreeSet::from_iter(0..fill(&mut world, 1));
         let (mut config, mut memory) = (ConsumerConfig::new(BOOTSTRAP), consumer::Memory::on_heap(LEN));
         config.group = Some("group");
@@ -284,8 +291,8 @@ fn a_consumer_reads_many_partitions_with_one_connection_per_broker() {
         });
         consumer.commit_offset(names[topics - 1], partitions - 1, 1).unwrap();
         run(&mut world, &mut consumer, Consumer::commit_result).unwrap();
-        assert!(matches!(world.cluster.partitions[9999].commits[..], [(1, _)]));
-        assert_eq!(world.network.attempts.len(), 101); // the coordinator has a second one
+        assert!(matches!(world.cluster.partitions[100 * brokers - 1].commits[..], [(1, _)]));
+        assert_eq!(world.network.attempts.len(), brokers + 1); // the coordinator has a second one
     }
 }
 
@@ -303,7 +310,8 @@ fn the_first_query_has_the_end_of_every_partition() {
 
 #[test]
 fn a_group_consumer_reads_and_commits_many_partitions() {
-    let (mut world, names) = world(100, 1000, 10);
+    let brokers = many_brokers();
+    let (mut world, names) = world(brokers, 10 * brokers, 10);
     let mut missing = BTreeSet::from_iter(0..fill(&mut world, 1));
     let (config, mut memory) = (GroupConfig::new(BOOTSTRAP, "group", &names), group::Memory::on_heap(LEN));
     memory.set_max_sockets(usize::MAX);
@@ -340,8 +348,9 @@ fn a_consumer_names_the_limit_that_is_exceeded() {
 
 #[test]
 fn a_share_consumer_accepts_records_of_many_partitions_with_one_connection_per_broker() {
-    for (topics, partitions) in [(1000, 10), (1, 10_000)] {
-        let (mut world, names) = world(100, topics, partitions);
+    let brokers = many_brokers();
+    for (topics, partitions) in [(10 * brokers, 10), (1, 100 * brokers as i32)] {
+        let (mut world, names) = world(brokers, topics, partitions);
         let mut missing = BTreeSet::from_iter(0..fill(&mut world, 33));
         let (config, mut memory) = (ShareConfig::new(BOOTSTRAP, "group", &names), share::Memory::on_heap(LEN));
         memory.set_max_sockets(usize::MAX);
@@ -357,8 +366,8 @@ fn a_share_consumer_accepts_records_of_many_partitions_with_one_connection_per_b
             }
             missing.is_empty().then_some(())
         });
-        assert_eq!(consumer.assignment().count(), 10_000);
-        assert_eq!(world.network.attempts.len(), 101); // the coordinator has a second one
+        assert_eq!(consumer.assignment().count(), 100 * brokers);
+        assert_eq!(world.network.attempts.len(), brokers + 1); // the coordinator has a second one
     }
 }
 
