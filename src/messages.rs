@@ -11,6 +11,8 @@
 //! line says whether it ignores the value, or fails with
 //! [`FieldNotInVersion`](crate::EncodeErrorKind::FieldNotInVersion) unless the value is the default.
 
+mod share_notes;
+
 #[cfg(feature = "alloc")]
 use crate::message::append_encoded;
 use crate::schema::{self, ApiNotes, MessageKind, Names, Schema, Tree};

@@ -45,7 +45,7 @@ pub(crate) use limits::{MAX_CONTAINERS, MAX_DEPTH};
 pub use locate::{Path, Segment, locate};
 pub use names::{DefaultValue, FieldInfo, Names, StructInfo};
 pub(crate) use notes::api_notes;
-pub use notes::{ApiNotes, ErrorNote, VersionNote};
+pub use notes::{ApiNotes, ErrorLevel, ErrorNote, VersionNote};
 pub(crate) use select::{Found, Rest};
 pub use select::{Select, Selected};
 pub use skip::skip;

@@ -36,6 +36,10 @@ impl ErrorCode {
             (ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::LIST_OFFSETS, Self::UNKNOWN_SERVER_ERROR) => Retry,
             (ApiKey::FETCH | ApiKey::SHARE_FETCH, Self::CORRUPT_MESSAGE) => GiveUp,
             (ApiKey::FETCH | ApiKey::SHARE_FETCH, Self::OFFSET_NOT_AVAILABLE) => RefreshMetadata,
+            // The broker cannot reach the share coordinator, which clients never talk to.
+            (ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE, Self::COORDINATOR_NOT_AVAILABLE) => Retry,
+            // Share groups are disabled.
+            (ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE, Self::UNSUPPORTED_VERSION) => GiveUp,
             (ApiKey::OFFSET_COMMIT, Self::REQUEST_TIMED_OUT) => FindCoordinator,
             (
                 ApiKey::OFFSET_COMMIT | ApiKey::OFFSET_FETCH,

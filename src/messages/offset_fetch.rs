@@ -188,7 +188,7 @@ impl<'a> OffsetFetchRequestView<'a> {
 }
 
 /// A group whose offsets a request asks for.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct RequestedGroup<'a> {
     /// The group ID.
@@ -202,7 +202,7 @@ pub struct RequestedGroup<'a> {
 }
 
 /// The topics of a group in both layouts. The array of the other layout is empty.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 struct RequestedTopics<'a> {
     single: Array<'a, OffsetFetchRequestTopicView<'a>>,
     batched: Array<'a, OffsetFetchRequestTopicsView<'a>>,
@@ -359,44 +359,44 @@ api_notes! {
         10 "Topic IDs replace topic names (KIP-848). An offset that was committed for another topic ID reads as -1.";
     }
     errors {
-        COORDINATOR_LOAD_IN_PROGRESS: group, since 1,
+        COORDINATOR_LOAD_IN_PROGRESS: Group, since 1,
             "The coordinator is still loading its groups.",
             "Retry at the same broker after a pause.";
-        COORDINATOR_NOT_AVAILABLE: group, since 1,
+        COORDINATOR_NOT_AVAILABLE: Group, since 1,
             "The broker's coordinator is starting or shutting down.",
             "Pause, send FindCoordinator, and retry at the broker that it names.";
-        NOT_COORDINATOR: group, since 1,
+        NOT_COORDINATOR: Group, since 1,
             "Another broker coordinates the group. With RequireStable, the wait for replication may also have timed out.",
             "Send FindCoordinator, and retry at the broker that it names.";
-        GROUP_AUTHORIZATION_FAILED: group, since 0,
+        GROUP_AUTHORIZATION_FAILED: Group, since 0,
             "The principal lacks the Describe permission on the group.",
             "Report the error. A retry fails until the ACLs change.";
-        GROUP_ID_NOT_FOUND: group, since 0,
+        GROUP_ID_NOT_FOUND: Group, since 0,
             "The group does not exist. Kafka's schema lists this error, but Kafka 4.4 answers as for a group without offsets.",
             "Report the error.";
-        UNKNOWN_MEMBER_ID: group, since 9,
+        UNKNOWN_MEMBER_ID: Group, since 9,
             "The group has no member with this ID, for example because its session has expired.",
             "Give up the assigned partitions, and rejoin with epoch 0. A client outside the group must send a null member ID, \
              not an empty one, and epoch -1.";
-        STALE_MEMBER_EPOCH: group, since 9,
+        STALE_MEMBER_EPOCH: Group, since 9,
             "The member epoch differs from the one that the coordinator holds.",
             "Retry with the epoch from the next heartbeat response.";
-        ILLEGAL_GENERATION: group, since 9,
+        ILLEGAL_GENERATION: Group, since 9,
             "The member epoch is wrong, and the member uses the classic protocol in a KIP-848 group.",
             "Rejoin the group. A classic member avoids this check by sending a null member ID and epoch -1.";
-        UNKNOWN_SERVER_ERROR: group, since 0,
+        UNKNOWN_SERVER_ERROR: Group, since 0,
             "The coordinator failed unexpectedly.",
             "Report the error. The broker's log has the cause.";
-        UNSTABLE_OFFSET_COMMIT: partition, since 7,
+        UNSTABLE_OFFSET_COMMIT: Partition, since 7,
             "RequireStable is set, and an open transaction has a pending offset for the partition.",
             "Retry after a pause. Do not reset the position, although the offset reads as -1.";
-        TOPIC_AUTHORIZATION_FAILED: partition, since 0,
+        TOPIC_AUTHORIZATION_FAILED: Partition, since 0,
             "The principal lacks the Describe permission on the topic. A request for all topics omits the topic instead.",
             "Report the error. A retry fails until the ACLs change.";
-        UNKNOWN_TOPIC_ID: partition, since 10,
+        UNKNOWN_TOPIC_ID: Partition, since 10,
             "The topic was deleted, or the coordinator has not learned of it yet.",
             "Retry after a pause. If the error persists, look up the topic ID again.";
-        UNKNOWN_TOPIC_OR_PARTITION: partition, since 0,
+        UNKNOWN_TOPIC_OR_PARTITION: Partition, since 0,
             "In version 0, the partition or its offset does not exist. Kafka 4.4 returns offset -1 without an error instead.",
             "In version 0, treat the partition as having no offset. Otherwise retry after a pause.";
     }

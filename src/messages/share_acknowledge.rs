@@ -5,7 +5,7 @@
 pub use super::share_fetch::{AcknowledgementBatch, AcknowledgementBatchView, NodeEndpoint, NodeEndpointView};
 
 use super::share_fetch::renews;
-use crate::schema::api_notes;
+use super::share_notes::share_api_notes;
 use crate::{Items, Str, Uuid};
 
 message! {
@@ -74,7 +74,7 @@ message! {
         ErrorCode      error_code:      error_code;
         /// The error as text; null if there is none.
         ErrorMessage   error_message:   string nullable = null, our_entity(errorMessage);
-        /// The current leader, if not this broker.
+        /// The current leader; set only if the error is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
         CurrentLeader  current_leader:  (LeaderIdAndEpoch, LeaderIdAndEpochView);
     }
     /// The leader of a partition.
@@ -133,7 +133,7 @@ impl<'a> AcknowledgePartition<'a> {
     }
 }
 
-api_notes! {
+share_api_notes! {
     SHARE_ACKNOWLEDGE
     history {
         0 "The early access version of Kafka 4.0. Kafka 4.1 removed it.";
@@ -141,51 +141,25 @@ api_notes! {
         2 "A request with IsRenewAck can renew locks, and the response reports how long locks last (KIP-1222).";
     }
     errors {
-        SHARE_SESSION_NOT_FOUND: request, since 0,
+        SHARE_SESSION_NOT_FOUND: Request, since 0,
             "The broker has no session for the member. A session ends when its connection closes.",
             "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
-        INVALID_SHARE_SESSION_EPOCH: request, since 0,
+        INVALID_SHARE_SESSION_EPOCH: Request, since 0,
             "The epoch is not the next one of the session. Epoch 0 is always wrong, because only ShareFetch opens a session.",
             "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
-        GROUP_AUTHORIZATION_FAILED: request, since 0,
-            "The principal lacks the Read permission on the group.",
-            "Report the error. A retry fails until the ACLs change.";
-        UNSUPPORTED_VERSION: request, since 0,
-            "Share groups are disabled in the cluster.",
-            "Report the error. An operator has to enable the feature share.version.";
-        INVALID_REQUEST: request, since 0,
+        INVALID_REQUEST: Request, since 0,
             "The group ID is null, or the member ID is null, empty or longer than 36 characters.",
             "Correct the request. The session's epoch has not advanced.";
-        INVALID_RECORD_STATE: partition, since 0,
-            "The member does not hold one of the records, usually because the lock has expired, or the group does not allow \
-             renewals.",
-            "Do not retry. Except for renewals, none of the partition's acknowledgements took effect, so expect the records to \
-             be delivered again.";
-        INVALID_REQUEST: partition, since 0,
-            "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
-             renewal lacks IsRenewAck.",
-            "Correct the acknowledgements.";
-        NOT_LEADER_OR_FOLLOWER: partition, since 0,
+        NOT_LEADER_OR_FOLLOWER: Partition, since 0,
             "Another broker leads the partition, or has taken over the group's state for it.",
             "Drop the acknowledgements: the new leader delivers those records again. Fetch from CurrentLeader, or refresh the \
              metadata if its ID is -1.";
-        UNKNOWN_TOPIC_ID: partition, since 0,
-            "The topic was deleted, or the broker has not learned of it yet.",
-            "Drop the acknowledgements, and refresh the metadata.";
-        UNKNOWN_TOPIC_OR_PARTITION: partition, since 0,
-            "The broker does not know the partition, or no longer holds the group's state for it, as after a change of leader.",
-            "Drop the acknowledgements, and refresh the metadata.";
-        TOPIC_AUTHORIZATION_FAILED: partition, since 0,
-            "The principal lacks the Read permission on the topic.",
-            "Report the error. A retry fails until the ACLs change.";
-        COORDINATOR_NOT_AVAILABLE: partition, since 0,
-            "The broker cannot write the group's state to the share coordinator.",
-            "Retry at the same broker after a pause. FindCoordinator does not help.";
-        KAFKA_STORAGE_ERROR: partition, since 0,
+        KAFKA_STORAGE_ERROR: Partition, since 0,
             "A disk has failed. Kafka's schema lists this error, but Kafka 4.4 does not return it for an acknowledgement.",
             "Refresh the metadata. Retry if the leader is unchanged, and otherwise drop the acknowledgements.";
-        UNKNOWN_SERVER_ERROR: request partition, since 0,
+        UNKNOWN_SERVER_ERROR: Request Partition, since 0,
             "The broker or the share coordinator failed unexpectedly.",
             "Report the acknowledgements as failed. The broker's log has the cause.";
     }
+    acknowledgement errors at Partition, topic errors at Partition
 }

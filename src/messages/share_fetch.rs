@@ -4,7 +4,7 @@
 
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
-use crate::schema::api_notes;
+use super::share_notes::share_api_notes;
 use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
@@ -99,7 +99,7 @@ message! {
         AcknowledgeErrorCode    acknowledge_error_code:    error_code;
         /// The acknowledgement error as text; null if there is none.
         AcknowledgeErrorMessage acknowledge_error_message: string nullable = null, our_entity(errorMessage);
-        /// The current leader, if not this broker.
+        /// The current leader; set only if the error is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
         CurrentLeader           current_leader:            (LeaderIdAndEpoch, LeaderIdAndEpochView);
         /// Record batches, which may include records that are not acquired. The last batch may be truncated.
         Records                 records:                   records nullable(..=0);
@@ -244,7 +244,7 @@ pub(super) fn renews<'a>(batches: Items<'a, AcknowledgementBatch<'a>, Acknowledg
     batches.iter().any(|batch| batch.acknowledge_types.iter().any(|kind| kind == AcknowledgeType::RENEW.0))
 }
 
-api_notes! {
+share_api_notes! {
     SHARE_FETCH
     history {
         0 "The early access version of Kafka 4.0. Kafka 4.1 removed it.";
@@ -254,74 +254,47 @@ api_notes! {
            fetches nothing (KIP-1222).";
     }
     errors {
-        SHARE_SESSION_NOT_FOUND: request, since 0,
+        SHARE_SESSION_NOT_FOUND: Request, since 0,
             "The broker has no session for the member. A session ends when its connection closes.",
             "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records to be \
              delivered again.";
-        INVALID_SHARE_SESSION_EPOCH: request, since 0,
+        INVALID_SHARE_SESSION_EPOCH: Request, since 0,
             "The epoch is not the next one of the session.",
             "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records to be \
              delivered again.";
-        SHARE_SESSION_LIMIT_REACHED: request, since 1,
+        SHARE_SESSION_LIMIT_REACHED: Request, since 1,
             "The broker has no room for another session. It delays this response by MaxWaitMs.",
             "Retry with epoch 0 after a pause.";
-        GROUP_AUTHORIZATION_FAILED: request, since 0,
-            "The principal lacks the Read permission on the group.",
-            "Report the error. A retry fails until the ACLs change.";
-        UNSUPPORTED_VERSION: request, since 0,
-            "Share groups are disabled in the cluster.",
-            "Report the error. An operator has to enable the feature share.version.";
-        INVALID_REQUEST: request, since 0,
+        INVALID_REQUEST: Request, since 0,
             "The group ID is null, the member ID is null, empty or longer than 36 characters, a request with epoch 0 has \
              acknowledgements, or IsRenewAck is set and MaxWaitMs, MinBytes, MaxBytes or MaxRecords is not 0.",
             "Correct the request. The session's epoch has not advanced.";
-        NOT_LEADER_OR_FOLLOWER: partition, since 0,
+        NOT_LEADER_OR_FOLLOWER: Partition, since 0,
             "Another broker leads the partition, or has taken over the group's state for it.",
             "Fetch from CurrentLeader, or refresh the metadata if its ID is -1.";
-        FENCED_LEADER_EPOCH: partition, since 0,
+        FENCED_LEADER_EPOCH: Partition, since 0,
             "The leader epoch has changed since the broker loaded the group's state for the partition.",
             "Fetch from CurrentLeader, or refresh the metadata if its ID is -1.";
-        UNKNOWN_TOPIC_ID: partition acknowledgement, since 0,
-            "The topic was deleted, or the broker has not learned of it yet.",
-            "Refresh the metadata. Drop the acknowledgements if they have failed.";
-        UNKNOWN_TOPIC_OR_PARTITION: partition acknowledgement, since 0,
-            "The broker does not know the partition. For an acknowledgement, the broker may instead no longer hold the group's \
-             state for the partition, as after a change of leader.",
-            "Refresh the metadata. Drop the acknowledgements if they have failed.";
-        INCONSISTENT_TOPIC_ID: partition, since 0,
+        INCONSISTENT_TOPIC_ID: Partition, since 0,
             "The broker's log belongs to another topic with the same name.",
             "Refresh the metadata, and retry.";
-        OFFSET_NOT_AVAILABLE: partition, since 0,
+        OFFSET_NOT_AVAILABLE: Partition, since 0,
             "The broker cannot determine yet at which offset the group starts.",
             "Refresh the metadata, and retry after a pause.";
-        KAFKA_STORAGE_ERROR: partition, since 0,
+        KAFKA_STORAGE_ERROR: Partition, since 0,
             "The disk with the partition's log has failed.",
             "Refresh the metadata, and fetch from the new leader.";
-        CORRUPT_MESSAGE: partition, since 0,
+        CORRUPT_MESSAGE: Partition, since 0,
             "The broker has found a damaged batch in its log.",
             "Report the error. A retry reads the same batch.";
-        TOPIC_AUTHORIZATION_FAILED: partition acknowledgement, since 0,
-            "The principal lacks the Read permission on the topic.",
-            "Report the error. A retry fails until the ACLs change.";
-        COORDINATOR_NOT_AVAILABLE: partition acknowledgement, since 0,
-            "The broker cannot read or write the group's state at the share coordinator.",
-            "Retry at the same broker after a pause. FindCoordinator does not help.";
-        NOT_LEADER_OR_FOLLOWER: acknowledgement, since 0,
+        NOT_LEADER_OR_FOLLOWER: Acknowledgement, since 0,
             "Another broker has taken over the group's state for the partition.",
             "Drop the acknowledgements: the new leader delivers those records again. Ignore CurrentLeader, which reads as \
              broker 0 unless the partition's ErrorCode reports a change of leader too.";
-        INVALID_RECORD_STATE: acknowledgement, since 0,
-            "The member does not hold one of the records, usually because the lock has expired, or the group does not allow \
-             renewals.",
-            "Do not retry. Except for renewals, none of the partition's acknowledgements took effect, so expect the records to \
-             be delivered again.";
-        INVALID_REQUEST: acknowledgement, since 0,
-            "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, or a \
-             renewal lacks IsRenewAck.",
-            "Correct the acknowledgements.";
-        UNKNOWN_SERVER_ERROR: request partition acknowledgement, since 0,
+        UNKNOWN_SERVER_ERROR: Request Partition Acknowledgement, since 0,
             "The broker or the share coordinator failed unexpectedly, or the group has no state for the partition because no \
              member has subscribed to the topic yet.",
             "Fetch again after a pause, and report any acknowledgements that have failed. The broker's log has the cause.";
     }
+    acknowledgement errors at Acknowledgement, topic errors at Partition Acknowledgement
 }

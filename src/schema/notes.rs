@@ -32,17 +32,42 @@ pub struct VersionNote {
 pub struct ErrorNote {
     /// The error.
     pub code: ErrorCode,
-    /// What the error can apply to: `request`, `group`, `partition`, or `acknowledgement` for the `acknowledge_error_code` of
-    /// a partition.
-    ///
-    /// OffsetFetch reports the error of a group for each partition up to version 1, and for the request in versions 2 to 7.
-    pub levels: &'static [&'static str],
+    /// What the error can apply to.
+    pub levels: &'static [ErrorLevel],
     /// The first version that can carry the error.
     pub since: i16,
     /// Why a broker returns the error.
     pub cause: &'static str,
     /// What a client should do.
     pub advice: &'static str,
+}
+
+/// What an error in a response applies to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum ErrorLevel {
+    /// The whole request.
+    Request,
+    /// A group. OffsetFetch reports this error for each partition up to version 1, and for the request in versions 2 to 7.
+    Group,
+    /// A partition.
+    Partition,
+    /// The acknowledgements for a partition, in a response that has a separate `acknowledge_error_code`.
+    Acknowledgement,
+}
+
+impl ErrorLevel {
+    /// The level as a lowercase word, such as `partition`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            ErrorLevel::Request => "request",
+            ErrorLevel::Group => "group",
+            ErrorLevel::Partition => "partition",
+            ErrorLevel::Acknowledgement => "acknowledgement",
+        }
+    }
 }
 
 show!(ApiNotes, |notes| { api_key });
@@ -85,7 +110,7 @@ macro_rules! api_notes {
             history: &[$( $crate::schema::VersionNote { version: $version, about: $about }, )+],
             errors: &[$( $crate::schema::ErrorNote {
                 code: $crate::ErrorCode::$code,
-                levels: &[$(stringify!($level)),+],
+                levels: &[$($crate::schema::ErrorLevel::$level),+],
                 since: $since,
                 cause: $cause,
                 advice: $advice,

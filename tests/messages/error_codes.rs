@@ -63,7 +63,6 @@ fn every_code_in_a_transaction() {
 
 #[test]
 fn every_code_outside_of_a_transaction() {
-    const FETCH: Rules = &[(Retry, &[-1]), (GiveUp, &[2]), (RefreshMetadata, &[78])];
     let apis: [(ApiKey, Rules); 10] = [
         // `Sender` and `TransactionManager`.
         (ApiKey::PRODUCE, &[(Retry, &[15, 16])]),
@@ -72,14 +71,14 @@ fn every_code_outside_of_a_transaction() {
         (ApiKey::FIND_COORDINATOR, &[(Retry, &[15, 16])]),
         (ApiKey::HEARTBEAT, &[]),
         // `FetchCollector`, `ShareFetchCollector` and `OffsetFetcherUtils`.
-        (ApiKey::FETCH, FETCH),
-        (ApiKey::SHARE_FETCH, FETCH),
+        (ApiKey::FETCH, &[(Retry, &[-1]), (GiveUp, &[2]), (RefreshMetadata, &[78])]),
+        (ApiKey::SHARE_FETCH, &[(Retry, &[-1, 15]), (GiveUp, &[2, 35]), (RefreshMetadata, &[78])]),
         (ApiKey::LIST_OFFSETS, &[(Retry, &[-1])]),
         // `CommitRequestManager`.
         (ApiKey::OFFSET_COMMIT, &[(FindCoordinator, &[7]), (Retry, &[3, 100])]),
         (ApiKey::OFFSET_FETCH, &[(Retry, &[3, 100])]),
         // `ShareConsumeRequestManager`.
-        (ApiKey::SHARE_ACKNOWLEDGE, &[(GiveUp, &[3, 6, 74, 100])]),
+        (ApiKey::SHARE_ACKNOWLEDGE, &[(Retry, &[15]), (GiveUp, &[3, 6, 35, 74, 100])]),
     ];
     for (api, rules) in apis {
         for &code in ErrorCode::ALL {

@@ -1,11 +1,11 @@
 //! The version histories and error lists of APIs.
 
 use kafka_view::messages::{Message, offset_fetch, share_acknowledge, share_fetch};
-use kafka_view::schema::ApiNotes;
+use kafka_view::schema::{ApiNotes, ErrorLevel};
 use kafka_view::{ApiKey, ErrorCode};
 use std::collections::BTreeSet;
 
-fn codes_at(notes: &ApiNotes, level: &str) -> BTreeSet<ErrorCode> {
+fn codes_at(notes: &ApiNotes, level: ErrorLevel) -> BTreeSet<ErrorCode> {
     notes.errors.iter().filter(|error| error.levels.contains(&level)).map(|error| error.code).collect()
 }
 
@@ -26,8 +26,7 @@ fn notes_cover_every_version_and_list_each_error_once_per_level() {
         for error in notes.errors {
             assert!(versions.contains(&error.since), "{notes:?} {error:?}");
             for level in error.levels {
-                assert!(["request", "group", "partition", "acknowledgement"].contains(level), "{level}");
-                assert!(seen.insert((error.code, level)), "{notes:?} {error:?}");
+                assert!(seen.insert((error.code, level.name())), "{notes:?} {error:?}");
             }
         }
     }
@@ -50,7 +49,7 @@ fn notes_have_the_errors_that_kafka_documents() {
 /// A broker handles the acknowledgements of both APIs with the same code.
 #[test]
 fn acknowledgements_fail_alike_in_both_share_apis() {
-    let mut expected = codes_at(share_acknowledge::NOTES, "partition");
+    let mut expected = codes_at(share_acknowledge::NOTES, ErrorLevel::Partition);
     expected.remove(&ErrorCode::KAFKA_STORAGE_ERROR); // only in Kafka's schema
-    assert_eq!(codes_at(share_fetch::NOTES, "acknowledgement"), expected);
+    assert_eq!(codes_at(share_fetch::NOTES, ErrorLevel::Acknowledgement), expected);
 }

@@ -87,6 +87,7 @@ fn offsets_coordinators_and_versions_do_not_allocate() {
         armed(|| match message.name() {
             "OffsetFetchRequest" => {
                 show(message.api_notes());
+                show(offset_fetch::NOTES.errors[0].levels[0].name());
                 let request = offset_fetch::OffsetFetchRequestView::decode(&body, version).unwrap();
                 for group in request.requested_groups() {
                     show(group);

@@ -61,9 +61,13 @@ pub(crate) fn to_json(message: Message) -> Map<String, Value> {
     keys
 }
 
+fn level_names(error: &ErrorNote) -> Vec<&'static str> {
+    error.levels.iter().map(|level| level.name()).collect()
+}
+
 fn error_to_json(error: &ErrorNote) -> Value {
     json!({
-        "code": error.code.0, "name": error.code.name(), "levels": error.levels, "versions": from_on(Some(error.since)),
+        "code": error.code.0, "name": error.code.name(), "levels": level_names(error), "versions": from_on(Some(error.since)),
         "cause": error.cause, "advice": error.advice,
     })
 }
@@ -72,7 +76,7 @@ fn error_to_json(error: &ErrorNote) -> Value {
 pub(crate) fn write_text(message: Message, version: i16, text: &mut Text<'_>) -> io::Result<()> {
     let error_line = |error: &ErrorNote| Line {
         name: format!("{} ({})", error.code, error.code.0),
-        kind: error.levels.join(", "),
+        kind: level_names(error).join(", "),
         about: format!("{} {}", error.cause, error.advice),
         ..Line::default()
     };
@@ -112,7 +116,7 @@ pub(crate) fn to_html(message: Message) -> Markup {
                         @for error in errors(message) {
                             tr {
                                 th scope="row" { code { (error.code) } " " small { (error.code.0) } }
-                                td { (error.levels.join(", ")) }
+                                td { (level_names(error).join(", ")) }
                                 td { (from_on(Some(error.since))) }
                                 td { (error.cause) }
                                 td { (error.advice) }
@@ -124,7 +128,7 @@ pub(crate) fn to_html(message: Message) -> Markup {
         }
         @if !history(message).is_empty() {
             details.notes data-name=(message.name()) open {
-                summary { h2 { "Version history" } }
+                summary { h2 { "Version history of " (message.name()) } }
                 table {
                     (headings(&["version", CURRENT_KAFKA, "change"]))
                     tbody {

@@ -253,6 +253,7 @@ fn debug_of_all_other_types() {
         ApiNotes: share_fetch::NOTES;
         VersionNote: share_fetch::NOTES.history[0];
         ErrorNote: share_fetch::NOTES.errors[0];
+        ErrorLevel: schema::ErrorLevel::Acknowledgement;
         Schema: message.schema();
         MessageKind: message.schema().kind;
         FieldType: message.schema().field(id).unwrap().field_type();

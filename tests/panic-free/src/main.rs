@@ -646,6 +646,9 @@ extern "C" fn main() -> i32 {
         let (schema, names) = (message.schema(), message.names());
         if let Some(notes) = message.api_notes() {
             show((notes, notes.history.first(), notes.errors.first()));
+            for level in notes.errors.iter().flat_map(|error| error.levels) {
+                show((level, level.name()));
+            }
         }
         facts(schema, names);
         if let Err(error) = schema::skip(schema, input(), number()) {
