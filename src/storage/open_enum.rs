@@ -1,4 +1,6 @@
 //! The macros that declare the enums over record types, with a line for each type.
+//!
+//! A function that covers all types is `#[inline]`, so only crates that call it compile the code of those messages.
 
 /// Implements `Store` for messages, each with its preamble.
 macro_rules! stored {
@@ -36,6 +38,7 @@ macro_rules! open_enum {
         }
 
         impl core::fmt::Debug for $name<'_> {
+            #[inline]
             fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
                 match self {
                     $( Self::$variant(view, ..) => f.debug_tuple(stringify!($variant)).field(view).finish(), )*
@@ -67,6 +70,7 @@ macro_rules! values_enum {
 
         impl<'a> $name<'a> {
             /// Decodes the body, unless the record type or the version is unknown.
+            #[inline]
             fn read(record_type: i16, version: i16, bytes: &'a [u8], start: usize) -> Result<Self, $crate::DecodeError> {
                 match record_type {
                     $( $number if <$view<'_> as $crate::Decode<'_>>::SCHEMA.has_version(version) => {
@@ -80,6 +84,7 @@ macro_rules! values_enum {
             ///
             /// # Errors
             /// The errors of [`Encode::encode`](crate::Encode::encode).
+            #[inline]
             pub fn store(&self, buf: &mut [u8]) -> Result<usize, $crate::EncodeError> {
                 match *self {
                     $( Self::$variant(view, version) => $crate::storage::Store::store(&$value::from(view), version, buf), )*
@@ -105,6 +110,7 @@ macro_rules! coordinator {
             /// # Errors
             /// The errors of [`Decode::decode`](crate::Decode::decode), but bytes that end too early are
             /// [`InvalidLength`](crate::DecodeErrorKind::InvalidLength), because a key cannot grow.
+            #[inline]
             pub fn decode(bytes: &'a [u8]) -> Result<Self, $crate::DecodeError> {
                 let (record_type, _) = super::split_int16(bytes)?;
                 match record_type {
@@ -121,6 +127,7 @@ macro_rules! coordinator {
             ///
             /// # Errors
             /// The errors of [`decode`](Self::decode).
+            #[inline]
             pub fn value<'v>(&self, bytes: &'v [u8]) -> Result<$value<'v>, $crate::DecodeError> {
                 if let Self::Unknown { record_type, .. } = *self {
                     return Ok($value::Unknown { record_type, bytes });
@@ -133,6 +140,7 @@ macro_rules! coordinator {
             ///
             /// # Errors
             /// The errors of [`Encode::encode`](crate::Encode::encode).
+            #[inline]
             pub fn store(&self, buf: &mut [u8]) -> Result<usize, $crate::EncodeError> {
                 match *self {
                     $( Self::$variant(view) => $crate::storage::Store::store(&$k::from(view), 0, buf), )*
@@ -162,6 +170,7 @@ macro_rules! framed {
             /// The errors of [`Decode::decode`](crate::Decode::decode), but bytes that end too early are
             /// [`InvalidLength`](crate::DecodeErrorKind::InvalidLength), because a value cannot grow. A frame version
             /// other than 1 is [`UnsupportedVersion`](crate::DecodeErrorKind::UnsupportedVersion).
+            #[inline]
             pub fn decode(bytes: &'a [u8]) -> Result<Self, $crate::DecodeError> {
                 let (record_type, version, body_start) = super::frame(bytes)?;
                 Self::read(record_type, version, bytes, body_start)
