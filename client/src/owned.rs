@@ -1,16 +1,6 @@
 //! The clients for a program with a heap. They own their memory and settings, so a struct can hold them.
 //!
-//! A [`Client`] creates all of them:
-//!
-//! | to | call | which returns |
-//! |---|---|---|
-//! | send records from one thread or task | [`producer`](Client::producer) | [`Producer`] |
-//! | send records from many tokio tasks | [`shared_producer`](Client::shared_producer) | [`SharedProducer`] |
-//! | send records that survive outages and restarts | [`outbox`](Client::outbox) | [`Outbox`] |
-//! | divide a topic's partitions among workers | [`group_consumer`](Client::group_consumer) | [`GroupConsumer`] |
-//! | hand out single records, like a work queue | [`share_consumer`](Client::share_consumer) | [`ShareConsumer`] |
-//! | read partitions of your choice | [`consumer`](Client::consumer) | [`Consumer`] |
-//! | consume, transform and produce | [`pipeline`](Client::pipeline) | [`Pipeline`] |
+//! A [`Client`] creates all of them. The crate's front page says [which one to choose](crate#which-type-to-choose).
 //!
 //! A client's type parameter says how it waits: a `Producer<Std>` blocks, and a `Producer<Tokio>` is async. Both have the same
 //! methods, and every method that waits returns a [`ClientError`]. All clients are `Send`, and have `ready` to check the cluster.
@@ -47,11 +37,10 @@
 
 #![allow(clippy::missing_errors_doc, reason = "a method's variants refer to the one that lists the errors")]
 
-#[cfg(feature = "std")]
-#[macro_use]
-mod explain;
 #[macro_use]
 mod forward;
+#[macro_use]
+mod waiting;
 
 #[cfg(feature = "std")]
 mod client;
@@ -64,6 +53,9 @@ mod consumer;
 mod delivery_error;
 #[cfg(feature = "std")]
 mod error;
+mod error_style;
+#[cfg(feature = "std")]
+mod explain;
 mod group;
 mod leave_on_drop;
 #[cfg(any(feature = "tokio", all(feature = "file", unix)))]
@@ -104,6 +96,7 @@ pub use consumer::Consumer;
 pub use delivery_error::DeliveryError;
 #[cfg(feature = "std")]
 pub use error::{ClientError, ErrorKind};
+pub use error_style::ErrorStyle;
 pub use group::GroupConsumer;
 #[cfg(all(feature = "file", unix))]
 pub use outbox::Outbox;

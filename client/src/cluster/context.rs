@@ -20,6 +20,9 @@ pub(crate) struct Context<'m> {
     /// For jitter and IDs, not for secrets.
     random: Rand32,
     last_error: Option<Error>,
+    /// Whether a later response has superseded the last error.
+    #[cfg(feature = "std")]
+    has_recovered: bool,
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot_flag: &'m InvalidSlotFlag,
@@ -36,6 +39,8 @@ impl<'m> Context<'m> {
             config,
             random,
             last_error: None,
+            #[cfg(feature = "std")]
+            has_recovered: false,
             unreported_error: None,
             invalid_slot_flag: invalid_slot,
             #[cfg(feature = "std")]
@@ -130,6 +135,21 @@ impl<'m> Context<'m> {
     /// Sets the last error. The caller retries, or tells the application in another way.
     pub fn set_last_error(&mut self, error: Error) {
         self.last_error = Some(error);
+        #[cfg(feature = "std")]
+        {
+            self.has_recovered = false;
+        }
+    }
+
+    #[cfg(feature = "std")]
+    pub fn mark_recovered(&mut self) {
+        self.has_recovered = true;
+    }
+
+    /// The last error, unless the client has recovered from it.
+    #[cfg(feature = "std")]
+    pub fn current_error(&self) -> Option<Error> {
+        self.last_error.filter(|error| !self.has_recovered && *error != Error::JobTooLong)
     }
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.

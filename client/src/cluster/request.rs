@@ -186,10 +186,24 @@ impl SentRequest {
         let result = match brokers.sockets[self.socket].connection.status(self.id) {
             Status::Pending => return Poll::Pending,
             Status::Lost => Err(brokers.context.last_error_or_timeout()),
-            Status::Arriving { version, len } => ready!(read(brokers, ArrivingResponse { version, len })),
+            Status::Arriving { version, len } => {
+                #[cfg(feature = "std")]
+                self.supersede_error_of_same_api(brokers);
+                ready!(read(brokers, ArrivingResponse { version, len }))
+            }
         };
         self.finish_or_fail_connection(&mut brokers.sockets, result.as_ref().err());
         Poll::Ready(result)
+    }
+
+    /// Lets this response supersede an error code from an earlier response of its API. If the error persists, the code that
+    /// reads the response sets it again.
+    #[cfg(feature = "std")]
+    fn supersede_error_of_same_api(self, brokers: &mut Brokers<'_>) {
+        let Some(Error::Broker(api, _)) = brokers.context.last_error() else { return };
+        if Self::oldest_of_api(&brokers.sockets, self.socket, api).is_some_and(|(request, _)| request == self) {
+            brokers.context.mark_recovered();
+        }
     }
 
     /// Decodes a response that fits into the window once all of it has arrived, and passes it to `read`. Applies the

@@ -1,8 +1,9 @@
 //! The owned partition consumer.
 
 use super::config_strings::OwnedConfigStrings;
+use super::error_style::ErrorStyle;
 #[cfg(feature = "tokio")]
-use super::runtime::Tokio;
+use super::{runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorKind},
@@ -58,35 +59,34 @@ struct ConsumerCell<N: 'static> {
     client: adapters::Consumer<'this, N>,
 }
 
-#[cfg(feature = "std")]
-explained_methods! {
+waiting_methods! {
     impl Consumer {
         /// Waits for the next record, through any outage. A canceled call consumes no record.
         ///
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Fetched<'_>, ClientError> = recv;
+        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ClientError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout;
 
         /// Commits the positions, which are past every record that was returned.
         ///
         /// # Errors
         ///
         /// There is no [group](crate::Client::offset_group), the broker refuses, or it takes longer than twice the request timeout.
-        async fn commit() -> Result<(), ClientError>;
+        async fn commit() -> Result<(), Error>;
 
         /// Like `commit`, for one partition. `offset` is the next offset to process.
-        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), ClientError>;
+        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
 
         /// Looks up the committed offset and the end of each assigned partition, which give its lag.
-        async fn offsets() -> Result<Vec<PartitionStatus<'_>>, ClientError> = offsets;
+        async fn offsets() -> Result<Vec<PartitionStatus<'_>>, Error> => Vec::from_iter = offsets;
 
         /// Checks that the cluster answers, that the login works, and that the assigned topics exist. See
         /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
-        async fn ready() -> Result<(), ClientError> = ready;
+        async fn ready() -> Result<(), Error> = ready;
     }
 }
 
@@ -120,13 +120,6 @@ forward! {
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;
         /// Skips the records of a [`ConsumeError::Unreadable`]. Other errors change nothing.
         fn skip(error: &ConsumeError);
-    } waiting {
-        async fn ready() -> Result<(), Error>;
-        async fn recv() -> Result<Fetched<'_>, ConsumeError>;
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError>;
-        async fn commit() -> Result<(), Error>;
-        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
-        async fn offsets() -> Result<Vec<PartitionStatus<'_>>, Error> => Vec::from_iter;
     }
 }
 

@@ -1,32 +1,14 @@
-//! The macro that gives an owned client the methods of the client that it wraps.
+//! The macro that gives an owned client those methods of the wrapped client that never wait.
 //!
 //! An owned client has a field `cell`: a self-referencing struct with the wrapped client and everything that it borrows.
 
-#[cfg(feature = "tokio")]
-use {alloc::boxed::Box, core::pin::Pin};
-
-/// Boxes a future that borrows the client in a cell.
+/// Generates the methods of an owned client that never wait. Each listed `fn` forwards to the wrapped client.
 ///
-/// The future's concrete type contains the lifetime of the client's memory, which must not escape the cell. Boxing erases that
-/// type.
-#[cfg(feature = "tokio")]
-pub(super) fn box_future<'a, T>(
-    future: impl Future<Output = T> + Send + 'a,
-) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
-    Box::pin(future)
-}
-
-/// Generates the methods of an owned client, which forward to the wrapped client. Each listed `fn` is generated for every
-/// network. Each listed `async fn` is generated twice: as a blocking method, and as an async method for tokio.
-///
-/// `=> FUNCTION` after a signature converts a result whose type would contain the lifetime of the client's memory. For a member
-/// of a group, `member.FIELD` names the field that holds its `LeaveGroupOnDrop`.
+/// For a member of a group, `member.FIELD` names the field that holds its `LeaveGroupOnDrop`.
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {
             $($(#[$doc:meta])* fn $name:ident($($argument:ident: $type:ty),*) $(-> $output:ty)?;)*
-        } waiting {
-            $(async fn $call:ident $(<$life:lifetime>)? ($($given:ident: $given_type:ty),*) -> $result:ty $(=> $map:path)?;)*
         }
     ) => {
         /// The methods that never wait, on any network.
@@ -75,31 +57,6 @@ macro_rules! forward {
             pub fn network(&self) -> &N {
                 self.cell.with_client(|client| client.network())
             }
-        }
-
-        /// The blocking methods, for a client that `new` has created on a network of your own. Their errors are `Copy`.
-        impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
-            $(
-                #[doc = concat!("Blocks for [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
-                pub fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
-                    self.allow_blocking();
-                    self.with(|client| adapters::block_on(client.$call($($given),*)) $(.map($map))?)
-                }
-            )*
-        }
-
-        /// The async methods, for a client that `new` has created on a `TokioNetwork` of your own. Their errors are `Copy`.
-        #[cfg(feature = "tokio")]
-        impl<S $(, $H: $handler + Send)?> $client<adapters::TokioNetwork<S> $(, $H)?>
-        where
-            S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send,
-        {
-            $(
-                #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
-                pub async fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
-                    self.with(|client| super::forward::box_future(async move { client.$call($($given),*).await $(.map($map))? })).await
-                }
-            )*
         }
 
         impl<N: Network $(, $H)?> core::fmt::Debug for $client<N $(, $H)?> {

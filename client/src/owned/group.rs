@@ -1,9 +1,10 @@
 //! The owned group consumer.
 
 use super::config_strings::OwnedConfigStrings;
+use super::error_style::ErrorStyle;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
 #[cfg(feature = "tokio")]
-use super::{error::ErrorFacts, forward::box_future, runtime::Tokio};
+use super::{error::ErrorFacts, runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorKind},
@@ -125,8 +126,7 @@ impl GroupConsumer<Tokio> {
     }
 }
 
-#[cfg(feature = "std")]
-explained_methods! {
+waiting_methods! {
     impl GroupConsumer {
         /// Finishes the previous record, and waits for the next, through any outage or rebalance. A canceled call consumes no
         /// record.
@@ -134,16 +134,16 @@ explained_methods! {
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Fetched<'_>, ClientError> = recv;
+        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ClientError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout;
 
         /// Like `recv`, but also returns an event when a partition is assigned, revoked or lost.
-        async fn recv_event() -> Result<Event<'_>, ClientError> = recv_event;
+        async fn recv_event() -> Result<Event<'_>, ConsumeError> = recv_event;
 
         /// Like `recv_event`, but returns `None` after the timeout.
-        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ClientError> = recv_event_timeout;
+        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> = recv_event_timeout;
 
         /// Commits all returned records, including the latest.
         ///
@@ -151,22 +151,22 @@ explained_methods! {
         ///
         /// The broker refuses, or it takes longer than twice the request timeout. If the [reason](ClientError::reason) is
         /// [`Error::PartitionsLost`], carry on: the member joins again, and the records are delivered again.
-        async fn commit() -> Result<(), ClientError>;
+        async fn commit() -> Result<(), Error>;
 
         /// Like `commit`, for one partition. `offset` is the next offset to process.
-        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), ClientError>;
+        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
 
         /// Sends heartbeats and commits for a time, and asks for no records. Use it instead of sleeping. The latest record stays
         /// unfinished.
-        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+        async fn run_for(duration: Duration) -> Result<(), Error>;
 
         /// Commits the finished records, unless commits are manual, and leaves the group. The record of the latest `recv` is
         /// not finished. If you have processed it, call `commit` first.
-        async fn close() -> Result<(), ClientError>;
+        async fn close() -> Result<(), Error>;
 
         /// Checks that the cluster answers, that the login works, and that the topics exist, and then joins the group. See
         /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
-        async fn ready() -> Result<(), ClientError> = ready;
+        async fn ready() -> Result<(), Error> = ready;
     }
 }
 
@@ -242,16 +242,6 @@ forward! {
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;
         /// Skips the records of a [`ConsumeError::Unreadable`]. Other errors change nothing.
         fn skip(error: &ConsumeError);
-    } waiting {
-        async fn ready() -> Result<(), Error>;
-        async fn recv() -> Result<Fetched<'_>, ConsumeError>;
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError>;
-        async fn recv_event() -> Result<Event<'_>, ConsumeError>;
-        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError>;
-        async fn commit() -> Result<(), Error>;
-        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
-        async fn run_for(duration: Duration) -> Result<(), Error>;
-        async fn close() -> Result<(), Error>;
     }
 }
 

@@ -67,8 +67,8 @@ impl Future for Queued {
 }
 
 impl Queued {
-    /// Makes the future explain its error.
-    pub(super) fn with_explanation(self) -> Queued<Tokio> {
+    /// Gives the future the error type of a producer's network.
+    pub(super) fn for_network<N>(self) -> Queued<N> {
         Queued { page: self.page, index: self.index, network: PhantomData }
     }
 }

@@ -4,9 +4,10 @@
 
 use super::commit_schedule::{CommitSchedule, PipelineError};
 #[cfg(feature = "tokio")]
-use super::forward::box_future;
+use super::waiting::box_future;
 use super::group::GroupConsumer;
-use super::producer::Producer;
+use super::error_style::ErrorStyle;
+use super::producer::{BlockingCalls, Producer};
 #[cfg(feature = "tokio")]
 use super::runtime::Tokio;
 #[cfg(feature = "std")]
@@ -147,11 +148,15 @@ impl<N: Network> Pipeline<N> {
 }
 
 /// Generates the methods that wait, in their blocking or their async form. The `Report` is the way in which they return
-/// errors: `Briefly` or `WithExplanation`.
-macro_rules! waiting_methods {
-    ($(#[$doc:meta])* impl $(<$parameter:ident: $bound:path $(, $more:path)*>)? for $network:ty, $Report:ident<$Error:ty, $OutputError:ty>, $run:ident $(, $async:ident . $await:ident)?) => {
+/// errors: `Briefly`, `WithExplanation`, or a `BlockingReport`.
+macro_rules! pipeline_methods {
+    (
+        $(#[$doc:meta])*
+        impl $(<$parameter:ident: $bound:path $(, $more:path)*>)? for $network:ty $(where [$($condition:tt)*])?,
+        $Report:ident<$Error:ty, $OutputError:ty>, $run:ident $(, $async:ident . $await:ident)?
+    ) => {
         $(#[$doc])*
-        impl $(<$parameter: $bound $(+ $more)*>)? Pipeline<$network> {
+        impl $(<$parameter: $bound $(+ $more)*>)? Pipeline<$network> $(where $($condition)*)? {
             /// Marks the previous input as finished, and waits for the next. It keeps waiting during outages and rebalances.
             pub $($async)? fn recv(&mut self) -> Result<InputAndOutput<'_, $network>, $Error> {
                 loop {
@@ -180,7 +185,7 @@ macro_rules! waiting_methods {
         }
 
         $(#[$doc])*
-        impl $(<$parameter: $bound $(+ $more)*>)? Output<$network> {
+        impl $(<$parameter: $bound $(+ $more)*>)? Output<$network> $(where $($condition)*)? {
             /// Queues a record with a key and a value, as `send_record` does.
             pub $($async)? fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), $OutputError> {
                 let mut record = Record::new(topic, value);
@@ -200,25 +205,22 @@ macro_rules! waiting_methods {
     };
 }
 
-#[cfg(feature = "std")]
-waiting_methods! {
-    /// The blocking methods, for a pipeline from [`Client`](crate::Client).
-    impl for Std, WithExplanation<ClientError, ClientError>, block_on
+pipeline_methods! {
+    /// The blocking methods. For a pipeline from [`Client`](crate::Client), every `N::Error` is a
+    /// [`ClientError`](crate::ClientError).
+    #[allow(private_bounds, reason = "they hold for `Std` and for every `Blocking` network")]
+    impl<N: BlockingReport> for N where [Producer<N>: BlockingCalls<N>],
+    N<N::Error<PipelineError>, N::Error<ProduceError>>, block_on
 }
 
 #[cfg(feature = "tokio")]
-waiting_methods! {
+pipeline_methods! {
     /// The async methods, for a pipeline from [`Client::tokio`](crate::Client::tokio).
     impl for Tokio, WithExplanation<ClientError, ClientError>, box_future, async.await
 }
 
-waiting_methods! {
-    /// The blocking methods, on a network of your own.
-    impl<N: Network, Blocking> for N, Briefly<PipelineError, ProduceError>, block_on
-}
-
 #[cfg(feature = "tokio")]
-waiting_methods! {
+pipeline_methods! {
     /// The async methods, on a `TokioNetwork` of your own.
     impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, Briefly<PipelineError, ProduceError>, box_future, async.await
 }
@@ -289,6 +291,35 @@ impl WithExplanation {
     fn take_input<N: HostNetwork>(pipeline: &mut Pipeline<N>) -> Result<InputAndOutput<'_, N>, ClientError> {
         let input = pipeline.consumer.with(|consumer| take_record(consumer))?;
         Ok((input, &mut pipeline.output))
+    }
+}
+
+/// Chooses between `Briefly` and `WithExplanation` for the blocking methods, which share one `impl` block like those of the
+/// other clients.
+trait BlockingReport: Network + ErrorStyle + Sized {
+    fn error(pipeline: &Pipeline<Self>, error: PipelineError) -> Self::Error<PipelineError>;
+
+    fn take_input(pipeline: &mut Pipeline<Self>) -> Result<InputAndOutput<'_, Self>, Self::Error<PipelineError>>;
+}
+
+impl<N: Network + Blocking> BlockingReport for N {
+    fn error(pipeline: &Pipeline<N>, error: PipelineError) -> PipelineError {
+        Briefly::error(pipeline, error)
+    }
+
+    fn take_input(pipeline: &mut Pipeline<N>) -> Result<InputAndOutput<'_, N>, PipelineError> {
+        Briefly::take_input(pipeline)
+    }
+}
+
+#[cfg(feature = "std")]
+impl BlockingReport for Std {
+    fn error(pipeline: &Pipeline<Std>, error: PipelineError) -> ClientError {
+        WithExplanation::error(pipeline, error)
+    }
+
+    fn take_input(pipeline: &mut Pipeline<Std>) -> Result<InputAndOutput<'_, Std>, ClientError> {
+        WithExplanation::take_input(pipeline)
     }
 }
 

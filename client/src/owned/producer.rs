@@ -1,8 +1,9 @@
 //! The owned producer.
 
 use super::config_strings::OwnedConfigStrings;
+use super::error_style::ErrorStyle;
 #[cfg(feature = "tokio")]
-use super::runtime::Tokio;
+use super::{runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorFacts, ErrorKind},
@@ -59,8 +60,7 @@ struct ProducerCell<N: 'static, H: 'static> {
     client: adapters::Producer<'this, N, H>,
 }
 
-#[cfg(feature = "std")]
-explained_methods! {
+waiting_methods! {
     impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
         /// Queues a record with an optional key, and waits only while the memory is full. A later call sends the record. Records
         /// with the same key go to the same partition, as in the Java client.
@@ -71,17 +71,17 @@ explained_methods! {
         ///
         /// The record is invalid or too large, earlier records were not delivered, or the client has an error that retrying is
         /// unlikely to fix. The producer stays usable.
-        async fn send(topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ClientError>;
+        async fn send(topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError>;
 
         /// Like `send`, for a record with headers, a partition or a timestamp.
-        async fn send_record(record: &Record<'_>) -> Result<(), ClientError>;
+        async fn send_record(record: &Record<'_>) -> Result<(), ProduceError>;
 
         /// Like `send_record`, and faster for records that are already available. After an error or a cancellation, all records
         /// that were taken from the iterator are accepted, except the last.
-        async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ClientError>;
+        async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ProduceError>;
 
         /// Like `send_record`, for a [finished batch](crate::producer::Producer::send_batch).
-        async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ClientError>;
+        async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ProduceError>;
 
         /// Waits until every queued record is stored or has failed, which takes at most the delivery timeout.
         ///
@@ -89,20 +89,20 @@ explained_methods! {
         ///
         /// Records were not stored, or may not have been. Or the client has an error that retrying is unlikely to fix, and the
         /// records stay queued.
-        async fn flush() -> Result<(), ClientError>;
+        async fn flush() -> Result<(), ProduceError>;
 
         /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
-        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ClientError>;
+        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError>;
 
         /// Sends and receives for a time. Use it instead of sleeping. It ends early with the errors of `flush`.
-        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+        async fn run_for(duration: Duration) -> Result<(), ProduceError>;
 
         /// Closes all connections without waiting for responses, so flush first. The next records connect again.
         async fn disconnect() = adapters::Producer::disconnect;
 
         /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
         /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
-        async fn ready() -> Result<(), ClientError> = ready;
+        async fn ready() -> Result<(), Error> = ready;
     }
 }
 
@@ -140,16 +140,6 @@ forward! {
     impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
         /// Queues a record without any I/O. It fails with [`Error::Full`] instead of waiting for memory.
         fn try_send(record: &Record<'_>) -> Result<(), Error>;
-    } waiting {
-        async fn ready() -> Result<(), Error>;
-        async fn send(topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError>;
-        async fn send_record(record: &Record<'_>) -> Result<(), ProduceError>;
-        async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ProduceError>;
-        async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ProduceError>;
-        async fn flush() -> Result<(), ProduceError>;
-        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError>;
-        async fn disconnect() -> ();
-        async fn run_for(duration: Duration) -> Result<(), ProduceError>;
     }
 }
 

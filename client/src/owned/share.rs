@@ -1,9 +1,10 @@
 //! The owned share consumer.
 
 use super::config_strings::OwnedConfigStrings;
+use super::error_style::ErrorStyle;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
 #[cfg(feature = "tokio")]
-use super::runtime::Tokio;
+use super::{runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorKind},
@@ -107,63 +108,62 @@ impl<H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<Tokio, H> {
         stop: impl Future + Send,
         start: impl FnMut(Acquired<'_>) -> F + Send,
     ) -> Result<(), ClientError> {
-        let result = self.with(|client| super::forward::box_future(client.serve(limit, stop, start))).await;
+        let result = self.with(|client| box_future(client.serve(limit, stop, start))).await;
         result.map_err(|error| self.with_ref(|client| client.explain(error)))
     }
 }
 
-#[cfg(feature = "std")]
-explained_methods! {
+waiting_methods! {
     impl ShareConsumer where H: FnMut(&Acknowledged<'_>) {
         /// Waits for the next record, through any outage. A canceled call consumes no record.
         ///
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Acquired<'_>, ClientError> = recv;
+        async fn recv() -> Result<Acquired<'_>, ConsumeError> = recv;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ClientError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> = recv_timeout;
 
         /// Marks a record as processed. The next `recv`, `flush` or `close` sends the acknowledgement.
-        async fn accept(receipt: Receipt) -> Result<(), ClientError>;
+        async fn accept(receipt: Receipt) -> Result<(), Error>;
 
         /// Gives a record back for another delivery, up to the group's limit of deliveries.
-        async fn release(receipt: Receipt) -> Result<(), ClientError>;
+        async fn release(receipt: Receipt) -> Result<(), Error>;
 
         /// Marks a record as impossible to process, so that it is not delivered again.
-        async fn reject(receipt: Receipt) -> Result<(), ClientError>;
+        async fn reject(receipt: Receipt) -> Result<(), Error>;
 
         /// Accepts, releases or rejects a record, as `kind` says.
-        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), ClientError>;
+        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error>;
 
         /// Restarts the lock of a record whose job needs more time. It needs Kafka 4.2 or later.
         ///
         /// # Errors
         ///
         /// The lock has expired, its session has ended, or the broker cannot renew locks.
-        async fn renew(receipt: Receipt) -> Result<(), ClientError>;
+        async fn renew(receipt: Receipt) -> Result<(), Error>;
 
         /// Streams a record that is [too large](crate::share::Unreadable::TooLarge) for the memory into `sink`. Act on the pieces
         /// only once this returns `Ok`, because the checksum comes last.
-        async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ClientError>;
+        async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ConsumeError>;
 
         /// Waits until the brokers have answered all acknowledgements.
         ///
         /// # Errors
         ///
         /// An acknowledgement has failed since the last flush, so its records may be delivered again.
-        async fn flush() -> Result<(), ClientError>;
+        async fn flush() -> Result<(), Error>;
 
         /// Sends heartbeats and acknowledgements for a time, and asks for no records. Use it instead of sleeping.
-        async fn run_for(duration: Duration) -> Result<(), ClientError>;
+        async fn run_for(duration: Duration) -> Result<(), Error>;
 
         /// Flushes, releases all other records, and leaves the group.
-        async fn close() -> Result<(), ClientError>;
+        async fn close() -> Result<(), Error>;
 
         /// Checks that the cluster answers, that the login works, and that the topics exist, and then joins the group. See
         /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
-        async fn ready() -> Result<(), ClientError> = ready;
+        async fn ready() -> Result<(), Error> = ready;
     }
 }
 
@@ -229,7 +229,7 @@ where
         stop: impl Future + Send,
         start: impl FnMut(Acquired<'_>) -> F + Send,
     ) -> Result<(), ConsumeError> {
-        self.with(|client| super::forward::box_future(client.serve(limit, stop, start))).await
+        self.with(|client| box_future(client.serve(limit, stop, start))).await
     }
 }
 
@@ -237,19 +237,6 @@ forward! {
     impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.leave_on_drop {
         /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`], so that you can reject them.
         fn unreadable() -> Option<Receipt>;
-    } waiting {
-        async fn ready() -> Result<(), Error>;
-        async fn recv() -> Result<Acquired<'_>, ConsumeError>;
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError>;
-        async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ConsumeError>;
-        async fn accept(receipt: Receipt) -> Result<(), Error>;
-        async fn release(receipt: Receipt) -> Result<(), Error>;
-        async fn reject(receipt: Receipt) -> Result<(), Error>;
-        async fn renew(receipt: Receipt) -> Result<(), Error>;
-        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error>;
-        async fn flush() -> Result<(), Error>;
-        async fn run_for(duration: Duration) -> Result<(), Error>;
-        async fn close() -> Result<(), Error>;
     }
 }
 

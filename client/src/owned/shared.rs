@@ -3,8 +3,9 @@
 //! All handles lock one [`SharedProducerState`], which a background task drives.
 
 use super::connect_error::ConnectError;
-use super::error::ClientError;
-use super::forward::box_future;
+use super::error::{ClientError, ErrorFacts, ErrorKind};
+use super::error_style::ErrorStyle;
+use super::waiting::box_future;
 use super::outcome_table::{DeliveryFailureCounts, Queued};
 use super::reply::{lock, reply_channel};
 use super::runtime::Tokio;
@@ -48,16 +49,10 @@ pub struct SharedProducer<N = TokioNetwork> {
 /// Closes the producer when the last handle is gone.
 struct CloseProducerOnDrop(Arc<Mutex<SharedProducerState>>);
 
-/// The methods of a producer from [`Client`](crate::Client).
-impl SharedProducer<Tokio> {
-    pub(super) fn with_settings(settings: &ClientSettings) -> Result<Self, ClientError> {
-        let mut network = settings.tokio_network()?;
-        let config = settings.producer_config()?;
-        let mut state = SharedProducerState::new(&config, settings.memory_len, network.entropy(), network.clock())?;
-        state.producer.with_client_mut(|machine| settings.apply_to(machine));
-        Ok(Self::spawn(state, network))
-    }
-
+/// Sending. For a producer from [`Client`](crate::Client), every `N::Error` is a [`ClientError`].
+// One block serves both kinds of producer, because a path such as `SharedProducer::flush` would otherwise be ambiguous.
+#[allow(private_bounds, reason = "it holds for every shared producer")]
+impl<N: SharedReport> SharedProducer<N> {
     /// Queues a record with an optional key, and waits only while the memory is full. Returns the future of the record's
     /// outcome, which you can await at once, later or never.
     ///
@@ -66,27 +61,61 @@ impl SharedProducer<Tokio> {
     /// # Errors
     ///
     /// The record is invalid or too large, or the producer is closed.
-    pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued<Tokio>, ClientError> {
+    pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued<N>, N::Error<Error>> {
         let mut record = Record::new(topic, value);
         record.key = key;
         self.send_record(&record).await
     }
 
     /// Like `send`, for a record with headers, a partition or a timestamp.
-    pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued<Tokio>, ClientError> {
-        Ok(self.queue(record).await?.with_explanation())
+    ///
+    /// An ID that was set with `Record::id` is ignored, because the returned future already identifies the record.
+    ///
+    /// Calls that wait for room are served in the order of their arrival within each partition, and do not delay calls for other
+    /// partitions. The exception is a record that is larger than 1/64 of the memory. While such a record waits, later calls for
+    /// all partitions wait too, for as long as the requests in flight keep freeing memory.
+    pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued<N>, N::Error<Error>> {
+        let queued = self.queue(record).await.map_err(|error| N::report(error, ErrorFacts::default))?;
+        Ok(queued.for_network())
     }
 
-    /// Waits for the outcomes of all records that were queued before this call, through any handle.
+    /// Waits for the outcomes of all records that were queued before this call, through any handle. It does not wait for records
+    /// that are queued later.
     ///
     /// # Errors
     ///
-    /// A record has failed since this handle was cloned or last flushed, no matter which handle sent the record. A handle reports
-    /// each failure only once, so give each task that flushes its own clone.
-    pub async fn flush(&self) -> Result<(), ClientError> {
-        let Err(error) = self.await_outcomes().await else { return Ok(()) };
-        let facts = lock(&self.state_owner.0).outcomes.latest_failure_facts().clone();
-        Err(ClientError::new(error.into(), facts))
+    /// At least one record has failed since this handle was cloned or last flushed, no matter which handle sent the record. The
+    /// error contains the cause of the latest failure.
+    ///
+    /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
+    /// await their outcomes.
+    pub async fn flush(&self) -> Result<(), N::Error<ProduceError>> {
+        let facts = || lock(&self.state_owner.0).outcomes.latest_failure_facts().clone();
+        self.await_outcomes().await.map_err(|error| N::report(error, facts))
+    }
+
+    /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
+    ///
+    /// A producer without a delivery timeout normally retries forever. Once it is closed, it stops at the first error that
+    /// retrying is unlikely to fix, such as a wrong password. Its pending records then fail with an unknown outcome.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`flush`](Self::flush).
+    pub async fn close(&self) -> Result<(), N::Error<ProduceError>> {
+        lock(&self.state_owner.0).close();
+        self.flush().await
+    }
+}
+
+/// Further methods of a producer from [`Client`](crate::Client).
+impl SharedProducer<Tokio> {
+    pub(super) fn with_settings(settings: &ClientSettings) -> Result<Self, ClientError> {
+        let mut network = settings.tokio_network()?;
+        let config = settings.producer_config()?;
+        let mut state = SharedProducerState::new(&config, settings.memory_len, network.entropy(), network.clock())?;
+        state.producer.with_client_mut(|machine| settings.apply_to(machine));
+        Ok(Self::spawn(state, network))
     }
 
     /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
@@ -97,12 +126,6 @@ impl SharedProducer<Tokio> {
         }
     }
 
-    /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
-    pub async fn close(&self) -> Result<(), ClientError> {
-        lock(&self.state_owner.0).close();
-        self.flush().await
-    }
-
     /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
     /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
     pub async fn ready(&self) -> Result<(), ClientError> {
@@ -111,9 +134,9 @@ impl SharedProducer<Tokio> {
         result.await
     }
 
-    /// Explains the latest failure that the producer is retrying, such as an outage. Use it for a log or a health check.
+    /// Explains the failure that the producer is retrying, such as an outage. Use it for a log or a health check.
     ///
-    /// It is cleared when a broker answers again after a failed connection.
+    /// It is `None` again once the producer has recovered.
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
         lock(&self.state_owner.0).last_failure()
@@ -155,61 +178,6 @@ impl SharedProducer {
     ) -> Result<Self, Error> {
         let state = SharedProducerState::new(config, memory_len, network.entropy(), network.clock())?;
         Ok(Self::spawn(state, network))
-    }
-
-    /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
-    ///
-    /// # Errors
-    ///
-    /// The errors of `send_record`.
-    pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued, Error> {
-        let mut record = Record::new(topic, value);
-        record.key = key;
-        self.send_record(&record).await
-    }
-
-    /// Queues a record, and returns a future for its outcome. If the producer's memory is full, it first waits for room.
-    ///
-    /// An ID that was set with `Record::id` is ignored, because the returned future already identifies the record.
-    ///
-    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
-    ///
-    /// Calls that wait for room are served in the order of their arrival within each partition, and do not delay calls for other
-    /// partitions. The exception is a record that is larger than 1/64 of the memory. While such a record waits, later calls for
-    /// all partitions wait too, for as long as the requests in flight keep freeing memory.
-    ///
-    /// # Errors
-    ///
-    /// The record is invalid or can never fit, or the producer is closed.
-    pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
-        self.queue(record).await
-    }
-
-    /// Waits for the outcomes of all records that were queued before this call, through any handle. It does not wait for records
-    /// that are queued later.
-    ///
-    /// # Errors
-    ///
-    /// At least one record has failed since this handle was cloned or last flushed, no matter which handle sent the record. The
-    /// error contains the cause of the latest failure.
-    ///
-    /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
-    /// await their outcomes.
-    pub async fn flush(&self) -> Result<(), ProduceError> {
-        self.await_outcomes().await
-    }
-
-    /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
-    ///
-    /// A producer without a delivery timeout normally retries forever. Once it is closed, it stops at the first error that
-    /// retrying is unlikely to fix, such as a wrong password. Its pending records then fail with an unknown outcome.
-    ///
-    /// # Errors
-    ///
-    /// The errors of [`flush`](Self::flush).
-    pub async fn close(&self) -> Result<(), ProduceError> {
-        lock(&self.state_owner.0).close();
-        self.flush().await
     }
 
     /// The latest connection error. It is cleared when a broker answers again after a failure.
@@ -257,6 +225,23 @@ impl<N> SharedProducer<N> {
         let failures = lock(&self.state_owner.0).outcomes.failures();
         *lock(&self.failures_at_last_flush) = failures;
         failures.ensure_no_failures_since(earlier_failures)
+    }
+}
+
+/// Gives an error the style of a shared producer's network.
+trait SharedReport: ErrorStyle {
+    fn report<E: Into<ErrorKind>>(error: E, facts: impl FnOnce() -> ErrorFacts) -> Self::Error<E>;
+}
+
+impl SharedReport for Tokio {
+    fn report<E: Into<ErrorKind>>(error: E, facts: impl FnOnce() -> ErrorFacts) -> ClientError {
+        ClientError::new(error.into(), facts())
+    }
+}
+
+impl SharedReport for TokioNetwork {
+    fn report<E: Into<ErrorKind>>(error: E, _: impl FnOnce() -> ErrorFacts) -> E {
+        error
     }
 }
 

@@ -13,6 +13,7 @@ use super::ready_calls::ReadyCalls;
 use super::reply::{Reply, lock};
 use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
 use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
+use crate::cluster::ClusterClient;
 use crate::connection::ConnectionPhase;
 use crate::error::{Error, Invalid};
 use crate::producer::{Memory, Producer, ProducerConfig, Record};
@@ -235,7 +236,8 @@ impl SharedProducerState {
     }
 
     pub fn last_failure(&self) -> Option<ClientError> {
-        self.last_failure.clone()
+        let current_error = self.producer.with_client(|machine| machine.as_brokers().context.current_error());
+        current_error.and(self.last_failure.clone())
     }
 
     /// Starts a check of the cluster, which the background task answers.
