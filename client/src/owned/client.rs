@@ -121,9 +121,7 @@ impl Client {
         let tls = properties.client().and_then(|_| properties.tls()).map_err(|error| {
             // A key that is missing may be there with a typo.
             let is_missing = error.key().is_some_and(|key| properties.get(key).is_none());
-            // A line without a value may be a secret that has lost its key.
-            let has_value = |key: &&str| properties.get(key).is_some_and(|value| !value.trim_matches('=').is_empty());
-            let unknown_keys = std::vec::Vec::from_iter(properties.unsupported().filter(has_value)).join(", ");
+            let unknown_keys = std::vec::Vec::from_iter(properties.unsupported()).join(", ");
             let unknown_keys = Some(unknown_keys).filter(|keys| is_missing && !keys.is_empty());
             let facts = ErrorFacts { source: Some(Arc::new(error)), unknown_keys, ..ErrorFacts::default() };
             ClientError::new(ErrorKind::Properties, facts)

@@ -40,6 +40,15 @@ impl PropertyPairs {
         self.iter_with_comments().map(PropertyPair::without_comment)
     }
 
+    /// The names that are safe to print. An unknown name without a value is left out, because it may be a secret that has lost
+    /// its key.
+    pub fn printable_names(&self) -> impl Iterator<Item = &str> {
+        let has_value = |pair: &PropertyPair<'_>| !pair.value.trim_matches('=').is_empty();
+        self.iter_with_comments()
+            .filter(move |pair| has_value(pair) || keys::find(pair.name).is_some())
+            .map(|pair| pair.name)
+    }
+
     /// The pairs that have any name of this key.
     pub fn all_with_key(&self, key: PropertyKey) -> impl Iterator<Item = PropertyPair<'_>> {
         self.iter().filter(|pair| key.contains(&pair.name))

@@ -128,9 +128,9 @@ impl Properties {
     }
 
     /// The given keys that no client of this crate supports. With the feature `log`, the first use of the properties also logs a
-    /// warning for each.
+    /// warning for each. A key without a value is left out, because it may be a pasted secret.
     pub fn unsupported(&self) -> impl Iterator<Item = &str> {
-        self.pairs.iter().map(|pair| pair.name).filter(|name| keys::find(name).is_none())
+        self.pairs.printable_names().filter(|name| keys::find(name).is_none())
     }
 
     /// A message for each supported key whose value seems to end in a comment. With the feature `log`, the first use of
@@ -369,6 +369,6 @@ impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Properties {
 
 impl fmt::Debug for Properties {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Properties").field(&Vec::from_iter(self.pairs.iter().map(|pair| pair.name))).finish()
+        f.debug_tuple("Properties").field(&Vec::from_iter(self.pairs.printable_names())).finish()
     }
 }
