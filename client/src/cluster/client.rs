@@ -2,6 +2,7 @@
 
 use super::brokers::Brokers;
 use crate::machine::Machine;
+use crate::slot::TopicSlot;
 use kafka_view::Str;
 
 /// A client that is built on a [`Cluster`](super::Cluster).
@@ -12,4 +13,9 @@ pub(crate) trait ClusterClient<'m>: Machine<'m> {
 
     /// The broker's explanation for the latest batch or heartbeat that it has refused.
     fn broker_message(&self) -> Option<Str<'_>>;
+
+    /// Whether the client cannot work without a topic that is in its metadata.
+    fn needs_topic(&self, _: TopicSlot) -> bool {
+        true
+    }
 }

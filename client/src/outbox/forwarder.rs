@@ -21,6 +21,8 @@ use super::probe::RepairPieceKind;
 use super::round::{RoundLimits, RoundStage};
 use crate::error::Error;
 use crate::producer::{BatchFailure, OutboxProducer};
+#[cfg(feature = "std")]
+use crate::slot::TopicSlot;
 
 /// The state machine that moves records from the log to the cluster.
 pub(super) struct OutboxForwarder<'m> {
@@ -38,6 +40,9 @@ pub(super) struct OutboxForwarder<'m> {
     piece_kind: RepairPieceKind,
     /// Where the latest piece of a repair starts.
     resume_point: Option<RepairResumePoint>,
+    /// The topic and the partition of the record that the latest attempt needed, but could not add.
+    #[cfg(feature = "std")]
+    missing_destination: Option<(TopicSlot, Option<i32>)>,
     /// The application has asked for the next record to be refused with this error.
     requested_refusal: Option<Error>,
     /// A record before this number that names a nonexistent partition is forwarded as if it named none.
@@ -134,6 +139,8 @@ impl<'m> OutboxForwarder<'m> {
             max_round_records: usize::MAX,
             piece_kind: RepairPieceKind::FromCheckpoint,
             resume_point: None,
+            #[cfg(feature = "std")]
+            missing_destination: None,
             requested_refusal: None,
             repartition_end: 0,
             flush_end: 0,
@@ -214,6 +221,16 @@ impl<'m> OutboxForwarder<'m> {
     /// Whether a bug may have corrupted the producer, so that the outcomes of its batches cannot be trusted.
     pub fn is_corrupt(&self) -> bool {
         self.producer.cluster.brokers.context.are_tables_corrupt()
+    }
+
+    /// The topic of the record or the batch that forwarding waits for, and its partition if that is known.
+    #[cfg(feature = "std")]
+    pub fn blocked_destination(&self) -> Option<(TopicSlot, Option<i32>)> {
+        match self.phase {
+            ForwarderPhase::Waiting(_) => self.missing_destination,
+            ForwarderPhase::Sending(in_flight) => self.producer.destination_blocked_by(in_flight.blocking_error?),
+            ForwarderPhase::Idle | ForwarderPhase::Refusing { .. } => None,
+        }
     }
 
     pub fn obstacle(&self) -> Option<Obstacle> {

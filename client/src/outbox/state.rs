@@ -383,6 +383,19 @@ impl<'m, S: Storage, H> crate::cluster::ClusterClient<'m> for Outbox<'m, S, H> {
     fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
         self.forwarder.producer.error_message()
     }
+
+    fn needs_topic(&self, topic: crate::slot::TopicSlot) -> bool {
+        self.forwarder.blocked_destination().is_some_and(|(blocked, _)| blocked == topic)
+    }
+}
+
+#[cfg(all(feature = "file", unix))]
+impl<S: Storage, H> Outbox<'_, S, H> {
+    /// The topic of the record that the queue waits for, and its partition if that is known.
+    pub(crate) fn blocked_destination(&self) -> Option<(&str, Option<i32>)> {
+        let (topic, partition) = self.forwarder.blocked_destination()?;
+        Some((self.forwarder.producer.cluster.brokers.topics.name(topic), partition))
+    }
 }
 
 impl<'m, S: Storage, H> Machine<'m> for Outbox<'m, S, H> {

@@ -3,6 +3,7 @@
 mod command;
 mod copied_record;
 mod handle;
+mod refusals;
 mod thread;
 mod worker;
 

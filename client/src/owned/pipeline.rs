@@ -3,13 +3,13 @@
 //! [`CommitSchedule`] has the rules for flushing and committing. This file has the public methods, in blocking and async form.
 
 use super::commit_schedule::{CommitSchedule, PipelineError};
-#[cfg(feature = "tokio")]
-use super::waiting::box_future;
-use super::group::GroupConsumer;
 use super::error_style::ErrorStyle;
+use super::group::GroupConsumer;
 use super::producer::{BlockingCalls, Producer};
 #[cfg(feature = "tokio")]
 use super::runtime::Tokio;
+#[cfg(feature = "tokio")]
+use super::waiting::box_future;
 #[cfg(feature = "std")]
 use super::{
     error::ClientError,

@@ -2,8 +2,6 @@
 
 use super::config_strings::OwnedConfigStrings;
 use super::error_style::ErrorStyle;
-#[cfg(feature = "tokio")]
-use super::{runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorFacts, ErrorKind},
@@ -12,6 +10,8 @@ use super::{
     runtime::{HostNetwork, Std},
     settings::{ApplySettings, ClientSettings},
 };
+#[cfg(feature = "tokio")]
+use super::{runtime::Tokio, waiting::box_future};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::producer::{Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};

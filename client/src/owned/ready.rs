@@ -31,14 +31,18 @@ impl ReadyCheck {
     }
 
     /// Call this after each step of the client.
-    pub fn poll(&mut self, brokers: &mut Brokers<'_>, now: u64) -> Poll<Result<(), Error>> {
+    pub fn poll<'m>(&mut self, client: &mut impl ClusterClient<'m>, now: u64) -> Poll<Result<(), Error>> {
+        let topics = &client.as_brokers().topics;
+        let missing_topic = topics.slots().find(|topic| topics.is_missing(*topic) && client.needs_topic(*topic));
+        let topic_error = missing_topic.and_then(|topic| topics.error(topic));
+        let brokers = client.as_brokers_mut();
         if let Some(error) = brokers.context.take_error().or(brokers.lasting_connection_error()) {
             return Poll::Ready(Err(error));
         }
         let has_passed = |ms: u32| now >= self.started_at + u64::from(ms);
         let timeout_ms = brokers.context.config().request_timeout_ms.max(brokers.context.grace_period_ms());
         self.has_metadata |= !brokers.is_refreshing_metadata();
-        match self.find_obstacle(brokers) {
+        match self.find_obstacle(brokers, topic_error) {
             None => Poll::Ready(Ok(())),
             Some(ReadyObstacle::Failing { error, patience_ms }) if has_passed(patience_ms) => Poll::Ready(Err(error)),
             Some(_) if has_passed(timeout_ms) => Poll::Ready(Err(brokers.context.last_error_or_timeout())),
@@ -46,9 +50,8 @@ impl ReadyCheck {
         }
     }
 
-    fn find_obstacle(&self, brokers: &mut Brokers<'_>) -> Option<ReadyObstacle> {
-        let missing_topic = brokers.topics.slots().find(|topic| brokers.topics.is_missing(*topic));
-        if let Some(error) = missing_topic.and_then(|topic| brokers.topics.error(topic)) {
+    fn find_obstacle(&self, brokers: &mut Brokers<'_>, topic_error: Option<Error>) -> Option<ReadyObstacle> {
+        if let Some(error) = topic_error {
             return Some(ReadyObstacle::Failing { error, patience_ms: brokers.context.new_topic_timeout_ms() });
         }
         let error = if self.has_metadata {
@@ -73,8 +76,8 @@ pub(super) async fn check_cluster<'m, M: ClusterClient<'m>>(
     loop {
         let deadline = network.now().uptime() + READY_POLL_INTERVAL_MS;
         let poll_check = |client: &mut M| {
-            let brokers = client.as_brokers_mut();
-            match check.poll(brokers, brokers.context.now()) {
+            let now = client.as_brokers().context.now();
+            match check.poll(client, now) {
                 Poll::Ready(result) => Some(result),
                 Poll::Pending => None,
             }

@@ -33,7 +33,7 @@ impl ReadyCalls {
             if reply.is_canceled() {
                 continue;
             }
-            match check.poll(client.as_brokers_mut(), now) {
+            match check.poll(client, now) {
                 Poll::Ready(result) => reply.send(result.map_err(|error| explain(client, error))),
                 Poll::Pending => self.0.push((check, reply)),
             }

@@ -3,8 +3,6 @@
 use super::config_strings::OwnedConfigStrings;
 use super::error_style::ErrorStyle;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
-#[cfg(feature = "tokio")]
-use super::{runtime::Tokio, waiting::box_future};
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorKind},
@@ -13,6 +11,8 @@ use super::{
     runtime::{HostNetwork, Std},
     settings::{ApplySettings, ClientSettings},
 };
+#[cfg(feature = "tokio")]
+use super::{runtime::Tokio, waiting::box_future};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};

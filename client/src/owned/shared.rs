@@ -5,13 +5,13 @@
 use super::connect_error::ConnectError;
 use super::error::{ClientError, ErrorFacts, ErrorKind};
 use super::error_style::ErrorStyle;
-use super::waiting::box_future;
 use super::outcome_table::{DeliveryFailureCounts, Queued};
 use super::reply::{lock, reply_channel};
 use super::runtime::Tokio;
 use super::settings::ClientSettings;
 use super::shared_state::{SendCall, SendCallProgress, SharedProducerState};
 use super::shared_task::producer_task;
+use super::waiting::box_future;
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
 use crate::producer::{Flushed, ProduceError, Producer, ProducerConfig, Record};

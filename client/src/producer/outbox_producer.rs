@@ -308,6 +308,15 @@ impl OutboxProducer<'_> {
         })
     }
 
+    /// The topic and the partition of a batch that `error` holds up.
+    #[cfg(feature = "std")]
+    pub fn destination_blocked_by(&self, error: Error) -> Option<(TopicSlot, Option<i32>)> {
+        let topics = &self.cluster.brokers.topics;
+        let has_batch = |slot: &PartitionSlot| self.accumulator.sequencers[*slot].queue.first().is_some();
+        let slot = topics.partition_slots().filter(has_batch).find(|slot| self.blocking_error(*slot) == Some(error))?;
+        Some((topics[slot].topic, Some(topics[slot].index)))
+    }
+
     /// Whether a queued batch is for a partition up to `highest` that the topic's metadata does not list.
     pub fn waits_for_missing_partition(&self, topic: TopicSlot, highest: i32) -> bool {
         let topics = &self.cluster.brokers.topics;

@@ -54,6 +54,10 @@ impl OutboxForwarder<'_> {
             return None;
         }
         self.phase = ForwarderPhase::Waiting(None);
+        #[cfg(feature = "std")]
+        {
+            self.missing_destination = None;
+        }
         let brokers = &mut self.producer.cluster.brokers;
         // The latest step may have been before a sleep. The round's topics would then look idle, and be forgotten at once.
         brokers.context.set_now(now.uptime());
@@ -115,6 +119,11 @@ impl OutboxForwarder<'_> {
             // Otherwise the attempt ends before this record.
             (_, RoundStage::Repair(piece)) => piece.end = number,
             _ => round.end = number,
+        }
+        #[cfg(feature = "std")]
+        if builder.error.is_some() {
+            let topic = self.producer.cluster.brokers.topics.find_by_name(body.topic.as_bytes());
+            self.missing_destination = topic.map(|topic| (topic, body.partition));
         }
         ControlFlow::Break(())
     }

@@ -2,7 +2,7 @@
 
 use super::kind::ErrorKind;
 use crate::adapters::NetworkDiagnostics;
-use crate::cluster::{BlamedPeer, Brokers, ClusterClient, TopicCache};
+use crate::cluster::{BlamedPeer, Brokers, ClusterClient};
 use crate::connection::LoginFailure;
 use crate::consumer::ConsumeError;
 use crate::error::Error;
@@ -24,7 +24,7 @@ pub(in crate::owned) struct ErrorFacts {
     pub broker_message: Option<String>,
     pub topic: Option<String>,
     /// Whether the topic exists. If its metadata still has an error, the error is about one partition.
-    pub has_other_partitions: bool,
+    pub topic_exists: bool,
     pub has_tls: bool,
     /// Whether `source` explains a failure of TLS, with its own remedy.
     pub is_tls_failure: bool,
@@ -55,11 +55,11 @@ impl ErrorFacts {
         network: &NetworkDiagnostics<'_>,
     ) -> Self {
         let brokers = client.as_brokers();
-        let topic = destination.map(|(topic, _)| topic).or_else(|| topic_at_fault(kind, &brokers.topics));
+        let topic = destination.map(|(topic, _)| topic).or_else(|| topic_at_fault(kind, client));
         let mut facts = ErrorFacts { topic: topic.map(String::from), has_tls: network.has_tls, ..Self::default() };
         let Some(reason) = kind.reason() else { return facts };
         let slot = topic.and_then(|topic| brokers.topics.find_by_name(topic.as_bytes()));
-        facts.has_other_partitions =
+        facts.topic_exists =
             slot.is_some_and(|slot| brokers.topics.error(slot).is_none() && brokers.topics.partition_count(slot) > 0);
 
         let leader = destination.and_then(|(topic, partition)| brokers.blame_leader(topic, partition?));
@@ -114,8 +114,9 @@ impl ErrorPeer {
 }
 
 /// The topic that a consumer's error names, or whose metadata has the error.
-fn topic_at_fault<'a>(kind: ErrorKind, topics: &'a TopicCache<'_>) -> Option<&'a str> {
+fn topic_at_fault<'a, 'm: 'a>(kind: ErrorKind, client: &'a impl ClusterClient<'m>) -> Option<&'a str> {
     use ConsumeError::{NoOffset, OutOfRange, Partition, Truncated, Unreadable};
+    let topics = &client.as_brokers().topics;
     if let ErrorKind::Consume(
         Partition { topic, .. }
         | Unreadable { topic, .. }
@@ -127,7 +128,7 @@ fn topic_at_fault<'a>(kind: ErrorKind, topics: &'a TopicCache<'_>) -> Option<&'a
         return Some(topic.full_name(topics));
     }
     let reason = kind.reason().filter(|reason| matches!(reason, Error::Broker(ApiKey::METADATA, _)))?;
-    let in_use = || topics.slots().filter(|topic| !topics.is_retired(*topic));
+    let in_use = || topics.slots().filter(|topic| !topics.is_retired(*topic) && client.needs_topic(*topic));
     // A consumer clears a topic's error when it reports the error. The topic is then left without partitions.
     let cleared = || in_use().find(|topic| topics.error(*topic).is_none() && topics.partition_count(*topic) == 0);
     let topic = in_use().find(|topic| topics.error(*topic) == Some(reason)).or_else(cleared)?;

@@ -40,11 +40,17 @@ pub enum ErrorKind {
     },
     /// An outbox cannot store or forward records.
     Outbox(OutboxError<io::ErrorKind>),
+    /// A full outbox has dropped its oldest records, as [`WhenFull::DropOldest`](crate::outbox::WhenFull::DropOldest) allows.
+    #[non_exhaustive]
+    Dropped {
+        /// The number of records.
+        records: u64,
+    },
 }
 
 impl ErrorKind {
     /// The root cause, if it lies with the cluster, a connection or an argument.
-    pub(super) fn reason(self) -> Option<Error> {
+    pub(in crate::owned) fn reason(self) -> Option<Error> {
         match self {
             ErrorKind::Client(cause) | ErrorKind::Produce(ProduceError::Undelivered { cause, .. }) => Some(cause),
             #[cfg(feature = "tokio")]

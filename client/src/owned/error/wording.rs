@@ -12,7 +12,7 @@ use crate::producer::ProduceError;
 use core::fmt::{self, Formatter};
 use kafka_view::{ApiKey, ErrorCode};
 use std::format;
-use std::string::String;
+use std::string::{String, ToString};
 
 /// An error's message, without the remedy.
 pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
@@ -31,7 +31,11 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
             #[cfg(feature = "tokio")]
             (ErrorKind::Job { partition, offset }, Some(source)) => {
                 let topic = facts.topic.as_deref().unwrap_or_default();
-                write!(f, "the job for offset {offset} in partition {partition} of topic {topic:?} failed: {source}")?;
+                write!(f, "the job for offset {offset} in partition {partition} of topic {topic:?} failed: ")?;
+                write_on_one_line(f, &source.to_string())?;
+            }
+            (ErrorKind::Dropped { records }, _) => {
+                write!(f, "the outbox was full, and has dropped {}", count_records(records))?;
             }
             (ErrorKind::Outbox(OutboxError::Storage(_)), Some(source)) => write!(f, "the file failed: {source}")?,
             (ErrorKind::Outbox(error), _) => write!(f, "{error}")?,
@@ -46,6 +50,11 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
         write!(f, "; these keys are unknown: {keys}")?;
     }
     Ok(())
+}
+
+/// Writes an application's text with its line breaks and other control characters escaped.
+fn write_on_one_line(f: &mut Formatter<'_>, text: &str) -> fmt::Result {
+    text.chars().try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_debug()) } else { write!(f, "{c}") })
 }
 
 /// Says what has become of the records, and ends with a colon. Writes nothing if the error is not about records.
@@ -87,7 +96,9 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
         Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
         Error::Network(NetworkError::Refused) => write!(f, "{peer} refused the connection"),
         Error::Network(NetworkError::Closed) => match facts.hint {
-            Some(LoginFailure::MayExpectSasl) => write!(f, "{peer} closed the connection where it expects a login"),
+            Some(LoginFailure::MayExpectSasl) => {
+                write!(f, "{peer} closed the connection, and probably expects a login")
+            }
             Some(_) if facts.has_tls => write!(f, "{peer} closed the TLS connection without answering"),
             Some(_) => write!(f, "{peer} closed the connection without answering"),
             None => write!(f, "{peer} closed the connection"),
@@ -128,7 +139,7 @@ fn write_partition_error(
         None => f.write_str("a topic")?,
     }
     match code {
-        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.has_other_partitions => f.write_str(" lacks the partition")?,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists => f.write_str(" lacks the partition")?,
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => f.write_str(" does not exist")?,
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => f.write_str(" is forbidden to this user")?,
         _ => f.write_str(" cannot be used")?,
@@ -138,6 +149,10 @@ fn write_partition_error(
 
 /// What most often fixes an error.
 pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str> {
+    const UNKNOWN: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    if kind == ErrorKind::Outbox(OutboxError::Held(Obstacle::Fault(UNKNOWN))) && facts.topic_exists {
+        return Some("add the partition, or call `Outbox::repartition`");
+    }
     if let Some(reason) = kind.reason() {
         return remedy_for_cause(facts.connection_error.unwrap_or(reason), facts);
     }
@@ -156,6 +171,7 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
             "receive again to continue at the reset position, or choose a position if `reset` is `Reset::Fail`"
         }
         ErrorKind::Consume(ConsumeError::NoOffset { .. }) => "choose a position, or set auto.offset.reset",
+        ErrorKind::Dropped { .. } => "raise `Client::outbox_size` for a new file",
         ErrorKind::Outbox(OutboxError::Foreign) => "choose another path",
         ErrorKind::Outbox(OutboxError::OtherGeometry) => {
             "restore the file's original size, because it may hold records"
@@ -212,7 +228,16 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
         | Error::Broker(ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::UNSUPPORTED_VERSION) => {
             "share groups need Kafka 4.1 or later, with the feature share.version=1"
         }
-        Error::Invalid(Invalid::Bootstrap) => "only properties accept a prefix such as SSL://",
+        Error::Unsupported(ApiKey::CONSUMER_GROUP_HEARTBEAT) => {
+            "consumer groups need Kafka 4.0 or later; on an older cluster, assign partitions to a `Client::consumer`"
+        }
+        Error::TooSmall { resource: Resource::OutboxBuffer, .. } => {
+            "send smaller records, or raise `buffer_len` in `Client::configure_outbox`"
+        }
+        Error::TooSmall { resource: Resource::Sector, .. } => "send smaller records",
+        Error::Invalid(Invalid::Bootstrap) => {
+            "separate the brokers with commas, and leave out any prefix such as SSL://"
+        }
         Error::TooSmall { resource: Resource::Memory | Resource::Batches | Resource::Window, .. } => {
             "raise `Client::memory`"
         }
@@ -223,7 +248,7 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
 
 fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> {
     Some(match code {
-        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.has_other_partitions => "check the record's partition",
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists => "check the record's partition",
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "check the spelling, or create the topic",
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
             "grant the user an ACL for the topic: Write to produce, or Read to consume"

@@ -2,18 +2,19 @@
 
 use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
 use super::copied_record::CopiedRecord;
+use super::refusals::RefusalRecorder;
 use super::worker::OutboxWorker;
 use crate::adapters::{self, FileStorage, ThreadedDnsNetwork};
-use crate::error::Error;
-use crate::outbox::{Handler, Status, StoredRecord};
+use crate::error::{Error, Invalid};
+use crate::outbox::Status;
 use crate::owned::error::ClientError;
 use crate::owned::non_waiting::NonWaitingNetwork;
 use crate::owned::reply::{PendingReply, Reply, lock, reply_channel};
-use crate::owned::settings::{ClientSettings, RefusalHandler};
+use crate::owned::settings::ClientSettings;
 use crate::producer::{Flushed, Memory, Record};
 use crate::time::millis;
+use core::cell::RefCell;
 use core::time::Duration;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -53,6 +54,7 @@ impl OutboxThread {
         thread::Builder::new().name("kafka-view-outbox".into()).spawn(move || {
             let mut opened = Some(opened);
             let ended = open_and_run(&settings, &path, network, &shared_report, &mut opened, &inbox);
+            lock(&shared_report).failure = Some(Error::from(Invalid::Closed).into());
             // The file is unlocked by now, so the caller can open it again.
             match (ended, opened) {
                 (Ok((closed, result)), _) => closed.send(result),
@@ -140,16 +142,6 @@ impl Drop for OutboxThread {
     }
 }
 
-/// The application's handler. If it panics, the record stays in the queue, and the thread lives on.
-struct UnwindGuard(Option<RefusalHandler>);
-
-impl Handler for UnwindGuard {
-    fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
-        let Some(handler) = &self.0 else { return true };
-        catch_unwind(AssertUnwindSafe(|| handler(record, cause))).is_ok()
-    }
-}
-
 /// Opens the outbox, takes `opened` to report that, and runs until the outbox is closed. Returns the reply to the closing call,
 /// with its result.
 fn open_and_run(
@@ -163,10 +155,12 @@ fn open_and_run(
     let config = settings.outbox_config()?;
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
+    let latest_refusal = RefCell::new(None);
     let outbox = adapters::Outbox::new(storage, NonWaitingNetwork::new(&mut network), &config, &mut memory)?;
-    let mut outbox = outbox.with_handler(UnwindGuard(settings.on_refusal.clone()));
+    let mut outbox =
+        outbox.with_handler(RefusalRecorder { latest: &latest_refusal, handler: settings.on_refusal.clone() });
     settings.apply_to(outbox.machine_mut());
-    let worker = OutboxWorker::open(outbox, path, report)?;
+    let worker = OutboxWorker::open(outbox, path, report, &latest_refusal)?;
     if let Some(opened) = opened.take() {
         opened.send(Ok(()));
     }

@@ -3,9 +3,10 @@
 //! The loop blocks only on the file and in one place on the network, where a new command wakes it.
 
 use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
+use super::refusals::{LatestRefusal, RefusalRecorder};
 use crate::adapters::{self, FileStorage, Network, ThreadedDnsNetwork, block_on, fail_if_held_too_long};
 use crate::error::Error;
-use crate::outbox::{Handler, OutboxError, Status};
+use crate::outbox::{Obstacle, OutboxError, Status};
 use crate::owned::error::{ClientError, ErrorFacts, ErrorKind};
 use crate::owned::explain::explain;
 use crate::owned::non_waiting::NonWaitingNetwork;
@@ -13,12 +14,15 @@ use crate::owned::ready_calls::ReadyCalls;
 use crate::owned::reply::{Reply, lock};
 use crate::producer::Flushed;
 use crate::time::{NEVER, millis};
+use core::cell::RefCell;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
+use kafka_view::ApiKey;
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
+use std::string::String;
 use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -27,10 +31,11 @@ use std::vec::Vec;
 /// How long forwarding pauses after an error, which is most likely a failure of the file.
 const FORWARDING_RETRY_MS: u64 = 1000;
 
-pub(super) type FileOutbox<'m, 'n, H> = adapters::Outbox<'m, FileStorage, NonWaitingNetwork<'n, ThreadedDnsNetwork>, H>;
+pub(super) type FileOutbox<'m, 'n> =
+    adapters::Outbox<'m, FileStorage, NonWaitingNetwork<'n, ThreadedDnsNetwork>, RefusalRecorder<'n>>;
 
-pub(super) struct OutboxWorker<'m, 'n, H> {
-    outbox: FileOutbox<'m, 'n, H>,
+pub(super) struct OutboxWorker<'m, 'n> {
+    outbox: FileOutbox<'m, 'n>,
     path: &'n Path,
     report: &'n Mutex<OutboxReport>,
     forwarding: Forwarding,
@@ -42,8 +47,7 @@ pub(super) struct OutboxWorker<'m, 'n, H> {
     has_failed_append: bool,
     /// Since when the waiting calls have seen an obstacle that needs an operator, or `NEVER`.
     held_since: u64,
-    /// Why the cluster last refused a record.
-    refusal_cause: Option<Error>,
+    latest_refusal: &'n RefCell<Option<LatestRefusal>>,
 }
 
 enum Forwarding {
@@ -65,12 +69,13 @@ struct FlushCall {
     reply: Reply<Flushed>,
 }
 
-impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
+impl<'m, 'n> OutboxWorker<'m, 'n> {
     /// Reads the file, and publishes the first report.
     pub fn open(
-        outbox: FileOutbox<'m, 'n, H>,
+        outbox: FileOutbox<'m, 'n>,
         path: &'n Path,
         report: &'n Mutex<OutboxReport>,
+        latest_refusal: &'n RefCell<Option<LatestRefusal>>,
     ) -> Result<Self, ClientError> {
         let mut worker = OutboxWorker {
             outbox,
@@ -82,7 +87,7 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
             ready_calls: ReadyCalls::default(),
             has_failed_append: false,
             held_since: NEVER,
-            refusal_cause: None,
+            latest_refusal,
         };
         block_on(worker.outbox.sync()).map_err(|error| worker.explain(error))?;
         worker.publish_report();
@@ -98,7 +103,7 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
                 }
             }
             self.append_and_sync();
-            if !self.flushes.is_empty() || !self.ready_calls.is_empty() {
+            if !self.appends.is_empty() || !self.flushes.is_empty() || !self.ready_calls.is_empty() {
                 self.reconnect();
             }
             let forward_at = self.forward();
@@ -187,9 +192,6 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
                 finished.push((call.reply, result.map_err(|error| self.explain(error))));
             }
         }
-        if is_full {
-            self.reconnect();
-        }
         let has_appended = self.outbox.status().accepted != accepted_before;
 
         let synced = block_on(self.outbox.sync()).map_err(|error| self.explain(error));
@@ -247,7 +249,7 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
             } else if is_flushed || now >= call.deadline {
                 let discarded = self.report_discarded(&status, &call.reported);
                 let flushed = if is_flushed { Flushed::All } else { Flushed::TimedOut };
-                call.reply.send(discarded.map_or(Ok(flushed), |error| Err(self.explain(error))));
+                call.reply.send(discarded.map_or(Ok(flushed), Err));
             } else {
                 self.flushes.push(call);
             }
@@ -269,19 +271,18 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
     }
 
     /// The error for the records that were discarded since a handle's last flush, if there are any.
-    fn report_discarded(&mut self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<OutboxError<io::Error>> {
-        if let Some(OutboxError::Refused { cause, .. }) = self.outbox.machine_mut().take_refused() {
-            self.refusal_cause = Some(cause);
-        }
+    fn report_discarded(&self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<ClientError> {
         let mut reported = lock(reported);
-        if let Some(cause) = self.refusal_cause.filter(|_| status.refused > reported.refused) {
+        let refusal_cause = self.latest_refusal.borrow().as_ref().map(|refusal| refusal.cause);
+        if let Some(cause) = refusal_cause.filter(|_| status.refused > reported.refused) {
             let records = status.refused - reported.refused;
             reported.refused = status.refused;
-            return Some(OutboxError::Refused { records, cause });
+            return Some(self.explain(OutboxError::Refused { records, cause }));
         }
-        let has_dropped = status.dropped > reported.dropped;
+        let records = status.dropped.saturating_sub(reported.dropped);
         reported.dropped = status.dropped;
-        has_dropped.then_some(OutboxError::Full)
+        let facts = ErrorFacts { path: Some(self.path.into()), ..ErrorFacts::default() };
+        (records > 0).then(|| ClientError::new(ErrorKind::Dropped { records }, facts))
     }
 
     /// Fails if calls wait for records that cannot leave without an operator. Otherwise returns when to check again.
@@ -322,7 +323,10 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
             (_, Some(obstacle)) => {
                 // The first explanation is kept, because the next attempt erases details such as the reason for a failed login.
                 let kind = ErrorKind::Outbox(OutboxError::Held(obstacle));
-                let earlier = report.failure.take().filter(|earlier| earlier.kind() == kind);
+                let topic =
+                    self.with_destination(kind, |destination| destination.map(|(topic, _)| String::from(topic)));
+                let is_same = |earlier: &ClientError| earlier.kind() == kind && earlier.topic() == topic.as_deref();
+                let earlier = report.failure.take().filter(is_same);
                 earlier.or_else(|| Some(self.explain(OutboxError::Held(obstacle))))
             }
             (_, None) => None,
@@ -334,8 +338,10 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
 
     fn explain(&self, error: OutboxError<io::Error>) -> ClientError {
         let kind = ErrorKind::from(&error);
-        let mut facts =
-            ErrorFacts::collect(kind, None, self.outbox.machine(), &self.outbox.network.inner.diagnostics());
+        let network = self.outbox.network.inner.diagnostics();
+        let mut facts = self.with_destination(kind, |destination| {
+            ErrorFacts::collect(kind, destination, self.outbox.machine(), &network)
+        });
         if matches!(kind, ErrorKind::Outbox(_)) {
             facts.path = Some(self.path.into());
         }
@@ -343,6 +349,19 @@ impl<'m, 'n, H: Handler> OutboxWorker<'m, 'n, H> {
             facts.source = Some(Arc::new(source));
         }
         ClientError::new(kind, facts)
+    }
+
+    /// Calls `read` with the topic and the partition of the record that an error is about, if there is such a record.
+    fn with_destination<T>(&self, kind: ErrorKind, read: impl FnOnce(Option<(&str, Option<i32>)>) -> T) -> T {
+        let refusal = self.latest_refusal.borrow();
+        let is_about_records = matches!(kind.reason(), Some(Error::Broker(ApiKey::METADATA | ApiKey::PRODUCE, _)));
+        read(match kind {
+            ErrorKind::Outbox(OutboxError::Refused { .. } | OutboxError::Held(Obstacle::Handler(_))) => {
+                refusal.as_ref().map(|refusal| (refusal.topic.as_str(), refusal.partition))
+            }
+            _ if is_about_records => self.outbox.machine().blocked_destination(),
+            _ => None,
+        })
     }
 
     fn now(&mut self) -> u64 {

@@ -4,12 +4,12 @@ use super::tcp_broker::{ClosedPort, HOST, TcpBroker, TestFile, UNKNOWN_HOST, tru
 use crate::adapters::TOPIC;
 use client_simulation::model::{Fault, PASSWORD, Profile, USER};
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::consumer::Start;
+use kafka_view_client::consumer::{Reset, Start};
 use kafka_view_client::owned::{DeliveryError, ErrorKind};
 use kafka_view_client::producer::Flushed;
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::AcknowledgeType;
-use kafka_view_client::{AuthError, Client, ClientError, Error, NetworkError, Sasl};
+use kafka_view_client::{AuthError, Client, ClientError, Error, NetworkError, Properties, Sasl};
 use std::error::Error as _;
 use std::future::pending;
 use std::io::{self, Read, Write};
@@ -323,9 +323,44 @@ fn a_bad_properties_file() {
 }
 
 #[test]
+fn a_secret_that_has_lost_its_key_is_never_printed() {
+    let with_secret = |lines: &str| Properties::parse(&format!("{lines}\neyJ.secret.abc==\n")).unwrap();
+    let error = Client::from_properties(with_secret("bootstrap.server=a:1")).unwrap_err();
+    assert_eq!(error.to_string(), "bootstrap.servers: is missing; these keys are unknown: bootstrap.server");
+    let client = Client::from_properties(with_secret("bootstrap.servers=a:1")).unwrap();
+    assert_eq!(format!("{client:?}"), r#"Client(Properties(Properties(["bootstrap.servers"])))"#);
+}
+
+#[test]
+fn a_failure_is_forgotten_once_the_client_has_recovered() {
+    let broker = TcpBroker::start();
+    let loading = Fault::Error(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+    broker.cluster().faults.script(ApiKey::CONSUMER_GROUP_HEARTBEAT, [loading]);
+    broker.cluster().faults.script(ApiKey::INIT_PRODUCER_ID, [loading]);
+    let member = broker.client().group_consumer("billing", &[TOPIC]).unwrap();
+    assert!(member.last_error().is_some() && member.last_failure().is_none());
+    let mut producer = broker.client().producer().unwrap();
+    producer.send(TOPIC, None, b"").unwrap();
+    producer.flush().unwrap();
+    assert!(producer.last_error().is_some() && producer.last_failure().is_none());
+}
+
+#[tokio::test]
+async fn the_error_of_a_job_stays_on_one_line() {
+    let client = TcpBroker::start().client().tokio();
+    let mut producer = client.producer().await.unwrap();
+    producer.send(TOPIC, None, b"").await.unwrap();
+    producer.flush().await.unwrap();
+    let client = client.configure_consumer(|config| config.reset = Reset::Earliest);
+    let mut member = client.group_consumer("billing", &[TOPIC]).await.unwrap();
+    let error = member.serve(1, pending::<()>(), |_| async { Err("two\nlines") }).await.unwrap_err();
+    assert_mentions(&error, &[r"failed: two\nlines"]);
+}
+
+#[test]
 fn a_url_as_the_bootstrap_list() {
     let error = Client::new("SASL_SSL://kafka:9093").producer().unwrap_err();
-    assert_mentions(&error, &["a list like host:9092", "only properties accept a prefix"]);
+    assert_mentions(&error, &["a list like host:9092", "leave out any prefix"]);
     assert!(matches!(error.reason(), Some(Error::Invalid(_))));
 }
 

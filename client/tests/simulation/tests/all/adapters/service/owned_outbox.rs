@@ -102,6 +102,44 @@ fn a_record_that_blocks_the_queue_can_be_given_up() {
 }
 
 #[test]
+fn a_topic_that_was_given_up_is_not_blamed_for_later_records() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("blame.outbox");
+    let outbox = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO).outbox(&file.0).unwrap();
+    for topic in ["first", "second"] {
+        outbox.send(topic, None, b"lost").unwrap();
+        assert_eq!(outbox.flush().unwrap_err().topic(), Some(topic));
+        assert_eq!(outbox.ready().unwrap_err().topic(), Some(topic));
+        assert!(outbox.refuse_next().unwrap());
+        assert_eq!(outbox.flush().unwrap_err().topic(), Some(topic));
+        outbox.ready().unwrap();
+    }
+
+    outbox.send_record(&Record::new(TOPIC, b"kept").partition(999)).unwrap();
+    let error = outbox.flush().unwrap_err();
+    assert_eq!(error.topic(), Some(TOPIC));
+    assert!(error.to_string().ends_with("add the partition, or call `Outbox::repartition`"), "{error}");
+    outbox.repartition().unwrap();
+    outbox.flush().unwrap();
+    assert_eq!(broker.values(), ["kept"]);
+}
+
+#[tokio::test]
+async fn a_disconnect_does_not_strand_a_flush_that_waits() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("stranded.outbox");
+    let outbox = Client::new(&closed.address).outbox_size(SIZE).tokio().outbox(&file.0).await.unwrap();
+    outbox.send(TOPIC, None, b"kept").await.unwrap();
+    let disconnect_and_start = async {
+        outbox.disconnect().await.unwrap();
+        closed.start_broker()
+    };
+    let (flushed, broker) = tokio::join!(biased; outbox.flush(), disconnect_and_start);
+    flushed.unwrap();
+    assert_eq!(broker.values(), ["kept"]);
+}
+
+#[test]
 fn each_handle_learns_of_a_record_that_is_given_up_while_disconnected() {
     let broker = TcpBroker::start();
     let file = TestFile::new("handles.outbox");
@@ -133,7 +171,8 @@ fn a_flush_reports_that_records_were_dropped() {
     while outbox.status().dropped == 0 {
         outbox.send(TOPIC, None, &value).unwrap();
     }
-    assert_eq!(outbox.flush().unwrap_err().kind(), ErrorKind::Outbox(OutboxError::Full));
+    let kind = outbox.flush().unwrap_err().kind();
+    assert!(matches!(kind, ErrorKind::Dropped { records, .. } if records == outbox.status().dropped), "{kind:?}");
     outbox.flush().unwrap();
 }
 
