@@ -76,9 +76,13 @@ struct ShareConsumerCell<N: 'static, H: 'static> {
     client: adapters::ShareConsumer<'this, N, H>,
 }
 
-/// Concurrent jobs, for a client from [`Client::tokio`](crate::Client::tokio).
+/// Concurrent jobs on tokio. For a client from [`Client::tokio`](crate::Client::tokio), `N::Error` is a [`ClientError`].
 #[cfg(feature = "tokio")]
-impl<H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<Tokio, H> {
+#[allow(private_bounds, reason = "it holds for `Tokio` and for every `TokioNetwork`")]
+impl<N: ErrorStyle, H> ShareConsumer<N, H>
+where
+    Self: ServeJobs<N>,
+{
     /// Runs up to `limit` jobs at a time, each in a tokio task, and renews their locks for as long as they take.
     ///
     /// ```no_run
@@ -107,9 +111,8 @@ impl<H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<Tokio, H> {
         limit: usize,
         stop: impl Future + Send,
         start: impl FnMut(Acquired<'_>) -> F + Send,
-    ) -> Result<(), ClientError> {
-        let result = self.with(|client| box_future(client.serve(limit, stop, start))).await;
-        result.map_err(|error| self.with_ref(|client| client.explain(error)))
+    ) -> Result<(), N::Error<ConsumeError>> {
+        ServeJobs::serve(self, limit, stop, start).await
     }
 }
 
@@ -216,14 +219,38 @@ fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: LeaveWai
     });
 }
 
-/// Concurrent jobs, for a client that `new` has created on a `TokioNetwork` of your own.
+/// The bodies of `serve`. That method has to be in one `impl` block, because the path `ShareConsumer::serve` would otherwise be
+/// ambiguous.
 #[cfg(feature = "tokio")]
-impl<S, H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<adapters::TokioNetwork<S>, H>
+trait ServeJobs<N: ErrorStyle> {
+    fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Acquired<'_>) -> F + Send,
+    ) -> impl Future<Output = Result<(), N::Error<ConsumeError>>> + Send;
+}
+
+#[cfg(feature = "tokio")]
+impl<H: FnMut(&Acknowledged<'_>) + Send> ServeJobs<Tokio> for ShareConsumer<Tokio, H> {
+    async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Acquired<'_>) -> F + Send,
+    ) -> Result<(), ClientError> {
+        let result = self.with(|client| box_future(client.serve(limit, stop, start))).await;
+        result.map_err(|error| self.with_ref(|client| client.explain(error)))
+    }
+}
+
+#[cfg(feature = "tokio")]
+impl<S, H: FnMut(&Acknowledged<'_>) + Send> ServeJobs<adapters::TokioNetwork<S>>
+    for ShareConsumer<adapters::TokioNetwork<S>, H>
 where
     S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send,
 {
-    /// Runs up to `limit` jobs at a time, and renews their locks. See [`adapters::ShareConsumer::serve`].
-    pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+    async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
         stop: impl Future + Send,

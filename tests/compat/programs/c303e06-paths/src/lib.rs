@@ -28,10 +28,16 @@ pub mod blocking {
 }
 
 #[cfg(feature = "tokio")]
-pub mod shared {
+pub mod on_tokio {
     use kafka_view_client::Error;
-    use kafka_view_client::owned::{Queued, SharedProducer};
+    use kafka_view_client::adapters::TokioNetwork;
+    use kafka_view_client::owned::{Queued, ShareConsumer, SharedProducer};
     use kafka_view_client::producer::ProduceError;
+    use kafka_view_client::share::{AcknowledgeType, ConsumeError};
+
+    pub fn serve(worker: &mut ShareConsumer<TokioNetwork>) -> impl Future<Output = Result<(), ConsumeError>> + Send {
+        ShareConsumer::serve(worker, 8, std::future::pending::<()>(), |_| async { AcknowledgeType::ACCEPT })
+    }
 
     pub fn send(producer: &SharedProducer) -> impl Future<Output = Result<Queued, Error>> + Send {
         SharedProducer::send(producer, "orders", None, b"")
