@@ -20,9 +20,9 @@ pub(crate) struct Context<'m> {
     /// For jitter and IDs, not for secrets.
     random: Rand32,
     last_error: Option<Error>,
-    /// Whether a later response has superseded the last error.
+    /// When the last error occurred. It is `None` once the client has recovered from that error.
     #[cfg(feature = "std")]
-    has_recovered: bool,
+    failed_at: Option<u64>,
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot_flag: &'m InvalidSlotFlag,
@@ -40,7 +40,7 @@ impl<'m> Context<'m> {
             random,
             last_error: None,
             #[cfg(feature = "std")]
-            has_recovered: false,
+            failed_at: None,
             unreported_error: None,
             invalid_slot_flag: invalid_slot,
             #[cfg(feature = "std")]
@@ -137,19 +137,25 @@ impl<'m> Context<'m> {
         self.last_error = Some(error);
         #[cfg(feature = "std")]
         {
-            self.has_recovered = false;
+            self.failed_at = Some(self.now);
         }
     }
 
+    /// Notes that a response is arriving, and whether it answers a retry of the request that caused the last error.
+    ///
+    /// The client has recovered if it is such a retry, or if a persistent error would have recurred by now. If the response has
+    /// an error too, the code that reads it sets the last error again.
     #[cfg(feature = "std")]
-    pub fn mark_recovered(&mut self) {
-        self.has_recovered = true;
+    pub(super) fn on_response(&mut self, is_retry: bool) {
+        let recurs_within_ms = u64::from(self.config.request_timeout_ms) + u64::from(self.config.max_backoff_ms);
+        let now = self.now;
+        self.failed_at.take_if(|failed_at| is_retry || now > *failed_at + recurs_within_ms);
     }
 
     /// The last error, unless the client has recovered from it.
     #[cfg(feature = "std")]
     pub fn current_error(&self) -> Option<Error> {
-        self.last_error.filter(|error| !self.has_recovered && *error != Error::JobTooLong)
+        self.failed_at.and(self.last_error)
     }
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.
@@ -221,6 +227,20 @@ mod tests {
         assert_eq!(context.next_step_at(), 20);
         context.wake_now();
         assert_eq!(context.next_step_at(), 10);
+    }
+
+    #[test]
+    #[cfg(feature = "std")]
+    fn an_error_is_current_until_other_responses_have_outlasted_its_retries() {
+        let mut context = Context::at(0);
+        context.set_last_error(Error::TimedOut);
+        context.begin_step(context.config.request_timeout_ms.into());
+        context.on_response(false);
+        assert_eq!(context.current_error(), Some(Error::TimedOut));
+        context.begin_step(3_600_000);
+        assert_eq!(context.current_error(), Some(Error::TimedOut));
+        context.on_response(false);
+        assert_eq!((context.current_error(), context.last_error()), (None, Some(Error::TimedOut)));
     }
 
     #[test]

@@ -188,7 +188,7 @@ impl SentRequest {
             Status::Lost => Err(brokers.context.last_error_or_timeout()),
             Status::Arriving { version, len } => {
                 #[cfg(feature = "std")]
-                self.supersede_error_of_same_api(brokers);
+                brokers.context.on_response(self.retries_last_error(brokers));
                 ready!(read(brokers, ArrivingResponse { version, len }))
             }
         };
@@ -196,13 +196,16 @@ impl SentRequest {
         Poll::Ready(result)
     }
 
-    /// Lets this response supersede an error code from an earlier response of its API. If the error persists, the code that
-    /// reads the response sets it again.
+    /// Whether this request repeats one whose error code is the client's last error.
     #[cfg(feature = "std")]
-    fn supersede_error_of_same_api(self, brokers: &mut Brokers<'_>) {
-        let Some(Error::Broker(api, _)) = brokers.context.last_error() else { return };
-        if Self::oldest_of_api(&brokers.sockets, self.socket, api).is_some_and(|(request, _)| request == self) {
-            brokers.context.mark_recovered();
+    fn retries_last_error(self, brokers: &Brokers<'_>) -> bool {
+        match brokers.context.last_error() {
+            // The next request of these APIs may be for other partitions than the one that has failed.
+            Some(Error::Broker(ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::LIST_OFFSETS, _)) => false,
+            Some(Error::Broker(api, _)) => {
+                Self::oldest_of_api(&brokers.sockets, self.socket, api).is_some_and(|(request, _)| request == self)
+            }
+            _ => false,
         }
     }
 

@@ -136,7 +136,8 @@ impl SharedProducer<Tokio> {
 
     /// Explains the failure that the producer is retrying, such as an outage. Use it for a log or a health check.
     ///
-    /// It is `None` again once the producer has recovered.
+    /// It is `None` again once the producer has recovered. After a failover or the error of a single partition, that takes a
+    /// little longer than [`request_timeout_ms`](crate::Config::request_timeout_ms).
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
         lock(&self.state_owner.0).last_failure()
