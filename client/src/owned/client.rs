@@ -121,7 +121,7 @@ impl Client {
         let tls = properties.client().and_then(|_| properties.tls()).map_err(|error| {
             // A key that is missing may be there with a typo.
             let is_missing = error.key().is_some_and(|key| properties.get(key).is_none());
-            let unknown_keys = std::vec::Vec::from_iter(properties.unsupported()).join(", ");
+            let unknown_keys = std::vec::Vec::from_iter(properties.printable_unsupported()).join(", ");
             let unknown_keys = Some(unknown_keys).filter(|keys| is_missing && !keys.is_empty());
             let facts = ErrorFacts { source: Some(Arc::new(error)), unknown_keys, ..ErrorFacts::default() };
             ClientError::new(ErrorKind::Properties, facts)

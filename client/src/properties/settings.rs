@@ -128,8 +128,13 @@ impl Properties {
     }
 
     /// The given keys that no client of this crate supports. With the feature `log`, the first use of the properties also logs a
-    /// warning for each. A key without a value is left out, because it may be a pasted secret.
+    /// warning for each. The log and `Debug` leave out a key without a value, because it may be a pasted secret.
     pub fn unsupported(&self) -> impl Iterator<Item = &str> {
+        self.pairs.iter().map(|pair| pair.name).filter(|name| keys::find(name).is_none())
+    }
+
+    /// The unsupported keys that are safe to print.
+    pub(crate) fn printable_unsupported(&self) -> impl Iterator<Item = &str> {
         self.pairs.printable_names().filter(|name| keys::find(name).is_none())
     }
 
@@ -143,7 +148,7 @@ impl Properties {
         let security = self.security.get_or_init(|| {
             let security = SecuritySettings::new(&self.pairs)?;
             #[cfg(feature = "log")]
-            for name in self.unsupported() {
+            for name in self.printable_unsupported() {
                 log::warn!("the property {name:?} is not supported, and is ignored");
             }
             #[cfg(feature = "log")]
