@@ -11,7 +11,8 @@ pub fn forward(outcome: Result<Flushed, OutboxError<impl Display>>, status: &Sta
     match (outcome, status.obstacle) {
         (Ok(Flushed::All), _) => {}
         (Err(OutboxError::Client(Error::Invalid(Invalid::LogAppendTime))), _) => {
-            warn!("forwarded without timestamps: set message.timestamp.type=LogAppendTime on the topic");
+            let which = if status.records == 0 { "forwarded" } else { "partly forwarded, and" };
+            warn!("{which} without timestamps: set message.timestamp.type=LogAppendTime on the topic");
         }
         (Err(error), _) => warn!("not forwarded: {error}"),
         (Ok(Flushed::TimedOut), Some(obstacle)) => warn!("not forwarded: {obstacle}"),
