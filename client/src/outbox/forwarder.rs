@@ -42,7 +42,7 @@ pub(super) struct OutboxForwarder<'m> {
     resume_point: Option<RepairResumePoint>,
     /// The topic and the partition of the record that the latest attempt needed, but could not add.
     #[cfg(feature = "std")]
-    missing_destination: Option<(TopicSlot, Option<i32>)>,
+    unadded_destination: Option<(TopicSlot, Option<i32>)>,
     /// The application has asked for the next record to be refused with this error.
     requested_refusal: Option<Error>,
     /// A record before this number that names a nonexistent partition is forwarded as if it named none.
@@ -140,7 +140,7 @@ impl<'m> OutboxForwarder<'m> {
             piece_kind: RepairPieceKind::FromCheckpoint,
             resume_point: None,
             #[cfg(feature = "std")]
-            missing_destination: None,
+            unadded_destination: None,
             requested_refusal: None,
             repartition_end: 0,
             flush_end: 0,
@@ -227,7 +227,7 @@ impl<'m> OutboxForwarder<'m> {
     #[cfg(feature = "std")]
     pub fn blocked_destination(&self) -> Option<(TopicSlot, Option<i32>)> {
         match self.phase {
-            ForwarderPhase::Waiting(_) => self.missing_destination,
+            ForwarderPhase::Waiting(_) => self.unadded_destination,
             ForwarderPhase::Sending(in_flight) => self.producer.destination_blocked_by(in_flight.blocking_error?),
             ForwarderPhase::Idle | ForwarderPhase::Refusing { .. } => None,
         }

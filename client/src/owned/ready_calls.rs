@@ -22,6 +22,10 @@ impl ReadyCalls {
         self.0.is_empty()
     }
 
+    pub fn remove_canceled(&mut self) {
+        self.0.retain(|(_, reply)| !reply.is_canceled());
+    }
+
     /// Answers the calls whose checks have ended. Returns the uptime at which to call this again.
     pub fn answer<'m, M: ClusterClient<'m>>(
         &mut self,
@@ -29,10 +33,8 @@ impl ReadyCalls {
         now: u64,
         explain: impl Fn(&M, Error) -> ClientError,
     ) -> u64 {
+        self.remove_canceled();
         for (mut check, reply) in core::mem::take(&mut self.0) {
-            if reply.is_canceled() {
-                continue;
-            }
             match check.poll(client, now) {
                 Poll::Ready(result) => reply.send(result.map_err(|error| explain(client, error))),
                 Poll::Pending => self.0.push((check, reply)),

@@ -56,7 +56,7 @@ impl OutboxForwarder<'_> {
         self.phase = ForwarderPhase::Waiting(None);
         #[cfg(feature = "std")]
         {
-            self.missing_destination = None;
+            self.unadded_destination = None;
         }
         let brokers = &mut self.producer.cluster.brokers;
         // The latest step may have been before a sleep. The round's topics would then look idle, and be forgotten at once.
@@ -123,7 +123,7 @@ impl OutboxForwarder<'_> {
         #[cfg(feature = "std")]
         if builder.error.is_some() {
             let topic = self.producer.cluster.brokers.topics.find_by_name(body.topic.as_bytes());
-            self.missing_destination = topic.map(|topic| (topic, body.partition));
+            self.unadded_destination = topic.map(|topic| (topic, body.partition));
         }
         ControlFlow::Break(())
     }

@@ -12,7 +12,7 @@ use crate::producer::ProduceError;
 use core::fmt::{self, Formatter};
 use kafka_view::{ApiKey, ErrorCode};
 use std::format;
-use std::string::{String, ToString};
+use std::string::String;
 
 /// An error's message, without the remedy.
 pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
@@ -32,7 +32,7 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
             (ErrorKind::Job { partition, offset }, Some(source)) => {
                 let topic = facts.topic.as_deref().unwrap_or_default();
                 write!(f, "the job for offset {offset} in partition {partition} of topic {topic:?} failed: ")?;
-                write_on_one_line(f, &source.to_string())?;
+                write_on_one_line(f, &format!("{source}"))?;
             }
             (ErrorKind::Dropped { records }, _) => {
                 write!(f, "the outbox was full, and has dropped {}", count_records(records))?;
@@ -53,6 +53,7 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
 }
 
 /// Writes an application's text with its line breaks and other control characters escaped.
+#[cfg(feature = "tokio")]
 fn write_on_one_line(f: &mut Formatter<'_>, text: &str) -> fmt::Result {
     text.chars().try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_debug()) } else { write!(f, "{c}") })
 }
@@ -171,7 +172,7 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
             "receive again to continue at the reset position, or choose a position if `reset` is `Reset::Fail`"
         }
         ErrorKind::Consume(ConsumeError::NoOffset { .. }) => "choose a position, or set auto.offset.reset",
-        ErrorKind::Dropped { .. } => "raise `Client::outbox_size` for a new file",
+        ErrorKind::Dropped { .. } => "to keep more records, create a new file with a larger `Client::outbox_size`",
         ErrorKind::Outbox(OutboxError::Foreign) => "choose another path",
         ErrorKind::Outbox(OutboxError::OtherGeometry) => {
             "restore the file's original size, because it may hold records"

@@ -193,6 +193,8 @@ impl<N> Outbox<N> {
     }
 
     /// Explains why the waiting records cannot be forwarded, if they cannot. Use it for a log or a health check.
+    ///
+    /// After `close`, it says that the outbox is closed.
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
         self.thread.last_failure()

@@ -155,12 +155,11 @@ fn open_and_run(
     let config = settings.outbox_config()?;
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
-    let latest_refusal = RefCell::new(None);
+    let refusals = RefCell::default();
     let outbox = adapters::Outbox::new(storage, NonWaitingNetwork::new(&mut network), &config, &mut memory)?;
-    let mut outbox =
-        outbox.with_handler(RefusalRecorder { latest: &latest_refusal, handler: settings.on_refusal.clone() });
+    let mut outbox = outbox.with_handler(RefusalRecorder { latest: &refusals, handler: settings.on_refusal.clone() });
     settings.apply_to(outbox.machine_mut());
-    let worker = OutboxWorker::open(outbox, path, report, &latest_refusal)?;
+    let worker = OutboxWorker::open(outbox, path, report, &refusals)?;
     if let Some(opened) = opened.take() {
         opened.send(Ok(()));
     }

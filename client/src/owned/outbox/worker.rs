@@ -3,7 +3,7 @@
 //! The loop blocks only on the file and in one place on the network, where a new command wakes it.
 
 use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
-use super::refusals::{LatestRefusal, RefusalRecorder};
+use super::refusals::{LatestRefusals, RefusalRecorder, RefusedRecord};
 use crate::adapters::{self, FileStorage, Network, ThreadedDnsNetwork, block_on, fail_if_held_too_long};
 use crate::error::Error;
 use crate::outbox::{Obstacle, OutboxError, Status};
@@ -22,7 +22,6 @@ use kafka_view::ApiKey;
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
-use std::string::String;
 use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -47,7 +46,7 @@ pub(super) struct OutboxWorker<'m, 'n> {
     has_failed_append: bool,
     /// Since when the waiting calls have seen an obstacle that needs an operator, or `NEVER`.
     held_since: u64,
-    latest_refusal: &'n RefCell<Option<LatestRefusal>>,
+    refusals: &'n RefCell<LatestRefusals>,
 }
 
 enum Forwarding {
@@ -75,7 +74,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         outbox: FileOutbox<'m, 'n>,
         path: &'n Path,
         report: &'n Mutex<OutboxReport>,
-        latest_refusal: &'n RefCell<Option<LatestRefusal>>,
+        refusals: &'n RefCell<LatestRefusals>,
     ) -> Result<Self, ClientError> {
         let mut worker = OutboxWorker {
             outbox,
@@ -87,7 +86,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
             ready_calls: ReadyCalls::default(),
             has_failed_append: false,
             held_since: NEVER,
-            latest_refusal,
+            refusals,
         };
         block_on(worker.outbox.sync()).map_err(|error| worker.explain(error))?;
         worker.publish_report();
@@ -103,6 +102,8 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
                 }
             }
             self.append_and_sync();
+            self.flushes.retain(|call| !call.reply.is_canceled());
+            self.ready_calls.remove_canceled();
             if !self.appends.is_empty() || !self.flushes.is_empty() || !self.ready_calls.is_empty() {
                 self.reconnect();
             }
@@ -273,7 +274,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
     /// The error for the records that were discarded since a handle's last flush, if there are any.
     fn report_discarded(&self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<ClientError> {
         let mut reported = lock(reported);
-        let refusal_cause = self.latest_refusal.borrow().as_ref().map(|refusal| refusal.cause);
+        let refusal_cause = self.refusals.borrow().discarded.as_ref().map(|refusal| refusal.cause);
         if let Some(cause) = refusal_cause.filter(|_| status.refused > reported.refused) {
             let records = status.refused - reported.refused;
             reported.refused = status.refused;
@@ -321,12 +322,10 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         report.failure = match (&self.forwarding, status.obstacle) {
             (Forwarding::Failed { error, .. }, _) => Some(error.clone()),
             (_, Some(obstacle)) => {
-                // The first explanation is kept, because the next attempt erases details such as the reason for a failed login.
+                // The first explanation of a failed connection is kept, because the next attempt erases details such as the
+                // reason for a failed login.
                 let kind = ErrorKind::Outbox(OutboxError::Held(obstacle));
-                let topic =
-                    self.with_destination(kind, |destination| destination.map(|(topic, _)| String::from(topic)));
-                let is_same = |earlier: &ClientError| earlier.kind() == kind && earlier.topic() == topic.as_deref();
-                let earlier = report.failure.take().filter(is_same);
+                let earlier = report.failure.take().filter(|earlier| earlier.kind() == kind && !is_about_records(kind));
                 earlier.or_else(|| Some(self.explain(OutboxError::Held(obstacle))))
             }
             (_, None) => None,
@@ -339,9 +338,14 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
     fn explain(&self, error: OutboxError<io::Error>) -> ClientError {
         let kind = ErrorKind::from(&error);
         let network = self.outbox.network.inner.diagnostics();
-        let mut facts = self.with_destination(kind, |destination| {
-            ErrorFacts::collect(kind, destination, self.outbox.machine(), &network)
-        });
+        let refusals = self.refusals.borrow();
+        let destination = match error {
+            OutboxError::Refused { .. } => refusals.discarded.as_ref().map(RefusedRecord::destination),
+            OutboxError::Held(Obstacle::Handler(_)) => refusals.kept.as_ref().map(RefusedRecord::destination),
+            _ if is_about_records(kind) => self.outbox.machine().blocked_destination(),
+            _ => None,
+        };
+        let mut facts = ErrorFacts::collect(kind, destination, self.outbox.machine(), &network);
         if matches!(kind, ErrorKind::Outbox(_)) {
             facts.path = Some(self.path.into());
         }
@@ -351,22 +355,14 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         ClientError::new(kind, facts)
     }
 
-    /// Calls `read` with the topic and the partition of the record that an error is about, if there is such a record.
-    fn with_destination<T>(&self, kind: ErrorKind, read: impl FnOnce(Option<(&str, Option<i32>)>) -> T) -> T {
-        let refusal = self.latest_refusal.borrow();
-        let is_about_records = matches!(kind.reason(), Some(Error::Broker(ApiKey::METADATA | ApiKey::PRODUCE, _)));
-        read(match kind {
-            ErrorKind::Outbox(OutboxError::Refused { .. } | OutboxError::Held(Obstacle::Handler(_))) => {
-                refusal.as_ref().map(|refusal| (refusal.topic.as_str(), refusal.partition))
-            }
-            _ if is_about_records => self.outbox.machine().blocked_destination(),
-            _ => None,
-        })
-    }
-
     fn now(&mut self) -> u64 {
         self.outbox.network.now().uptime()
     }
+}
+
+/// Whether the cluster objects to certain records or their topic, rather than to the connection or the producer.
+fn is_about_records(kind: ErrorKind) -> bool {
+    matches!(kind.reason(), Some(Error::Broker(ApiKey::METADATA | ApiKey::PRODUCE, _)))
 }
 
 /// Runs a call of the outbox until it ends or would wait for the network. The file blocks, so its work is never canceled.

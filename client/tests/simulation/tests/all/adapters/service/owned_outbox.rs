@@ -2,6 +2,7 @@
 
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile};
 use crate::adapters::TOPIC;
+use client_simulation::model::Topic;
 use kafka_view::records::RecordHeader;
 use kafka_view_client::Client;
 use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
@@ -137,6 +138,33 @@ async fn a_disconnect_does_not_strand_a_flush_that_waits() {
     let (flushed, broker) = tokio::join!(biased; outbox.flush(), disconnect_and_start);
     flushed.unwrap();
     assert_eq!(broker.values(), ["kept"]);
+}
+
+#[tokio::test]
+async fn a_canceled_flush_does_not_undo_a_disconnect() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("canceled.outbox");
+    let client = Client::new(&closed.address).outbox_size(SIZE).configure(|config| config.max_backoff_ms = 1);
+    let outbox = client.tokio().outbox(&file.0).await.unwrap();
+    outbox.send(TOPIC, None, b"kept").await.unwrap();
+    tokio::time::timeout(Duration::from_millis(20), outbox.flush()).await.unwrap_err();
+    outbox.disconnect().await.unwrap();
+    let broker = closed.start_broker();
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    assert!(broker.cluster().requests.is_empty());
+}
+
+#[test]
+fn the_explanation_follows_a_topic_that_appears_with_too_few_partitions() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("appears.outbox");
+    let outbox = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO).outbox(&file.0).unwrap();
+    outbox.send_record(&Record::new("late", b"").partition(5)).unwrap();
+    assert!(outbox.flush().unwrap_err().to_string().contains("does not exist"));
+    broker.cluster().create(Topic::new("late", 1));
+    while !outbox.last_failure().is_some_and(|failure| failure.to_string().contains("lacks the partition")) {
+        std::thread::sleep(Duration::from_millis(5));
+    }
 }
 
 #[test]
