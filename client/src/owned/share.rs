@@ -83,7 +83,8 @@ impl<N: ErrorStyle, H> ShareConsumer<N, H>
 where
     Self: ServeJobs<N>,
 {
-    /// Runs up to `limit` jobs at a time, each in a tokio task, and renews their locks for as long as they take.
+    /// Runs up to `limit` jobs at a time, each in a tokio task. With Kafka 4.2 or later, it renews their locks for as long as
+    /// they take.
     ///
     /// ```no_run
     /// use kafka_view_client::{Client, share::AcknowledgeType};

@@ -55,8 +55,7 @@ macro_rules! waiting_methods {
             )*
         }
 
-        /// The blocking methods. For a client from [`Client`](crate::Client), every `N::Error` is a
-        /// [`ClientError`](crate::ClientError).
+        #[cfg(not(doc))]
         #[allow(private_bounds, reason = "it holds for `Std` and for every `Blocking` network")]
         impl<N: ErrorStyle $(, $H)?> $client<N $(, $H)?>
         where
@@ -70,8 +69,18 @@ macro_rules! waiting_methods {
             )*
         }
 
+        /// The blocking methods, for a client from [`Client`](crate::Client).
         #[cfg(feature = "std")]
         impl $(<$H: $handler>)? $client<Std $(, $H)?> {
+            // The API docs show the blocking methods with the types that they have on each kind of network.
+            $(
+                #[cfg(doc)]
+                $(#[$doc])*
+                pub fn $name $(<$life>)? (&mut self $(, $argument: $type)*) $(-> Result<$output, ClientError>)? {
+                    BlockingCalls::$name(self $(, $argument)*)
+                }
+            )*
+
             waiting_methods!(@last_failure);
         }
 
@@ -86,6 +95,17 @@ macro_rules! waiting_methods {
             )*
 
             waiting_methods!(@last_failure);
+        }
+
+        /// The blocking methods, for a client that `new` has created on a network of your own. Their errors are `Copy`.
+        #[cfg(doc)]
+        impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
+            $(
+                #[doc = concat!("Blocks for [`adapters::", stringify!($client), "::", stringify!($name), "`].")]
+                pub fn $name $(<$life>)? (&mut self $(, $argument: $type)*) $(-> Result<$output, $brief>)? {
+                    BlockingCalls::$name(self $(, $argument)*)
+                }
+            )*
         }
 
         /// The async methods, for a client that `new` has created on a `TokioNetwork` of your own. Their errors are `Copy`.
