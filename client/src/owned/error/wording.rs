@@ -151,8 +151,13 @@ fn write_partition_error(
 /// What most often fixes an error.
 pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str> {
     const UNKNOWN: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-    if kind == ErrorKind::Outbox(OutboxError::Held(Obstacle::Fault(UNKNOWN))) && facts.topic_exists {
-        return Some("add the partition, or call `Outbox::repartition`");
+    if kind == ErrorKind::Outbox(OutboxError::Held(Obstacle::Fault(UNKNOWN))) {
+        // Correcting the program does not help the records that are already stored.
+        return Some(if facts.topic_exists {
+            "add the partition, or call `Outbox::repartition`"
+        } else {
+            "create the topic, or if it is misspelled, give up its records with `Outbox::refuse_next`"
+        });
     }
     if let Some(reason) = kind.reason() {
         return remedy_for_cause(facts.connection_error.unwrap_or(reason), facts);
@@ -236,9 +241,7 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
             "send smaller records, or raise `buffer_len` in `Client::configure_outbox`"
         }
         Error::TooSmall { resource: Resource::Sector, .. } => "send smaller records",
-        Error::Invalid(Invalid::Bootstrap) => {
-            "separate the brokers with commas, and leave out any prefix such as SSL://"
-        }
+        Error::Invalid(Invalid::Bootstrap) => "check each port, and leave out any prefix such as SSL://",
         Error::TooSmall { resource: Resource::Memory | Resource::Batches | Resource::Window, .. } => {
             "raise `Client::memory`"
         }

@@ -230,7 +230,11 @@ fn a_missing_topic_to_produce() {
     let file = TestFile::new("missing-topic.outbox");
     let outbox = client.outbox(&file.0).unwrap();
     outbox.send("ordres", None, b"").unwrap();
-    let expected = format!("{}: the records wait in the outbox: {MISSING_TOPIC}", file.0.display());
+    let expected = format!(
+        "{}: the records wait in the outbox: topic \"ordres\" does not exist (UNKNOWN_TOPIC_OR_PARTITION); \
+         create the topic, or if it is misspelled, give up its records with `Outbox::refuse_next`",
+        file.0.display()
+    );
     assert_eq!(outbox.flush().unwrap_err().to_string(), expected);
     assert_eq!(outbox.last_failure().unwrap().to_string(), expected);
 
