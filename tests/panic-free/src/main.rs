@@ -647,7 +647,7 @@ extern "C" fn main() -> i32 {
         if let Some(notes) = message.api_notes() {
             show((notes, notes.history.first(), notes.errors.first()));
             for level in notes.errors.iter().flat_map(|error| error.levels) {
-                show((level, level.name()));
+                show((level, level.name().len()));
             }
         }
         facts(schema, names);
