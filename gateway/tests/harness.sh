@@ -61,8 +61,7 @@ make_certificate() {
     -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout "$out/key.pem" -out "$out/certificate.pem"
 }
 
-# publish MARKER FILE: prints a file, and puts it between the markers of this name in docs/performance.md.
+# publish MARKER FILE: puts a file between the markers of this name in docs/performance.md.
 publish() {
-  cat "$2"
   sed -i -e "/<!-- $1 -->/,/<!-- \/$1 -->/{/<!--/!d}" -e "/<!-- $1 -->/r $2" "$root/docs/performance.md"
 }
