@@ -2,18 +2,29 @@
 
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile};
 use crate::adapters::TOPIC;
-use client_simulation::model::Topic;
+use client_simulation::model::{Fault, Topic};
 use kafka_view::records::RecordHeader;
+use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Client;
 use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
 use kafka_view_client::owned::ErrorKind;
 use kafka_view_client::producer::{Flushed, Record};
 use std::io;
 use std::sync::mpsc::channel;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 const SIZE: u64 = 8 << 20;
+
+/// Waits for the outbox's thread.
+#[track_caller]
+fn wait_until(condition: impl Fn() -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while !condition() {
+        assert!(Instant::now() < deadline, "the outbox did not reach the expected state");
+        std::thread::sleep(Duration::from_millis(5));
+    }
+}
 
 #[tokio::test]
 async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
@@ -162,9 +173,7 @@ fn the_explanation_follows_a_topic_that_appears_with_too_few_partitions() {
     outbox.send_record(&Record::new("late", b"").partition(5)).unwrap();
     assert!(outbox.flush().unwrap_err().to_string().contains("does not exist"));
     broker.cluster().create(Topic::new("late", 1));
-    while !outbox.last_failure().is_some_and(|failure| failure.to_string().contains("lacks the partition")) {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until(|| outbox.last_failure().is_some_and(|failure| failure.to_string().contains("lacks the partition")));
 }
 
 #[test]
@@ -177,9 +186,7 @@ fn each_handle_learns_of_a_record_that_is_given_up_while_disconnected() {
     outbox.flush().unwrap_err();
     outbox.disconnect().unwrap();
     assert!(outbox.refuse_next().unwrap());
-    while outbox.status().records > 0 {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until(|| outbox.status().records == 0);
     for handle in [&other, &outbox] {
         let kind = handle.flush().unwrap_err().kind();
         assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Refused { records: 1, .. })), "{kind:?}");
@@ -213,12 +220,60 @@ fn a_handler_that_panics_keeps_its_record() {
     outbox.send("ordres", None, b"kept").unwrap();
     outbox.flush().unwrap_err();
     assert!(outbox.refuse_next().unwrap());
-    while !matches!(outbox.status().obstacle, Some(Obstacle::Handler(_))) {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until(|| matches!(outbox.status().obstacle, Some(Obstacle::Handler(_))));
     outbox.send(TOPIC, None, b"kept").unwrap();
     let status = outbox.status();
     assert_eq!((status.records, status.refused), (2, 0));
+}
+
+#[test]
+fn a_discarded_record_is_reported_apart_from_one_whose_handler_panicked() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("apart.outbox");
+    let client = broker.client().outbox_size(SIZE).grace_period(Duration::ZERO);
+    let outbox = client.on_refusal(|record, _| assert_ne!(record.topic, "kept")).outbox(&file.0).unwrap();
+    for topic in ["discarded", "kept"] {
+        outbox.send(topic, None, b"").unwrap();
+        wait_until(|| outbox.last_failure().is_some_and(|failure| failure.topic() == Some(topic)));
+        assert!(outbox.refuse_next().unwrap());
+    }
+    wait_until(|| matches!(outbox.status().obstacle, Some(Obstacle::Handler(_))));
+
+    assert_eq!(outbox.last_failure().unwrap().topic(), Some("kept"));
+    assert_eq!(outbox.flush_timeout(Duration::ZERO).unwrap_err().topic(), Some("discarded"));
+}
+
+#[test]
+fn a_batch_that_the_leader_refuses_is_reported_with_its_topic() {
+    let broker = TcpBroker::start();
+    broker.cluster().create(Topic::new("forbidden", 1));
+    let file = TestFile::new("forbidden.outbox");
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    outbox.send(TOPIC, None, b"first").unwrap();
+    outbox.flush().unwrap();
+
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::TOPIC_AUTHORIZATION_FAILED); 1000]);
+    outbox.send("forbidden", None, b"second").unwrap();
+    let cause = r#"answered Produce with TOPIC_AUTHORIZATION_FAILED for topic "forbidden""#;
+    wait_until(|| outbox.last_failure().is_some_and(|failure| failure.to_string().contains(cause)));
+
+    broker.cluster().faults.clear_script();
+    wait_until(|| outbox.status().records == 0);
+    assert_eq!(broker.values(), ["first", "second"]);
+}
+
+#[test]
+fn the_remedy_for_an_oversized_record_works() {
+    let closed = ClosedPort::new();
+    let file = TestFile::new("oversized.outbox");
+    let send_with = |buffer_len| {
+        let client = Client::new(&closed.address).outbox_size(SIZE);
+        let outbox = client.configure_outbox(move |config| config.buffer_len = buffer_len).outbox(&file.0).unwrap();
+        outbox.send(TOPIC, None, &[0; 20_000])
+    };
+    let error = send_with(16 << 10).unwrap_err();
+    assert!(error.to_string().ends_with("raise `buffer_len` in `Client::configure_outbox`"), "{error}");
+    send_with(32 << 10).unwrap();
 }
 
 #[test]
