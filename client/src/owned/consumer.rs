@@ -66,10 +66,12 @@ waiting_methods! {
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv;
+        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv,
+            shortcut |client| client.machine.poll_ready().is_ready() => take_record;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout,
+            shortcut |client| client.machine.poll_ready().is_ready() => |client| take_record(client).map(Some);
 
         /// Commits the positions, which are past every record that was returned.
         ///
@@ -144,11 +146,8 @@ async fn ready<N: HostNetwork>(client: &mut adapters::Consumer<'_, N>) -> Result
 
 #[cfg(feature = "std")]
 async fn recv<'a, N: HostNetwork>(client: &'a mut adapters::Consumer<'_, N>) -> Result<Fetched<'a>, ClientError> {
-    if client.machine.poll_ready().is_pending() {
-        client.wait_for_record(NEVER).await;
-    }
-    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
-    client.machine.deliver_next().map_err(|error| explanation.apply(error))
+    client.wait_for_record(NEVER).await;
+    take_record(client)
 }
 
 #[cfg(feature = "std")]
@@ -156,14 +155,14 @@ async fn recv_timeout<'a, N: HostNetwork>(
     client: &'a mut adapters::Consumer<'_, N>,
     timeout: Duration,
 ) -> Result<Option<Fetched<'a>>, ClientError> {
-    if client.machine.poll_ready().is_pending() {
-        client.wait_for_record(millis(timeout)).await;
-        if client.machine.poll_ready().is_pending() {
-            return Ok(None);
-        }
-    }
+    client.wait_for_record(millis(timeout)).await;
+    if client.machine.poll_ready().is_ready() { take_record(client).map(Some) } else { Ok(None) }
+}
+
+#[cfg(feature = "std")]
+fn take_record<'a, N: HostNetwork>(client: &'a mut adapters::Consumer<'_, N>) -> Result<Fetched<'a>, ClientError> {
     let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
-    client.machine.deliver_next().map(Some).map_err(|error| explanation.apply(error))
+    client.machine.deliver_next().map_err(|error| explanation.apply(error))
 }
 
 #[cfg(feature = "std")]

@@ -134,16 +134,20 @@ waiting_methods! {
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv;
+        async fn recv() -> Result<Fetched<'_>, ConsumeError> = recv,
+            shortcut |client| client.has_record_without_step() => take_record;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> = recv_timeout,
+            shortcut |client| client.has_record_without_step() => |client| take_record(client).map(Some);
 
         /// Like `recv`, but also returns an event when a partition is assigned, revoked or lost.
-        async fn recv_event() -> Result<Event<'_>, ConsumeError> = recv_event;
+        async fn recv_event() -> Result<Event<'_>, ConsumeError> = recv_event,
+            shortcut |client| client.has_event_without_step() => take_event;
 
         /// Like `recv_event`, but returns `None` after the timeout.
-        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> = recv_event_timeout;
+        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> = recv_event_timeout,
+            shortcut |client| client.has_event_without_step() => |client| take_event(client).map(Some);
 
         /// Commits all returned records, including the latest.
         ///
@@ -270,9 +274,7 @@ async fn ready<N: HostNetwork>(client: &mut adapters::GroupConsumer<'_, N>) -> R
 
 #[cfg(feature = "std")]
 async fn recv<'a, N: HostNetwork>(client: &'a mut adapters::GroupConsumer<'_, N>) -> Result<Fetched<'a>, ClientError> {
-    if !client.has_record_without_step() {
-        client.wait_for_record(NEVER).await;
-    }
+    client.wait_for_record(NEVER).await;
     take_record(client)
 }
 
@@ -281,7 +283,7 @@ async fn recv_timeout<'a, N: HostNetwork>(
     client: &'a mut adapters::GroupConsumer<'_, N>,
     timeout: Duration,
 ) -> Result<Option<Fetched<'a>>, ClientError> {
-    let is_ready = client.has_record_without_step() || client.wait_for_record(millis(timeout)).await.is_some();
+    let is_ready = client.wait_for_record(millis(timeout)).await.is_some();
     if is_ready { take_record(client).map(Some) } else { Ok(None) }
 }
 
@@ -289,9 +291,7 @@ async fn recv_timeout<'a, N: HostNetwork>(
 async fn recv_event<'a, N: HostNetwork>(
     client: &'a mut adapters::GroupConsumer<'_, N>,
 ) -> Result<Event<'a>, ClientError> {
-    if !client.has_event_without_step() {
-        client.wait_for_event(NEVER).await;
-    }
+    client.wait_for_event(NEVER).await;
     take_event(client)
 }
 
@@ -300,7 +300,7 @@ async fn recv_event_timeout<'a, N: HostNetwork>(
     client: &'a mut adapters::GroupConsumer<'_, N>,
     timeout: Duration,
 ) -> Result<Option<Event<'a>>, ClientError> {
-    let is_ready = client.has_event_without_step() || client.wait_for_event(millis(timeout)).await.is_some();
+    let is_ready = client.wait_for_event(millis(timeout)).await.is_some();
     if is_ready { take_event(client).map(Some) } else { Ok(None) }
 }
 

@@ -124,22 +124,28 @@ waiting_methods! {
         /// # Errors
         ///
         /// The login fails, a topic is missing or forbidden, or records cannot be read. The consumer stays usable after each error.
-        async fn recv() -> Result<Acquired<'_>, ConsumeError> = recv;
+        async fn recv() -> Result<Acquired<'_>, ConsumeError> = recv,
+            shortcut |client| client.has_record_without_step() => take_record;
 
         /// Like `recv`, but returns `None` after the timeout. If the cluster is unreachable, `last_failure` then says why.
-        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> = recv_timeout;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> = recv_timeout,
+            shortcut |client| client.has_record_without_step() => |client| take_record(client).map(Some);
 
         /// Marks a record as processed. The next `recv`, `flush` or `close` sends the acknowledgement.
-        async fn accept(receipt: Receipt) -> Result<(), Error>;
+        async fn accept(receipt: Receipt) -> Result<(), Error>,
+            shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::ACCEPT).is_ok() => |_| Ok(());
 
         /// Gives a record back for another delivery, up to the group's limit of deliveries.
-        async fn release(receipt: Receipt) -> Result<(), Error>;
+        async fn release(receipt: Receipt) -> Result<(), Error>,
+            shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::RELEASE).is_ok() => |_| Ok(());
 
         /// Marks a record as impossible to process, so that it is not delivered again.
-        async fn reject(receipt: Receipt) -> Result<(), Error>;
+        async fn reject(receipt: Receipt) -> Result<(), Error>,
+            shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::REJECT).is_ok() => |_| Ok(());
 
         /// Accepts, releases or rejects a record, as `kind` says.
-        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error>;
+        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error>,
+            shortcut |client| client.machine.acknowledge(receipt, kind).is_ok() => |_| Ok(());
 
         /// Restarts the lock of a record whose job needs more time. It needs Kafka 4.2 or later.
         ///
@@ -300,8 +306,7 @@ async fn recv<'a, N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
     if !client.wait_for_record(NEVER).await {
         return Err(Error::from(Invalid::Closed).into());
     }
-    let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
-    client.machine.take_record().map_err(|error| explanation.apply(error))
+    take_record(client)
 }
 
 #[cfg(feature = "std")]
@@ -312,6 +317,13 @@ async fn recv_timeout<'a, N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
     if !client.wait_for_record(millis(timeout)).await {
         return Ok(None);
     }
+    take_record(client).map(Some)
+}
+
+#[cfg(feature = "std")]
+fn take_record<'a, N: HostNetwork, H: FnMut(&Acknowledged<'_>)>(
+    client: &'a mut adapters::ShareConsumer<'_, N, H>,
+) -> Result<Acquired<'a>, ClientError> {
     let explanation = NextErrorExplanation::prepare(client, client.machine.next_error());
-    client.machine.take_record().map(Some).map_err(|error| explanation.apply(error))
+    client.machine.take_record().map_err(|error| explanation.apply(error))
 }

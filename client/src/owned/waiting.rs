@@ -21,13 +21,19 @@ pub(super) fn box_future<'a, T>(
 ///
 /// On `Std` and `Tokio`, the method explains its error. With `= FUNCTION` after the signature, it calls that async function with
 /// the wrapped client and the arguments instead.
+///
+/// A method that is called for each record can add `, shortcut CONDITION => RESULT`, with two functions of the wrapped client.
+/// On `Std` and `Tokio`, the method then returns the result at once if the condition holds, without creating and boxing a
+/// future. The async function only handles the other case. The condition may do the method's work itself, provided that a
+/// failed attempt is safe to repeat.
 macro_rules! waiting_methods {
     (
         impl $client:ident $(where $H:ident: $handler:path)? {
             $(
                 $(#[$doc:meta])*
                 async fn $name:ident $(<$life:lifetime>)? ($($argument:ident: $type:ty),*)
-                    $(-> Result<$output:ty, $brief:ty>)? $(=> $map:path)? $(= $function:path)?;
+                    $(-> Result<$output:ty, $brief:ty>)? $(=> $map:path)? $(= $function:path)?
+                    $(, shortcut $condition:expr => $result:expr)?;
             )*
         }
     ) => {
@@ -41,6 +47,11 @@ macro_rules! waiting_methods {
         impl $(<$H: $handler>)? BlockingCalls<Std> for $client<Std $(, $H)?> {
             $(
                 fn $name $(<$life>)? (&mut self $(, $argument: $type)*) $(-> Result<$output, ClientError>)? {
+                    $(
+                        if self.with($condition) {
+                            return self.with($result);
+                        }
+                    )?
                     self.with(|client| adapters::block_on(waiting_methods!(@explained client.$name($($argument),*) $($function)?)))
                 }
             )*
@@ -90,6 +101,11 @@ macro_rules! waiting_methods {
             $(
                 $(#[$doc])*
                 pub async fn $name $(<$life>)? (&mut self $(, $argument: $type)*) $(-> Result<$output, ClientError>)? {
+                    $(
+                        if self.with($condition) {
+                            return self.with($result);
+                        }
+                    )?
                     self.with(|client| box_future(waiting_methods!(@explained client.$name($($argument),*) $($function)?))).await
                 }
             )*
