@@ -26,6 +26,9 @@ const (
 	startLimit    = 2 * time.Minute
 	// How long a record may take from the end of the link to the count.
 	countingDelay = time.Second
+	// A producer whose backlog expires abandons the request in transit, at a point that depends on chance. So the clock stops at
+	// the last arrival. If that was longer ago than this, the producer had stalled, and the whole time counts.
+	maxAbandonedTime = 10 * time.Second
 	// Java's default batch.size.
 	filledBatchLen = 16384
 )
@@ -121,6 +124,7 @@ type trial struct {
 	seen                []bool
 	delivered, repeated int
 	highest             int // the number after the highest that has arrived
+	lastArrival         time.Time
 }
 
 var (
@@ -222,6 +226,9 @@ func (t *trial) measure() outcome {
 	case nil, errComplete:
 	case errSenderDone:
 		o.lost = t.records - t.delivered
+		if idle := time.Since(t.lastArrival); o.delivered > 0 && idle <= maxAbandonedTime {
+			o.elapsed -= idle
+		}
 	default:
 		o.err = cause
 	}
@@ -260,6 +267,7 @@ func (t *trial) arrive(number uint64) {
 	default:
 		t.seen[number] = true
 		t.delivered++
+		t.lastArrival = time.Now()
 		t.highest = max(t.highest, int(number)+1)
 		if t.delivered == t.records {
 			t.end(errComplete)
