@@ -48,6 +48,8 @@ END {
     compare("plain", figures[i], "shotover", 1)
     compare("tls", figures[i], "shotover", 1)
   }
-  target("idle memory in MB", median("gateway-plain", "idle"), 6)
+  # Most of the resident set is mapped code, of which the kernel maps 1 MB more or less from one start to the next.
+  target("idle resident memory in MB", median("gateway-plain", "idle"), 7.5)
+  target("idle anonymous memory in MB", median("gateway-plain", "idle-anonymous"), 1)
   exit missed
 }
