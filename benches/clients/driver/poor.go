@@ -14,6 +14,8 @@ const (
 	recordOverhead = 9
 	poorLimit      = 240 * time.Second
 	requestTimeout = 30 * time.Second
+	// Our producer sizes its requests to cross the link in this time.
+	requestTime = requestTimeout / 4
 
 	minFill         = 0.7
 	maxBytesPerByte = 1.3
@@ -56,6 +58,13 @@ func (o outcome) excusedBytes() float64 {
 	return 0
 }
 
+// capacity is what the link could carry during the measurement. It leaves out the request that a producer abandons when its
+// backlog expires, because chance decides how much of it has been sent by then.
+func (o outcome) capacity() float64 {
+	abandoned := min(float64(o.abandonedBytes), float64(o.rate)*requestTime.Seconds())
+	return float64(o.rate)*o.elapsed.Seconds() - abandoned
+}
+
 func reportPoor(outcomes []outcome) bool {
 	var misses []string
 	for i, o := range outcomes {
@@ -69,7 +78,7 @@ func reportPoor(outcomes []outcome) bool {
 			misses = append(misses, fmt.Sprintf("`%s` has failed: %v", o.name(), o.err))
 			continue
 		}
-		fill := o.storedBytes() / (float64(o.rate) * o.elapsed.Seconds())
+		fill := o.storedBytes() / o.capacity()
 		perByte := float64(o.linkBytes) / o.storedBytes()
 		perByteText := fmt.Sprintf("%.2f", perByte)
 		if o.delivered == 0 {

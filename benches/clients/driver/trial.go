@@ -26,9 +26,6 @@ const (
 	startLimit    = 2 * time.Minute
 	// How long a record may take from the end of the link to the count.
 	countingDelay = time.Second
-	// A producer whose backlog expires abandons the request in transit, at a point that depends on chance. So the clock stops at
-	// the last arrival. If that was longer ago than this, the producer had stalled, and the whole time counts.
-	maxAbandonedTime = 10 * time.Second
 	// Java's default batch.size.
 	filledBatchLen = 16384
 )
@@ -102,7 +99,9 @@ type outcome struct {
 	backlog int
 	// The records that were not delivered, although a later one was or the sender had finished.
 	lost int
-	err  error
+	// What the link carried after the last arrival, if the sender then gave up.
+	abandonedBytes int64
+	err            error
 }
 
 // A trial runs one plan.
@@ -123,8 +122,8 @@ type trial struct {
 	mutex               sync.Mutex
 	seen                []bool
 	delivered, repeated int
-	highest             int // the number after the highest that has arrived
-	lastArrival         time.Time
+	highest             int   // the number after the highest that has arrived
+	linkBytesAtArrival  int64 // when the latest record arrived
 }
 
 var (
@@ -226,9 +225,7 @@ func (t *trial) measure() outcome {
 	case nil, errComplete:
 	case errSenderDone:
 		o.lost = t.records - t.delivered
-		if idle := time.Since(t.lastArrival); o.delivered > 0 && idle <= maxAbandonedTime {
-			o.elapsed -= idle
-		}
+		o.abandonedBytes = t.link.bytes() - t.linkBytesAtArrival
 	default:
 		o.err = cause
 	}
@@ -267,7 +264,7 @@ func (t *trial) arrive(number uint64) {
 	default:
 		t.seen[number] = true
 		t.delivered++
-		t.lastArrival = time.Now()
+		t.linkBytesAtArrival = t.link.bytes()
 		t.highest = max(t.highest, int(number)+1)
 		if t.delivered == t.records {
 			t.end(errComplete)

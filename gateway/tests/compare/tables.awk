@@ -15,6 +15,11 @@ function work(name, figure, digits) {
 }
 
 function target(what, value, limit) {
+  if (value == "") {
+    print "MISSED: " what " was not measured" >"/dev/stderr"
+    missed = 1
+    return
+  }
   printf "%s: %s is %.2f, limit %.2f\n", (value < limit ? "met" : "MISSED"), what, value, limit >"/dev/stderr"
   if (value >= limit) missed = 1
 }
@@ -48,7 +53,7 @@ END {
     compare("plain", figures[i], "shotover", 1)
     compare("tls", figures[i], "shotover", 1)
   }
-  # Most of the resident set is mapped code, of which the kernel maps 1 MB more or less from one start to the next.
+  # Most of the resident set is mapped code, which varies by about 1 MB between starts.
   target("idle resident memory in MB", median("gateway-plain", "idle"), 7.5)
   target("idle anonymous memory in MB", median("gateway-plain", "idle-anonymous"), 1)
   exit missed
