@@ -2,12 +2,14 @@
 //!
 //! The offsets must agree with the number of bytes, which reveals lost lines. The text column reveals the byte order.
 
+mod prefix;
 mod row;
 
 use super::candidate::{Candidate, Parsed, could_also_be};
 use super::digits::is_hex;
 use crate::input::reading::Form;
 use crate::value::count;
+use prefix::Prefix;
 use row::{Row, TextColumn};
 use std::cmp::Reverse;
 
@@ -85,14 +87,14 @@ pub(super) fn is_dump(text: &str) -> bool {
 
 /// Whether a line looks like a row of a dump.
 pub(super) fn is_row(line: &str) -> bool {
-    Row::parse(line, 0).is_some()
+    Row::parse(line, Prefix::NONE).is_some()
 }
 
 /// Whether a first row clearly belongs to a dump. Hex that is grouped by field may look like a row, too.
 fn begins_dump(first: &Row<'_>, has_more: bool) -> bool {
     let is_full = first.digits() == 32;
     let has_single_bytes = first.is_set_apart && first.width() == 2 && (first.is_at_zero() || is_full);
-    (first.is_marked && (first.prefix == 0 || first.is_at_zero()))
+    (first.is_marked && (first.prefix == Prefix::NONE || first.is_at_zero()))
         || (first.offset.ends_with('0') && (has_single_bytes || (has_more && is_full)))
 }
 
@@ -111,13 +113,14 @@ fn forms(first: &Row<'_>) -> Vec<Form> {
 
 /// Classifies and numbers the lines that are not empty. A parsed line is many times larger than its text, so none is kept.
 fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
-    let (mut prefix, mut offset_len) = (0, 0);
-    let mut classify = move |line| {
+    let (mut prefix, mut offset_len) = (Prefix::NONE, 0);
+    let mut classify = move |line, next| {
+        prefix = Row::detect_prefix(line, next).unwrap_or(prefix);
         if let Some(row) = Row::parse(line, prefix) {
             (prefix, offset_len) = (row.prefix, row.offset.len());
             return Line::Row(row);
         }
-        let mut words = line.split_whitespace().skip(prefix);
+        let mut words = prefix.strip(line).unwrap_or_default().split_whitespace();
         match (words.next(), words.next()) {
             (Some("*" | "•"), None) => Line::Repeat,
             (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),
@@ -127,10 +130,12 @@ fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
             _ => Line::Text,
         }
     };
-    (1..)
-        .zip(text.lines())
-        .filter(|(_, line)| !line.trim().is_empty())
-        .map(move |(number, line)| (number, classify(line)))
+    let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).peekable();
+    std::iter::from_fn(move || {
+        let (number, line) = lines.next()?;
+        let next = lines.peek().map_or("", |&(_, next)| next);
+        Some((number, classify(line, next)))
+    })
 }
 
 fn is_offset(word: &str, len: usize) -> bool {

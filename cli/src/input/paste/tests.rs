@@ -50,11 +50,60 @@ fn notations() {
         "0000   00 00 1b c8 61 62",
         "0000 00 00 1b c8 ....\n0004 61 62 ab",
         "app | 0000: 00 00 1b c8\napp | 0004: 61 62",
+        "[main] 0000: 00 00 1b c8\n[pool:1] 0004: 61 62\nport=9092\nlocalhost:9092 closed",
         "READ: 6B\n+--+\n|  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |\n|00000000| 00 00 1b c8 61 62 |....ab  |\n+--+",
     ];
     let results = texts.map(|text| (text, read(text, Form::Text).map(|it| hex::encode(it.bytes))));
     let wrong: Vec<_> = results.iter().filter(|(_, bytes)| bytes.as_deref() != Ok("00001bc86162")).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_dump_in_a_log_reads_like_the_dump_alone() {
+    let dumps = [
+        "00000000  00 00 00 2f 00 09 00 09  00 00 00 03 00 07 72 64  |.../..........rd|\n\
+         00000010  00 00 00 00 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n\
+         *\n\
+         00000030  00 01 00                                          |...|\n\
+         00000033",
+        "00000000: 0000 002f 0009 0009 0000 0003 0007 7264  .../..........rd\n\
+         00000010: 0000 0000 0000 0000 0000 0000 0000 0000  ................\n\
+         00000020: 0000 0000 0000 0000 0000 0000 0000 0000  ................\n\
+         00000030: 0001 00                                  ...",
+        "0000   00 00 00 2f 00 09 00 09 00 00 00 03 00 07 72 64\n\
+         0010   00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00\n\
+         0020   00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00\n\
+         0030   00 01 00",
+    ];
+    let expected = format!("0000002f000900090000000300077264{}000100", "00".repeat(32));
+    for format in [
+        "ROW",
+        "Jan 28 13:01:00 host app[12]: ROW",
+        // These months are numbers in hex.
+        "Dec 28 13:01:00 host app[12]: ROW",
+        "Feb  8 13:01:00 host app: ROW",
+        "20261228 130100 DEBUG ROW",
+        "1766926860 ROW",
+        "DEBUG:root:ROW",
+        "[app]ROW",
+        "app.log:12:ROW",
+        r#"level=debug msg="ROW" peer="a""#,
+        r#"{"level":"debug","msg":"ROW"}"#,
+        &format!("{}ROW", "word ".repeat(20)),
+    ] {
+        for dump in dumps {
+            let mut log: Vec<_> = dump.lines().map(|row| format.replace("ROW", row)).collect();
+            for form in [Form::Text, Form::Dump] {
+                assert_eq!(
+                    read(&log.join("\n"), form).map(|it| hex::encode(it.bytes)).as_ref(),
+                    Ok(&expected),
+                    "{log:#?}"
+                );
+            }
+            log.remove(2);
+            assert!(read(&log.join("\n"), Form::Text).is_err_and(|it| it.contains("16 bytes are missing")), "{log:#?}");
+        }
+    }
 }
 
 #[test]

@@ -1,17 +1,17 @@
 //! Splits a line of a dump into its offset, its cells and its text column.
 
+use super::prefix::Prefix;
 use crate::input::paste::digits::is_hex;
 use crate::input::reading::Form;
 
 /// The most cells in a row: the limit of `xxd -c`.
 const MAX_CELLS: usize = 256;
-/// The most words that a logger may put before the offset.
-const MAX_PREFIX: usize = 16;
+/// The most words to skip when guessing a prefix from one row.
+const MAX_GUESSED_WORDS: usize = 16;
 
 /// A line with an offset and at least one cell. A cell is a byte or a word.
 pub(super) struct Row<'a> {
-    /// The number of words before the offset.
-    pub(super) prefix: usize,
+    pub(super) prefix: Prefix,
     pub(super) offset: &'a str,
     /// Whether punctuation marks the offset, as in `0010:` or `|0010|`.
     pub(super) is_marked: bool,
@@ -33,24 +33,39 @@ pub(super) enum TextColumn {
 }
 
 impl<'a> Row<'a> {
-    /// `prefix` comes from the previous row. Any other prefix needs a long row as evidence.
-    pub(super) fn parse(line: &'a str, prefix: usize) -> Option<Self> {
-        let mut rest = line;
-        for skipped in 0..=MAX_PREFIX {
-            let is_likely = |row: &Row<'_>| skipped == prefix || (row.cells.len() >= 4 && row.offset.len() >= 4);
-            if let Some(row) = Row::at(rest, skipped).filter(is_likely) {
-                return Some(row);
-            }
-            rest = rest.trim_start().split_once(char::is_whitespace)?.1;
-            // A logger's prefix has more than hex digits.
-            if skipped == 0 && line.split_whitespace().take(2).all(|word| is_hex(word.trim_start_matches("0x"))) {
-                return None;
-            }
+    /// `prefix` comes from another row. Any other prefix needs a long row as evidence.
+    pub(super) fn parse(line: &'a str, prefix: Prefix) -> Option<Self> {
+        if let Some(row) = Row::after_prefix(line, prefix) {
+            return Some(row);
         }
-        None
+        // A line that begins with two numbers is more likely to be all bytes.
+        let begins_with_numbers = line.split_whitespace().take(2).all(|word| is_hex(word.trim_start_matches("0x")));
+        let max_words = if begins_with_numbers { 0 } else { MAX_GUESSED_WORDS };
+        Prefix::whole_words(line)
+            .take(max_words + 1)
+            .filter_map(|(prefix, rest)| Row::at(rest, prefix))
+            .find(|row| row.cells.len() >= 4 && row.offset.len() >= 4)
     }
 
-    fn at(text: &'a str, prefix: usize) -> Option<Self> {
+    /// Returns the prefix of two lines that begin a dump. Their offsets reveal it, whatever it looks like.
+    pub(super) fn detect_prefix(first: &str, second: &str) -> Option<Prefix> {
+        let (prefix, _) = Prefix::candidates(first).find(|(_, rest)| is_zero_offset(rest))?;
+        let first = Row::after_prefix(first, prefix).filter(|row| row.digits() >= 16)?;
+        let second = Row::after_prefix(second, prefix)?;
+        second.follows(&first).then_some(prefix)
+    }
+
+    /// Whether its offset is the length of a first row, in one of the bases that dumps use.
+    fn follows(&self, first: &Row<'_>) -> bool {
+        let is_length = |radix| usize::from_str_radix(self.offset, radix) == Ok(first.digits() / 2);
+        self.offset.len() == first.offset.len() && [16, 10, 8].into_iter().any(is_length)
+    }
+
+    fn after_prefix(line: &'a str, prefix: Prefix) -> Option<Self> {
+        Row::at(prefix.strip(line)?, prefix)
+    }
+
+    fn at(text: &'a str, prefix: Prefix) -> Option<Self> {
         let (offset, after) = digits(text.trim_start_matches([' ', '\t', '|', '[']))?;
         // gdb names the address: `0x4010 <buffer+8>:`.
         let symbol = after.strip_prefix(" <").and_then(|symbol| symbol.split_once('>'));
@@ -150,6 +165,12 @@ impl<'a> Row<'a> {
             _ => hex::decode(cell).ok(),
         }
     }
+}
+
+/// Whether a text begins with the offset of a first row.
+fn is_zero_offset(text: &str) -> bool {
+    digits(text.trim_start_matches(['|', '[']))
+        .is_some_and(|(digits, _)| digits.len() >= 4 && digits.bytes().all(|digit| digit == b'0'))
 }
 
 /// Whether a text has room in the column for `len` bytes, with two delimiters.
