@@ -355,7 +355,8 @@ api_notes! {
         6  "Lengths are compact, and structs end with tagged fields (KIP-482).";
         7  "RequireStable asks for an error instead of an offset that a transaction is about to replace (KIP-447).";
         8  "A request can name several groups, and each group has its own error (KIP-709).";
-        9  "A member sends its ID and epoch (KIP-848). The coordinator checks both, except in a classic group.";
+        9  "A member sends its ID and epoch (KIP-848). The coordinator checks them only if the group exists and is a \
+            consumer or streams group, not a classic one.";
         10 "Topic IDs replace topic names (KIP-848). An offset that was committed for another topic ID reads as -1.";
     }
     errors {
@@ -366,7 +367,8 @@ api_notes! {
             "The broker's coordinator is starting or shutting down.",
             "Pause, send FindCoordinator, and retry at the broker that it names.";
         NOT_COORDINATOR: Group, since 1,
-            "Another broker coordinates the group. With RequireStable, the wait for replication may also have timed out.",
+            "Another broker coordinates the group, or the cluster has not created its offsets topic yet. With RequireStable, \
+             the wait for replication may also have timed out.",
             "Send FindCoordinator, and retry at the broker that it names.";
         GROUP_AUTHORIZATION_FAILED: Group, since 0,
             "The principal lacks the Describe permission on the group.",
@@ -388,7 +390,8 @@ api_notes! {
             "The coordinator failed unexpectedly.",
             "Report the error. The broker's log has the cause.";
         UNSTABLE_OFFSET_COMMIT: Partition, since 7,
-            "RequireStable is set, and an open transaction has a pending offset for the partition.",
+            "RequireStable is set, and an open transaction has a pending offset for the partition. A request for all topics \
+             omits a partition whose only offset is pending.",
             "Retry after a pause. Do not reset the position, although the offset reads as -1.";
         TOPIC_AUTHORIZATION_FAILED: Partition, since 0,
             "The principal lacks the Describe permission on the topic. A request for all topics omits the topic instead.",

@@ -146,12 +146,14 @@ share_api_notes! {
             "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
         INVALID_SHARE_SESSION_EPOCH: Request, since 0,
             "The epoch is not the next one of the session. Epoch 0 is always wrong, because only ShareFetch opens a session.",
-            "Drop the acknowledgements, and open a session with ShareFetch. Expect the records to be delivered again.";
+            "Open a session with ShareFetch. On the same connection, the member keeps its locks, so send the acknowledgements \
+             again.";
         INVALID_REQUEST: Request, since 0,
             "The group ID is null, or the member ID is null, empty or longer than 36 characters.",
             "Correct the request. The session's epoch has not advanced.";
         NOT_LEADER_OR_FOLLOWER: Partition, since 0,
-            "Another broker leads the partition, or has taken over the group's state for it.",
+            "The share coordinator refused the write, because the leader epoch or the epoch of the group's state has changed, \
+             as when another broker has become the leader.",
             "Drop the acknowledgements: the new leader delivers those records again. Fetch from CurrentLeader, or refresh the \
              metadata if its ID is -1.";
         KAFKA_STORAGE_ERROR: Partition, since 0,

@@ -260,8 +260,8 @@ share_api_notes! {
              delivered again.";
         INVALID_SHARE_SESSION_EPOCH: Request, since 0,
             "The epoch is not the next one of the session.",
-            "Open a session with epoch 0, all partitions and no acknowledgements. Expect unacknowledged records to be \
-             delivered again.";
+            "Open a session with epoch 0, all partitions and no acknowledgements. On the same connection, the member keeps \
+             its locks, so send the acknowledgements in the following request.";
         SHARE_SESSION_LIMIT_REACHED: Request, since 1,
             "The broker has no room for another session. It delays this response by MaxWaitMs.",
             "Retry with epoch 0 after a pause.";
@@ -288,13 +288,16 @@ share_api_notes! {
             "The broker has found a damaged batch in its log.",
             "Report the error. A retry reads the same batch.";
         NOT_LEADER_OR_FOLLOWER: Acknowledgement, since 0,
-            "Another broker has taken over the group's state for the partition.",
+            "The share coordinator refused the write, because the leader epoch or the epoch of the group's state has changed, \
+             as when another broker has become the leader.",
             "Drop the acknowledgements: the new leader delivers those records again. Ignore CurrentLeader, which reads as \
              broker 0 unless the partition's ErrorCode reports a change of leader too.";
         UNKNOWN_SERVER_ERROR: Request Partition Acknowledgement, since 0,
             "The broker or the share coordinator failed unexpectedly, or the group has no state for the partition because no \
-             member has subscribed to the topic yet.",
-            "Fetch again after a pause, and report any acknowledgements that have failed. The broker's log has the cause.";
+             member has subscribed to the topic yet. Kafka 4.4 also returns it for an empty group ID, an unknown \
+             ShareAcquireMode, or a partition that appears twice in a request with epoch 0.",
+            "Correct the request if it is at fault. Otherwise fetch again after a pause, and report any acknowledgements that \
+             have failed. The broker's log usually has the cause.";
     }
     acknowledgement errors at Acknowledgement, topic errors at Partition Acknowledgement
 }

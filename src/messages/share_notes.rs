@@ -30,9 +30,10 @@ macro_rules! share_api_notes {
                     "Retry at the same broker after a pause. FindCoordinator does not help.";
                 INVALID_RECORD_STATE: $acknowledgement, since 0,
                     "The member does not hold one of the records, usually because the lock has expired, or the group does not \
-                     allow renewals.",
-                    "Do not retry. Except for renewals, none of the partition's acknowledgements took effect, so expect the \
-                     records to be delivered again.";
+                     allow renewals. A range below the group's start offset is ignored without an error.",
+                    "Do not repeat the request. Except for renewals, none of the partition's acknowledgements took effect. \
+                     Send a new request for the records that the member still holds. Otherwise they are delivered again when \
+                     their locks expire.";
                 INVALID_REQUEST: $acknowledgement, since 0,
                     "The ranges are out of order or reach past the acquired records, their types are wrong in number or value, \
                      or a renewal lacks IsRenewAck.",
