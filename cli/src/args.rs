@@ -119,6 +119,9 @@ pub enum Command {
     #[command(after_help = examples::RECORDS)]
     Records(Records),
     /// Show the fields of a message, as Kafka's schema JSON or as a table of one version
+    ///
+    /// For ShareFetch, ShareAcknowledge and OffsetFetch, the output also says what changed in each version, which errors a
+    /// response can carry, and what a client should do about them.
     #[command(after_help = examples::SCHEMA)]
     Schema {
         /// A message, or an API for both of its messages

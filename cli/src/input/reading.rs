@@ -55,7 +55,12 @@ impl Form {
             Form::Latin1 => "a Latin-1 string",
             Form::Base64 => "base64",
         };
-        format!("{name} (--from {})", self.to_possible_value().unwrap_or_default().get_name())
+        format!("{name} ({})", self.option())
+    }
+
+    /// The option that selects it.
+    pub(super) fn option(self) -> String {
+        format!("--from {}", self.to_possible_value().unwrap_or_default().get_name())
     }
 }
 

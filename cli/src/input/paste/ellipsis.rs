@@ -22,11 +22,11 @@ pub(super) fn resolve(mut found: Candidate, reading: Reading<'_>) -> Result<Cand
     let front = MARKS.iter().find_map(|mark| found.bytes.strip_suffix(mark.as_bytes()));
     let Some(len) = front.map(<[u8]>::len) else {
         return Err(format!(
-            "\"...\" in the string seems to mark missing bytes: print all bytes, or if it is data, read the text as {}",
-            found.form.describe()
+            "\"...\" in the string seems to mark missing bytes: print all bytes, or if it is data, pass {}",
+            found.form.option()
         ));
     };
     found.bytes.truncate(len);
-    let remark = format!("if the final \"...\" is data, read the text as {}", found.form.describe());
+    let remark = format!("if the final \"...\" is data, pass {} to keep it", found.form.option());
     Ok(found.remark(TRUNCATED).remark(remark))
 }
