@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -45,7 +46,9 @@ func runOversized(ctx context.Context, bootstrap, name string) {
 		must(err)
 		franz := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.MaxVersions(release.franz)}
 
-		topics := []string{fmt.Sprint(name, "-a-", config.Version), fmt.Sprint(name, "-b-", config.Version)}
+		// The other clients take a dot in a topic's name for a tenant's prefix that has leaked.
+		version := strings.ReplaceAll(config.Version.String(), ".", "-")
+		topics := []string{name + "-a-" + version, name + "-b-" + version}
 		createOnOneBroker(client, topics)
 		produceWithSarama(client, topics)
 		produceWithFranz(ctx, franz, topics)
