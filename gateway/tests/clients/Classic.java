@@ -22,20 +22,20 @@ public class Classic {
                 String topic = name + "-" + codec;
                 admin.createTopics(List.of(new NewTopic(topic, 3, (short) 1))).all().get();
                 produce(topic, "acks", "all", "compression.type", codec);
-                check(codec, consume(topic), RECORDS);
+                checkGroup(codec, topic, RECORDS);
             }
             String topic = name + "-idempotent";
             admin.createTopics(List.of(new NewTopic(topic, 3, (short) 1))).all().get();
             produce(topic, "acks", "all", "enable.idempotence", "true");
-            check("idempotent", consume(topic), RECORDS);
+            checkGroup("idempotent", topic, RECORDS);
 
             topic = name + "-transactional";
             admin.createTopics(List.of(new NewTopic(topic, 3, (short) 1))).all().get();
             transactions(topic);
-            check("transactional", consume(topic, "isolation.level", "read_committed"), RECORDS);
+            checkGroup("transactional", topic, RECORDS, "isolation.level", "read_committed");
 
             // A second member of the same group finds nothing new.
-            check("committed offsets", consume(topic, "isolation.level", "read_committed"), 0);
+            checkGroup("committed offsets", topic, 0, "isolation.level", "read_committed");
             Set<String> topics = admin.listTopics().names().get();
             expect("topics", topics.containsAll(List.of(name + "-none", topic)), topics);
             expect("no names of others", topics.stream().noneMatch(other -> other.contains(".")), topics);
@@ -100,8 +100,8 @@ public class Classic {
         }
     }
 
-    // The values that a new member of the topic's group receives, until there are no more.
-    static List<String> consume(String topic, String... more) {
+    // Checks that a new member of the topic's group receives `count` records, and then no more.
+    static void checkGroup(String what, String topic, int count, String... more) {
         Map<String, Object> config = config(more);
         config.put("group.id", "group-" + topic);
         config.put("auto.offset.reset", "earliest");
@@ -114,11 +114,12 @@ public class Classic {
             while (quiet < 3 && System.currentTimeMillis() < end) {
                 ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(500));
                 records.forEach(record -> values.add(record.value()));
-                quiet = records.isEmpty() && !consumer.assignment().isEmpty() ? quiet + 1 : 0;
+                boolean hasAll = values.size() >= count && !consumer.assignment().isEmpty();
+                quiet = hasAll && records.isEmpty() ? quiet + 1 : 0;
             }
             consumer.commitSync();
         }
-        return values;
+        check(what, values, count);
     }
 
     static void check(String what, List<String> values, int count) {

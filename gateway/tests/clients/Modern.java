@@ -25,7 +25,7 @@ public class Modern {
             String topic = name + "-modern";
             admin.createTopics(List.of(new NewTopic(topic, 3, (short) 1))).all().get();
             Classic.produce(topic);
-            Classic.check("a KIP-848 group", Classic.consume(topic, "group.protocol", "consumer"), Classic.RECORDS);
+            Classic.checkGroup("a KIP-848 group", topic, Classic.RECORDS, "group.protocol", "consumer");
             pattern(topic);
             share(admin, topic);
             exactlyOnce(admin, topic);
@@ -98,7 +98,7 @@ public class Modern {
                 copied += records.count();
             }
         }
-        Classic.check("a copy in transactions", Classic.consume(copy, "isolation.level", "read_committed"), Classic.RECORDS);
+        Classic.checkGroup("a copy in transactions", copy, Classic.RECORDS, "isolation.level", "read_committed");
         Collection<TransactionListing> transactions = admin.listTransactions().all().get();
         boolean isListed = transactions.stream().anyMatch(one -> one.transactionalId().equals("copy-" + topic));
         Classic.expect("transactions", isListed, transactions);
