@@ -2,35 +2,20 @@
 //!
 //! The offsets must agree with the number of bytes, which reveals lost lines. The text column reveals the byte order.
 
+mod line;
 mod prefix;
 mod row;
 
 use super::candidate::{Candidate, Parsed, could_also_be};
-use super::digits::is_hex;
 use crate::input::reading::Form;
 use crate::value::count;
+use line::{Line, lines};
 use prefix::Prefix;
 use row::{Row, TextColumn};
 use std::cmp::Reverse;
 
 /// The most bytes that the repeat marks of a text may stand for.
 const MAX_REPEATED: usize = 16 << 20;
-
-enum Line<'a> {
-    Row(Row<'a>),
-    /// `*`: the previous row repeats up to the next offset.
-    Repeat,
-    /// The offset after the last byte.
-    End(&'a str),
-    /// A heading or a line of a log.
-    Text,
-    /// Bytes without an offset: an excerpt, or a row that has lost its offset.
-    Bytes {
-        has_label: bool,
-    },
-    /// An offset, and something other than bytes.
-    Damaged,
-}
 
 /// Reads the dumps in a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
@@ -109,61 +94,6 @@ fn forms(first: &Row<'_>) -> Vec<Form> {
         (Form::Od, is_od && first.offset.len() == 7),
     ];
     forms.into_iter().filter_map(|(form, is_possible)| is_possible.then_some(form)).collect()
-}
-
-/// Classifies and numbers the lines that are not empty. A parsed line is many times larger than its text, so none is kept.
-fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
-    let (mut prefix, mut offset_len) = (Prefix::NONE, 0);
-    let mut classify = move |line, next| {
-        prefix = Row::detect_prefix(line, next).unwrap_or(prefix);
-        if let Some(row) = Row::parse(line, prefix) {
-            (prefix, offset_len) = (row.prefix, row.offset.len());
-            return Line::Row(row);
-        }
-        let mut words = prefix.strip(line).unwrap_or_default().split_whitespace();
-        match (words.next(), words.next()) {
-            (Some("*" | "•"), None) => Line::Repeat,
-            (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),
-            (Some(word), Some(next)) if is_offset(word, offset_len) && !are_cells(word, next) => Line::Damaged,
-            (first, _) if has_bytes(line) => Line::Bytes { has_label: first.is_some_and(is_label) },
-            (Some(word), Some(_)) if is_offset(word, offset_len) => Line::Damaged,
-            _ => Line::Text,
-        }
-    };
-    let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).peekable();
-    std::iter::from_fn(move || {
-        let (number, line) = lines.next()?;
-        let next = lines.peek().map_or("", |&(_, next)| next);
-        Some((number, classify(line, next)))
-    })
-}
-
-fn is_offset(word: &str, len: usize) -> bool {
-    let digits = word.trim_matches([':', '|']).trim_start_matches("0x");
-    is_hex(digits) && (digits.len() == len || (digits.starts_with("0000") && digits != word))
-}
-
-/// Whether two words are alike, so that the first is no offset.
-fn are_cells(word: &str, next: &str) -> bool {
-    is_hex(word) && is_hex(next) && word.len() == next.len()
-}
-
-/// Whether a word is neither a number nor a damaged one.
-fn is_label(word: &str) -> bool {
-    let word = word.trim_end_matches([':', '=']);
-    word.len() > 2 && word.chars().all(char::is_alphabetic) && !is_hex(word)
-}
-
-/// Whether a line has bytes in hex, other than the numbers of the columns.
-fn has_bytes(line: &str) -> bool {
-    let words = || line.split_whitespace();
-    let numbers = words().filter_map(|word| u8::from_str_radix(word, 16).ok());
-    let mut run = 0;
-    let has_cells = words().any(|word| {
-        run = if is_hex(word) && matches!(word.len(), 2 | 4) { run + 1 } else { 0 };
-        run == 4
-    });
-    (has_cells || words().all(is_hex)) && !numbers.eq(0..16)
 }
 
 const NOT_A_ROW: &str = "expected an offset and bytes";

@@ -107,14 +107,10 @@ fn literals(text: &str) -> Result<Vec<Literal<'_>>, String> {
     while let Some((at, opening)) = rest.char_indices().find(|&(at, c)| opens(rest.split_at(at).0, c)) {
         let (before, inside) = (rest.split_at(at).0, rest.split_at(at + opening.len_utf8()).1);
         let quote = plain(opening).unwrap_or(opening);
-        let mut is_escaped = false;
-        let closing = inside.char_indices().find(|&(_, c)| {
-            let closes = !is_escaped && (c == quote || (opening != quote && plain(c) == Some(quote)));
-            is_escaped = c == '\\' && !is_escaped;
-            closes
-        });
-        let content = closing.map_or(inside.trim_end().trim_end_matches(['.', '…']), |(at, _)| inside.split_at(at).0);
-        let after = closing.map(|(at, c)| inside.split_at(at + c.len_utf8()).1);
+        let (content, after) = match split_at_closing_quote(inside, opening) {
+            Some((content, after)) => (content, Some(after)),
+            None => (inside.trim_end().trim_end_matches(['.', '…']), None),
+        };
         if let Some(previous) = found.last_mut() {
             previous.after = Some(before);
         }
@@ -125,6 +121,17 @@ fn literals(text: &str) -> Result<Vec<Literal<'_>>, String> {
         rest = after.unwrap_or_default();
     }
     Ok(found)
+}
+
+/// Splits the text after an opening quote into the string's content and what follows the string.
+pub(super) fn split_at_closing_quote(text: &str, opening: char) -> Option<(&str, &str)> {
+    let quote = plain(opening).unwrap_or(opening);
+    let mut is_escaped = false;
+    text.split_once(|c: char| {
+        let closes = !is_escaped && (c == quote || (opening != quote && plain(c) == Some(quote)));
+        is_escaped = c == '\\' && !is_escaped;
+        closes
+    })
 }
 
 /// Whether a character is an opening quote, and not the apostrophe in `can't`.

@@ -86,23 +86,52 @@ fn a_dump_in_a_log_reads_like_the_dump_alone() {
         "1766926860 ROW",
         "DEBUG:root:ROW",
         "[app]ROW",
+        "app|ROW",
+        "app,ROW",
+        "app│ROW",
+        // These numbers look like offsets.
+        "Dec 28 13:01:00 id=0000 ROW",
+        "INFO[0000] ROW",
+        "[   12.000160] ROW",
+        "msg='ROW' peer=a",
         "app.log:12:ROW",
         r#"level=debug msg="ROW" peer="a""#,
         r#"{"level":"debug","msg":"ROW"}"#,
         &format!("{}ROW", "word ".repeat(20)),
     ] {
         for dump in dumps {
-            let mut log: Vec<_> = dump.lines().map(|row| format.replace("ROW", row)).collect();
-            for form in [Form::Text, Form::Dump] {
-                assert_eq!(
-                    read(&log.join("\n"), form).map(|it| hex::encode(it.bytes)).as_ref(),
-                    Ok(&expected),
-                    "{log:#?}"
-                );
+            let rows: Vec<_> = dump.lines().map(|row| format.replace("ROW", row)).collect();
+            let other_entries = format!("\n{}\n", format.replace("ROW", "heartbeat sent")).repeat(10);
+            for between in ["\n", &other_entries] {
+                let log = rows.join(between);
+                for form in [Form::Text, Form::Dump] {
+                    assert_eq!(read(&log, form).map(|it| hex::encode(it.bytes)).as_ref(), Ok(&expected), "{log}");
+                }
+                let log = [&rows[..2], &rows[3..]].concat().join(between);
+                assert!(read(&log, Form::Text).is_err_and(|it| it.contains("16 bytes are missing")), "{log}");
+                let log = [rows[0].as_str(), &rows[3]].join(between);
+                assert!(read(&log, Form::Text).is_err_and(|it| it.contains("32 bytes are missing")), "{log}");
             }
-            log.remove(2);
-            assert!(read(&log.join("\n"), Form::Text).is_err_and(|it| it.contains("16 bytes are missing")), "{log:#?}");
         }
+    }
+}
+
+#[test]
+fn offsets_in_a_log_are_told_from_bytes_and_other_numbers() {
+    let logs = [
+        // The prefix changes.
+        "Dec 28 [main] 0000   00 00 00 06 01 02 03 04\nDec 28 [pool 1] 0008   05 06",
+        // The dump has lost its start.
+        "app|0010   00 00 00 06 01 02 03 04\napp|0018   05 06",
+        // The dump has only one row.
+        "app|00000000  00 00 00 06 01 02 03 04  05 06  |..........|\napp|0000000a",
+        r#"{"msg":"|00000000| 00 00 00 06 01 02 03 04 05 06 |..........|"}"#,
+        // These are no dumps.
+        "INFO[0000] sent: 00 00 00 06 01 02 03 04\nINFO[0016] sent: 05 06",
+        "Dec 28 app[1230]: 00 00 00 06 01 02 03 04\nDec 28 app[1230]: 05 06",
+    ];
+    for log in logs {
+        assert_eq!(read(log, Form::Text).map(|it| it.bytes), Ok(vec![0, 0, 0, 6, 1, 2, 3, 4, 5, 6]), "{log}");
     }
 }
 

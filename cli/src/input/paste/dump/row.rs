@@ -8,8 +8,11 @@ use crate::input::reading::Form;
 const MAX_CELLS: usize = 256;
 /// The most words to skip when guessing a prefix from one row.
 const MAX_GUESSED_WORDS: usize = 16;
+/// The most numbers in a line that are tried as its offset.
+const MAX_PADDED_NUMBERS: usize = 12;
 
 /// A line with an offset and at least one cell. A cell is a byte or a word.
+#[derive(Clone)]
 pub(super) struct Row<'a> {
     pub(super) prefix: Prefix,
     pub(super) offset: &'a str,
@@ -47,18 +50,53 @@ impl<'a> Row<'a> {
             .find(|row| row.cells.len() >= 4 && row.offset.len() >= 4)
     }
 
-    /// Returns the prefix of two lines that begin a dump. Their offsets reveal it, whatever it looks like.
-    pub(super) fn detect_prefix(first: &str, second: &str) -> Option<Prefix> {
-        let (prefix, _) = Prefix::candidates(first).find(|(_, rest)| is_zero_offset(rest))?;
-        let first = Row::after_prefix(first, prefix).filter(|row| row.digits() >= 16)?;
-        let second = Row::after_prefix(second, prefix)?;
-        second.follows(&first).then_some(prefix)
+    /// Returns the rows that begin at a zero-padded number in a line.
+    ///
+    /// Such a number may also be a time or an ID, so each row needs more evidence.
+    pub(super) fn candidates(line: &'a str) -> Vec<Self> {
+        let prefixes = line
+            .match_indices('0')
+            .map(|(at, _)| line.split_at(at))
+            .filter(|(before, _)| !before.ends_with(|c: char| c.is_alphanumeric() || c == '.'))
+            .filter(|(_, rest)| digits(rest).is_some_and(|(number, _)| number.len() >= 4))
+            .take(MAX_PADDED_NUMBERS)
+            .map(|(before, _)| Prefix::of(before));
+        let mut rows = Vec::new();
+        for row in prefixes.filter_map(|prefix| Row::after_prefix(line, prefix)) {
+            let is_past_prefix = row.is_long();
+            rows.push(row);
+            if is_past_prefix {
+                break;
+            }
+        }
+        rows
     }
 
-    /// Whether its offset is the length of a first row, in one of the bases that dumps use.
-    fn follows(&self, first: &Row<'_>) -> bool {
-        let is_length = |radix| usize::from_str_radix(self.offset, radix) == Ok(first.digits() / 2);
-        self.offset.len() == first.offset.len() && [16, 10, 8].into_iter().any(is_length)
+    /// Whether it needs no neighbor as evidence: its offset is zero, and its text column shows its bytes.
+    pub(super) fn is_evidently_first(&self) -> bool {
+        self.is_at_zero()
+            && self.is_long()
+            && matches!(self.bytes(Form::Dump, None), Some((_, TextColumn::Exact | TextColumn::Matches)))
+    }
+
+    /// Whether it begins where another row ends, in one of the bases that dumps use.
+    ///
+    /// An offset of zero is evidence in itself, so whole rows may be missing after a first row.
+    pub(super) fn follows(&self, earlier: &Row<'_>) -> bool {
+        let len = earlier.digits() as u64 / 2;
+        if !earlier.is_long() || self.offset.len() != earlier.offset.len() {
+            return false;
+        }
+        [16, 10, 8].into_iter().any(|radix| match [earlier, self].map(|row| u64::from_str_radix(row.offset, radix)) {
+            [Ok(0), Ok(end)] => end > 0 && end.is_multiple_of(len),
+            [Ok(start), Ok(end)] => end.checked_sub(start) == Some(len),
+            _ => false,
+        })
+    }
+
+    /// Whether it has too many cells to be a few numbers in a log's prefix.
+    fn is_long(&self) -> bool {
+        self.digits() >= 16
     }
 
     fn after_prefix(line: &'a str, prefix: Prefix) -> Option<Self> {
@@ -70,27 +108,18 @@ impl<'a> Row<'a> {
         // gdb names the address: `0x4010 <buffer+8>:`.
         let symbol = after.strip_prefix(" <").and_then(|symbol| symbol.split_once('>'));
         let after = symbol.map_or(after, |(_, after)| after);
-        let mut rest = after.trim_start_matches([' ', '\t', ':', '|', ']', '-']);
+        let rest = after.trim_start_matches([' ', '\t', ':', '|', ']', '-']);
         let gap = after.strip_suffix(rest).filter(|gap| gap.ends_with([' ', '\t']))?;
-        let mut cells: Vec<(&str, &str)> = Vec::new();
-        while let Some((cell, after)) = digits(rest).filter(|_| cells.len() < MAX_CELLS) {
-            let width = cells.first().map_or(cell.len(), |(first, _)| first.len());
-            // OpenSSL puts a hyphen in the middle of a row.
-            let ends =
-                after.is_empty() || after.starts_with([' ', '\t', '|']) || (cells.len() == 7 && after.starts_with('-'));
-            if !ends || cell.len() > width || (cell.len() % 2 == 1 && (cell.len(), width) != (3, 3)) {
-                break;
-            }
-            cells.push((cell, after));
-            if cell.len() < width {
-                break;
-            }
-            rest = after.strip_prefix('-').unwrap_or(after).trim_start();
-        }
-        let row = Row { prefix, offset, is_marked: !gap.trim().is_empty(), is_set_apart: gap != " ", cells };
-        let stands_out = row.is_set_apart || offset.len() > row.width() || (row.is_from_od() && row.width() > 7);
+        let width = digits(rest)?.0.len();
+        let mut row =
+            Row { prefix, offset, is_marked: !gap.trim().is_empty(), is_set_apart: gap != " ", cells: Vec::new() };
+        let stands_out = row.is_set_apart || offset.len() > width || (row.is_from_od() && width > 7);
         let is_offset = gap.contains(':') || (offset.len() >= 4 && stands_out);
-        (is_offset && offset.len() <= 16 && row.width() > 0).then_some(row)
+        if !is_offset || offset.len() > 16 {
+            return None;
+        }
+        row.cells = cells(rest, width);
+        (!row.cells.is_empty()).then_some(row)
     }
 
     /// The number of digits in a cell.
@@ -167,10 +196,23 @@ impl<'a> Row<'a> {
     }
 }
 
-/// Whether a text begins with the offset of a first row.
-fn is_zero_offset(text: &str) -> bool {
-    digits(text.trim_start_matches(['|', '[']))
-        .is_some_and(|(digits, _)| digits.len() >= 4 && digits.bytes().all(|digit| digit == b'0'))
+/// Splits off cells of `width` digits, each with the text after it. The last may be narrower.
+fn cells(mut text: &str, width: usize) -> Vec<(&str, &str)> {
+    let mut cells = Vec::new();
+    while let Some((cell, after)) = digits(text).filter(|_| cells.len() < MAX_CELLS) {
+        // OpenSSL puts a hyphen in the middle of a row.
+        let ends =
+            after.is_empty() || after.starts_with([' ', '\t', '|']) || (cells.len() == 7 && after.starts_with('-'));
+        if !ends || cell.len() > width || (cell.len() % 2 == 1 && (cell.len(), width) != (3, 3)) {
+            break;
+        }
+        cells.push((cell, after));
+        if cell.len() < width {
+            break;
+        }
+        text = after.strip_prefix('-').unwrap_or(after).trim_start();
+    }
+    cells
 }
 
 /// Whether a text has room in the column for `len` bytes, with two delimiters.
