@@ -110,16 +110,21 @@ public class Classic {
                 new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));
             long end = System.currentTimeMillis() + 30_000;
-            int quiet = 0;
-            while (quiet < 3 && System.currentTimeMillis() < end) {
-                ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(500));
-                records.forEach(record -> values.add(record.value()));
-                boolean hasAll = values.size() >= count && !consumer.assignment().isEmpty();
-                quiet = hasAll && records.isEmpty() ? quiet + 1 : 0;
+            while (values.size() < count || !isAtEnd(consumer)) {
+                if (System.currentTimeMillis() > end) {
+                    throw new AssertionError(what + ": timed out with " + values.size() + " of " + count + " records");
+                }
+                consumer.poll(Duration.ofMillis(500)).forEach(record -> values.add(record.value()));
             }
             consumer.commitSync();
         }
         check(what, values, count);
+    }
+
+    static boolean isAtEnd(Consumer<?, ?> consumer) {
+        Set<TopicPartition> partitions = consumer.assignment();
+        return !partitions.isEmpty() && consumer.endOffsets(partitions).entrySet().stream()
+                .allMatch(end -> consumer.position(end.getKey()) >= end.getValue());
     }
 
     static void check(String what, List<String> values, int count) {
