@@ -78,8 +78,8 @@ pub(super) fn is_row(line: &str) -> bool {
 /// Whether a first row clearly belongs to a dump. Hex that is grouped by field may look like a row, too.
 fn begins_dump(first: &Row<'_>, has_more: bool) -> bool {
     let is_full = first.digits() == 32;
-    let has_single_bytes = first.is_set_apart && first.width() == 2 && (first.is_at_zero() || is_full);
-    (first.is_marked && (first.prefix == Prefix::NONE || first.is_at_zero()))
+    let has_single_bytes = first.is_set_apart() && first.width() == 2 && (first.is_at_zero() || is_full);
+    (first.is_marked() && (first.prefix == Prefix::NONE || first.is_at_zero()))
         || (first.offset.ends_with('0') && (has_single_bytes || (has_more && is_full)))
 }
 

@@ -87,6 +87,7 @@ fn a_dump_in_a_log_reads_like_the_dump_alone() {
         "DEBUG:root:ROW",
         "[app]ROW",
         "app|ROW",
+        "app  |ROW",
         "app,ROW",
         "app│ROW",
         // These numbers look like offsets.
@@ -126,13 +127,26 @@ fn offsets_in_a_log_are_told_from_bytes_and_other_numbers() {
         // The dump has only one row.
         "app|00000000  00 00 00 06 01 02 03 04  05 06  |..........|\napp|0000000a",
         r#"{"msg":"|00000000| 00 00 00 06 01 02 03 04 05 06 |..........|"}"#,
-        // These are no dumps.
+        // Other numbers look like offsets.
+        "0000   00 00 00 06 01 02 03 04\n2026-12-28 13:01:00 +0100 10 bytes sent\n0008   05 06",
+        "app|0000  00 00 00 06 01 02 03 04\nINFO 0003 12 brokers up\napp|0008  05 06",
+        "[0003] 0000  0000 0006 0102 0304\n[0003] 0008  0506",
+        // These are not dumps.
         "INFO[0000] sent: 00 00 00 06 01 02 03 04\nINFO[0016] sent: 05 06",
         "Dec 28 app[1230]: 00 00 00 06 01 02 03 04\nDec 28 app[1230]: 05 06",
     ];
     for log in logs {
         assert_eq!(read(log, Form::Text).map(|it| it.bytes), Ok(vec![0, 0, 0, 6, 1, 2, 3, 4, 5, 6]), "{log}");
     }
+
+    let frame = "0000000c001200000000000100026162";
+    for seconds in [[1, 2, 12], [0, 0, 10], [0, 20, 21]] {
+        let log = seconds.map(|seconds| format!("DEBU[{seconds:04}] {frame}\n")).concat();
+        assert_eq!(read(&log, Form::Text).map(|it| hex::encode(it.bytes)), Ok(frame.repeat(3)), "{log}");
+    }
+    // An ellipsis is not a text column.
+    let fields = read("00000020 0003 0000 00000000 0000 0001 0000 0000 ...", Form::Text).unwrap();
+    assert_eq!(hex::encode(fields.bytes), "0000002000030000000000000000000100000000");
 }
 
 #[test]

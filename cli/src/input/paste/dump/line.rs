@@ -4,6 +4,9 @@ use super::prefix::Prefix;
 use super::row::Row;
 use crate::input::paste::digits::is_hex;
 
+/// How many later lines with candidates may confirm a row. The limit keeps the work linear.
+const LOOKAHEAD: usize = 4;
+
 pub(super) enum Line<'a> {
     Row(Row<'a>),
     /// `*`: the previous row repeats up to the next offset.
@@ -37,26 +40,30 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
 }
 
 /// Prefers a row whose offset agrees with that of a neighbor, because that works behind any prefix.
-fn find_row<'a>(line: &'a str, previous: Option<&Row<'a>>, later: impl Iterator<Item = &'a str>) -> Option<Row<'a>> {
-    let has_predecessor = |row: &Row<'_>| previous.is_some_and(|previous| row.follows(previous));
+fn find_row<'a>(
+    line: &'a str,
+    previous: Option<&Row<'a>>,
+    later: impl Iterator<Item = &'a str> + Clone,
+) -> Option<Row<'a>> {
+    let has_predecessor = |row: &Row<'_>| previous.is_some_and(|previous| row.rows_after(previous).is_some());
     let guess = Row::parse(line, previous.map_or(Prefix::NONE, |row| row.prefix));
     if guess.as_ref().is_some_and(has_predecessor) {
         return guess;
     }
-    let candidates = Row::candidates(line);
-    if candidates.is_empty() {
-        return guess;
-    }
-    // Each search ends where the next one begins, so the work stays linear.
-    let next = later.map(Row::candidates).find(|rows| !rows.is_empty()).unwrap_or_default();
-    let has_successor = |row: &Row<'_>| next.iter().any(|next| next.follows(row));
-    candidates.into_iter().find(|row| has_predecessor(row) || has_successor(row) || row.is_evidently_first()).or(guess)
+    let later = later.map(Row::candidates).filter(|rows| !rows.is_empty()).take(LOOKAHEAD).flatten();
+    let has_successor = |row: &Row<'_>| {
+        let mut distances = later.clone().filter_map(|next| next.rows_after(row));
+        // An offset of zero is evidence in itself, so rows may be missing after it.
+        row.is_long() && distances.any(|rows| rows == 1 || row.is_at_zero())
+    };
+    let is_confirmed = |row: &Row<'_>| has_predecessor(row) || row.is_evidently_first() || has_successor(row);
+    Row::candidates(line).into_iter().find(is_confirmed).or(guess)
 }
 
 /// Classifies a line that is not a row.
 fn classify_other<'a>(line: &'a str, previous: Option<&Row<'_>>) -> Line<'a> {
     let (prefix, offset_len) = previous.map_or((Prefix::NONE, 0), |row| (row.prefix, row.offset.len()));
-    let mut words = prefix.strip(line).unwrap_or_default().split_whitespace();
+    let mut words = prefix.strip(line).unwrap_or_default().trim_start_matches('|').split_whitespace();
     match (words.next(), words.next()) {
         (Some("*" | "•"), None) => Line::Repeat,
         (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),

@@ -8,18 +8,18 @@ use crate::input::reading::Form;
 const MAX_CELLS: usize = 256;
 /// The most words to skip when guessing a prefix from one row.
 const MAX_GUESSED_WORDS: usize = 16;
-/// The most numbers in a line that are tried as its offset.
+/// The most zero-padded numbers in a line that are tried as its offset.
 const MAX_PADDED_NUMBERS: usize = 12;
+/// The most of them that are kept as possible rows.
+const MAX_CANDIDATES: usize = 3;
 
 /// A line with an offset and at least one cell. A cell is a byte or a word.
 #[derive(Clone)]
 pub(super) struct Row<'a> {
     pub(super) prefix: Prefix,
     pub(super) offset: &'a str,
-    /// Whether punctuation marks the offset, as in `0010:` or `|0010|`.
-    pub(super) is_marked: bool,
-    /// Whether punctuation or more than one space follows the offset.
-    pub(super) is_set_apart: bool,
+    /// The text between the offset and the first cell.
+    gap: &'a str,
     /// The digits of each word that looks like a cell, and the rest of the line. The last ones may be the text column.
     cells: Vec<(&'a str, &'a str)>,
 }
@@ -54,48 +54,42 @@ impl<'a> Row<'a> {
     ///
     /// Such a number may also be a time or an ID, so each row needs more evidence.
     pub(super) fn candidates(line: &'a str) -> Vec<Self> {
-        let prefixes = line
-            .match_indices('0')
+        line.match_indices('0')
             .map(|(at, _)| line.split_at(at))
-            .filter(|(before, _)| !before.ends_with(|c: char| c.is_alphanumeric() || c == '.'))
+            .filter(|(before, _)| may_precede_offset(before))
             .filter(|(_, rest)| digits(rest).is_some_and(|(number, _)| number.len() >= 4))
             .take(MAX_PADDED_NUMBERS)
-            .map(|(before, _)| Prefix::of(before));
-        let mut rows = Vec::new();
-        for row in prefixes.filter_map(|prefix| Row::after_prefix(line, prefix)) {
-            let is_past_prefix = row.is_long();
-            rows.push(row);
-            if is_past_prefix {
-                break;
-            }
-        }
-        rows
+            .filter_map(|(before, _)| Row::after_prefix(line, Prefix::of(before)))
+            .take(MAX_CANDIDATES)
+            .collect()
     }
 
-    /// Whether it needs no neighbor as evidence: its offset is zero, and its text column shows its bytes.
+    /// Whether it needs no neighbor as evidence: its offset is zero, and it has a whole text column.
     pub(super) fn is_evidently_first(&self) -> bool {
+        let column = self.cells.last().map_or("", |(_, after)| after.trim());
         self.is_at_zero()
             && self.is_long()
+            && column.len() >= self.digits() / 2
             && matches!(self.bytes(Form::Dump, None), Some((_, TextColumn::Exact | TextColumn::Matches)))
     }
 
-    /// Whether it begins where another row ends, in one of the bases that dumps use.
-    ///
-    /// An offset of zero is evidence in itself, so whole rows may be missing after a first row.
-    pub(super) fn follows(&self, earlier: &Row<'_>) -> bool {
-        let len = earlier.digits() as u64 / 2;
-        if !earlier.is_long() || self.offset.len() != earlier.offset.len() {
-            return false;
+    /// How many rows it comes after an earlier one, or `None` if their layouts or offsets do not fit one dump.
+    pub(super) fn rows_after(&self, earlier: &Row<'_>) -> Option<u64> {
+        if !earlier.is_long() || self.offset.len() != earlier.offset.len() || self.gap != earlier.gap {
+            return None;
         }
-        [16, 10, 8].into_iter().any(|radix| match [earlier, self].map(|row| u64::from_str_radix(row.offset, radix)) {
-            [Ok(0), Ok(end)] => end > 0 && end.is_multiple_of(len),
-            [Ok(start), Ok(end)] => end.checked_sub(start) == Some(len),
-            _ => false,
-        })
+        let len = earlier.digits() as u64 / 2;
+        let index = |row: &Row<'_>, radix| {
+            let offset = u64::from_str_radix(row.offset, radix).ok()?;
+            offset.is_multiple_of(len).then_some(offset / len)
+        };
+        let radixes = [16, 10].into_iter().chain(self.is_from_od().then_some(8));
+        let distances = radixes.filter_map(|radix| index(self, radix)?.checked_sub(index(earlier, radix)?));
+        distances.filter(|&rows| rows > 0).min()
     }
 
-    /// Whether it has too many cells to be a few numbers in a log's prefix.
-    fn is_long(&self) -> bool {
+    /// Whether its cells have too many digits to be a few numbers in a log's prefix.
+    pub(super) fn is_long(&self) -> bool {
         self.digits() >= 16
     }
 
@@ -111,15 +105,24 @@ impl<'a> Row<'a> {
         let rest = after.trim_start_matches([' ', '\t', ':', '|', ']', '-']);
         let gap = after.strip_suffix(rest).filter(|gap| gap.ends_with([' ', '\t']))?;
         let width = digits(rest)?.0.len();
-        let mut row =
-            Row { prefix, offset, is_marked: !gap.trim().is_empty(), is_set_apart: gap != " ", cells: Vec::new() };
-        let stands_out = row.is_set_apart || offset.len() > width || (row.is_from_od() && width > 7);
+        let mut row = Row { prefix, offset, gap, cells: Vec::new() };
+        let stands_out = row.is_set_apart() || offset.len() > width || (row.is_from_od() && width > 7);
         let is_offset = gap.contains(':') || (offset.len() >= 4 && stands_out);
         if !is_offset || offset.len() > 16 {
             return None;
         }
         row.cells = cells(rest, width);
         (!row.cells.is_empty()).then_some(row)
+    }
+
+    /// Whether punctuation marks the offset, as in `0010:` or `|0010|`.
+    pub(super) fn is_marked(&self) -> bool {
+        !self.gap.trim().is_empty()
+    }
+
+    /// Whether punctuation or more than one space follows the offset.
+    pub(super) fn is_set_apart(&self) -> bool {
+        self.gap != " "
     }
 
     /// The number of digits in a cell.
@@ -134,12 +137,12 @@ impl<'a> Row<'a> {
 
     /// Whether it has the offset of od, or of hexdump without `-C`. Both print words in the machine's byte order.
     pub(super) fn is_from_od(&self) -> bool {
-        !self.is_marked && matches!(self.offset.len(), 6 | 7)
+        !self.is_marked() && matches!(self.offset.len(), 6 | 7)
     }
 
     /// Whether it has the offset of xxd.
     pub(super) fn is_from_xxd(&self) -> bool {
-        self.is_marked && self.offset.len() == 8
+        self.is_marked() && self.offset.len() == 8
     }
 
     pub(super) fn is_at_zero(&self) -> bool {
@@ -194,6 +197,11 @@ impl<'a> Row<'a> {
             _ => hex::decode(cell).ok(),
         }
     }
+}
+
+/// Whether a number after this text can be an offset. It cannot in `eth0000`, `12.0000` or `INFO[0000]`.
+fn may_precede_offset(text: &str) -> bool {
+    !text.strip_suffix('[').unwrap_or(text).ends_with(|c: char| c.is_alphanumeric() || c == '.')
 }
 
 /// Splits off cells of `width` digits, each with the text after it. The last may be narrower.
