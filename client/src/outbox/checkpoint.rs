@@ -134,13 +134,19 @@ impl Checkpoint {
         for lane in lanes {
             write_varints(&[lane.topic.into(), lane.partition.into()], out);
         }
+        // An optional field needs those before it.
+        let has_batch_end = stage == STAGE_REPAIR && round.probed_batch_end < round.end;
+        let has_refused_probes = has_batch_end || round.refused_probes > 0;
         // With a single lane, `whole_attempt_in_doubt` need not be stored, because the fields above hold that lane's attempt.
-        if lanes.len() > 1 && (round.whole_attempt_in_doubt.is_some() || round.refused_probes > 0) {
+        if lanes.len() > 1 && (round.whole_attempt_in_doubt.is_some() || has_refused_probes) {
             let whole = round.whole_attempt_in_doubt.unwrap_or(NO_ATTEMPT);
             write_varints(&[whole.producer_id, whole.epoch.into(), whole.started_at], out);
         }
-        if round.refused_probes > 0 {
+        if has_refused_probes {
             write_varints(&[round.refused_probes.into()], out);
+        }
+        if has_batch_end {
+            write_varints(&[from_cursor(round.probed_batch_end)], out);
         }
     }
 
@@ -207,6 +213,7 @@ fn decode_round(round: &mut ForwardingRound, cursor: i64, stage: i64, bytes: &mu
             read_varint_array(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
     }
     round.refused_probes = take_varint(bytes).and_then(|count| count.try_into().ok()).unwrap_or(0);
+    round.probed_batch_end = take_varint(bytes).map_or(round.end, record_number).min(round.end);
     Some(())
 }
 
@@ -260,6 +267,7 @@ mod tests {
             attempt: Some(ATTEMPT),
             whole_attempt_in_doubt: None,
             refused_probes: 0,
+            probed_batch_end: cursor + (1 << 32),
             topics: core::iter::repeat_n(topic, limits.topics).collect(),
             lanes_to_repair: core::iter::repeat_n(PartitionLane { topic: 63, partition: i32::MAX }, limits.lanes)
                 .collect(),
@@ -296,11 +304,12 @@ mod tests {
             let mut checkpoint = largest(limits);
             checkpoint.round.whole_attempt_in_doubt = Some(ATTEMPT);
             checkpoint.round.refused_probes = 8;
+            checkpoint.round.probed_batch_end -= 1;
             let mut bytes = vec![0; (Checkpoint::max_len(limits) - FRAME_LEN) as usize];
             let mut out = CountingWriter::new(&mut bytes);
             checkpoint.encode(&mut out);
             let len = out.len();
-            for (len, expected) in [(len, checkpoint), (len - 24, largest(limits))] {
+            for (len, expected) in [(len, checkpoint), (len - 29, largest(limits))] {
                 let mut decoded = Checkpoint::NEW;
                 assert!(decoded.decode(&bytes[..len]));
                 assert_eq!(decoded, expected);
@@ -317,6 +326,24 @@ mod tests {
             let mut decoded = Checkpoint::NEW;
             assert!(decoded.decode(bytes));
             assert_eq!((decoded.round.refused_probes, decoded.round.whole_attempt_in_doubt), (3, None));
+            let mut encoded = vec![0; bytes.len()];
+            decoded.encode(&mut CountingWriter::new(&mut encoded));
+            assert_eq!(encoded, bytes);
+        }
+    }
+
+    /// These bytes of format 1 must never change.
+    #[test]
+    fn the_end_of_the_probed_batch_comes_last_and_defaults_to_the_end_of_the_round() {
+        let one_lane: &[u8] = &[0, 1, 0, 0, 0, 0, 4, 10, 0, 0, 0, 4, 2, 0, 1, 2, 2, 14, 4, 0, 0, 0];
+        let two_lanes: &[u8] = &[0, 1, 0, 0, 0, 0, 4, 10, 0, 0, 0, 4, 2, 0, 1, 2, 4, 14, 4, 0, 0, 0, 0, 2];
+        for (required, optional, end) in
+            [(one_lane, &[][..], 5), (one_lane, &[0, 8], 4), (two_lanes, &[1, 1, 1, 0, 8], 4)]
+        {
+            let bytes = [required, optional].concat();
+            let mut decoded = Checkpoint::NEW;
+            assert!(decoded.decode(&bytes));
+            assert_eq!(decoded.round.probed_batch_end, end);
             let mut encoded = vec![0; bytes.len()];
             decoded.encode(&mut CountingWriter::new(&mut encoded));
             assert_eq!(encoded, bytes);

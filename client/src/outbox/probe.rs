@@ -11,10 +11,9 @@ use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
 /// The role of the current or next piece of a repair. It is not stored.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum RepairPieceKind {
-    /// The piece comes from the stored checkpoint, and may be a probe for the rest of its lane.
+    /// The piece comes from the stored checkpoint, and may be a probe.
     FromCheckpoint,
-    /// A probe for the original batch, whose records end before this number.
-    ProbeFor(u64),
+    Probe,
     /// The original batch, which is sent again because its probe was refused as out of order.
     RestoredBatch,
     Ordinary,
@@ -23,7 +22,7 @@ pub(super) enum RepairPieceKind {
 impl RepairPieceKind {
     /// What limits the size of the piece's batch, if the piece is in doubt.
     pub fn batch_sizing(self) -> BatchSizing {
-        if matches!(self, RepairPieceKind::ProbeFor(_)) { BatchSizing::Probe } else { BatchSizing::Rebuilt }
+        if self == RepairPieceKind::Probe { BatchSizing::Probe } else { BatchSizing::Rebuilt }
     }
 
     /// Returns the record number at which the original batch ends, if the piece may be a probe. That batch is restored if the
@@ -34,8 +33,7 @@ impl RepairPieceKind {
             // A checkpoint of release `c303e06` may hold an attempt whose first records were dropped.
             // The restored batch would have other records than the batch that the broker has.
             RepairPieceKind::FromCheckpoint if checkpoint.dropped > 0 => return None,
-            RepairPieceKind::FromCheckpoint => round.end,
-            RepairPieceKind::ProbeFor(end) => end,
+            RepairPieceKind::FromCheckpoint | RepairPieceKind::Probe => round.probed_batch_end,
             RepairPieceKind::RestoredBatch | RepairPieceKind::Ordinary => return None,
         };
         (end > round.attempt_end() && round.refused_probes < MAX_REFUSED_PROBES).then_some(end)

@@ -59,6 +59,8 @@ pub(super) struct ForwardingRound {
     pub whole_attempt_in_doubt: Option<RoundAttempt>,
     /// How many probes for the attempt's piece the broker has refused as out of order.
     pub refused_probes: u8,
+    /// The end of the batch that a probe has replaced in this attempt, or `end` if there has been no probe.
+    pub probed_batch_end: u64,
     pub topics: Vec<RoundTopicLayout, { RoundLimits::LARGE.topics }>,
     /// The lanes to repair. The last one is repaired first.
     pub lanes_to_repair: Vec<PartitionLane, { RoundLimits::LARGE.lanes }>,
@@ -127,6 +129,7 @@ impl ForwardingRound {
         attempt: None,
         whole_attempt_in_doubt: None,
         refused_probes: 0,
+        probed_batch_end: 0,
         topics: Vec::new(),
         lanes_to_repair: Vec::new(),
     };
@@ -145,6 +148,7 @@ impl ForwardingRound {
         self.attempt = None;
         self.whole_attempt_in_doubt = None;
         self.refused_probes = 0;
+        self.probed_batch_end = 0;
         self.topics.clear();
         self.lanes_to_repair.clear();
     }
@@ -181,6 +185,7 @@ impl ForwardingRound {
         self.stage = RoundStage::Repair(number..self.end);
         self.attempt = None;
         self.refused_probes = 0;
+        self.probed_batch_end = self.end;
     }
 
     /// Starts the repair of the last lane. Its first piece keeps the epoch of the whole round, if that attempt is in doubt.

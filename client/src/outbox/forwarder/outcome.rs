@@ -47,6 +47,10 @@ impl OutboxForwarder<'_> {
             return false;
         }
         self.select_next_repair_piece(attempt.last_failure);
+        // The broker can confirm a batch in doubt only as a whole, so the refusal of another batch must not shorten it.
+        if self.checkpoint.round.attempt.is_some() && !attempt.has_refused_records() {
+            self.max_piece_records = usize::MAX;
+        }
 
         let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
         if !round.lanes_to_repair.is_empty() {
@@ -82,7 +86,8 @@ impl OutboxForwarder<'_> {
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
         match failure {
             Some(BatchFailure { reason: OutboxFailureReason::ExceedsWindow, .. }) => {
-                self.piece_kind = RepairPieceKind::ProbeFor(piece.end);
+                round.probed_batch_end = piece.end;
+                self.piece_kind = RepairPieceKind::Probe;
             }
             // The attempt continues with a smaller piece in the same epoch. The piece can still shrink, because otherwise the
             // round would have been counted as possible duplicates.
@@ -130,6 +135,11 @@ impl OutboxForwarder<'_> {
 }
 
 impl InFlightAttempt {
+    /// Whether the broker has refused the records of the latest batch that failed.
+    fn has_refused_records(&self) -> bool {
+        self.last_failure.is_some_and(|failure| matches!(failure.reason, OutboxFailureReason::RecordsRefused(_)))
+    }
+
     /// The record number at which the original batch ends, if the attempt was a probe that the broker refused as out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
         let is_out_of_order =

@@ -155,10 +155,9 @@ pub fn run_outbox(world: &mut World) {
         assert!(app.run(allowance_ms, |app| app.outbox.is_empty()), "no progress, although the link allows it");
     });
     site.check(world);
-    // A start forgets which piece a probe stands for, and that piece may be shorter than its lane.
     if site.status.possible_duplicates > 0 {
         event!("counted on a narrow link", "");
-        assert!(is_stormy || link.collapses, "records are counted without a cause");
+        assert!(is_stormy || link.excuses_doubt(false), "records are counted without a cause");
     }
 }
 

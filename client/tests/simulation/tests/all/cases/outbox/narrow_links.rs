@@ -119,6 +119,47 @@ fn a_batch_that_the_broker_has_is_confirmed_although_the_link_has_collapsed() {
     }
 }
 
+/// Runs until the brokers have answered this many Produce requests, and have handled one more without an answer.
+fn answer_only(app: &mut OutboxApp<'_, '_>, requests: usize) {
+    app.world.cluster.faults.script(ApiKey::PRODUCE, vec![Fault::None; requests]);
+    send_unanswered(app);
+}
+
+#[test]
+fn power_cuts_during_a_split_cause_no_duplicates() {
+    for starts in [[0, 0, 0], [0, 1, 0], [1, 0, 0], [1, 0, 1], [1, 1, 0], [1, 2, 0], [2, 0, 0]] {
+        for lanes in [1, 3] {
+            let mut rig = rig(Bottleneck::FAST);
+            boot(&mut rig, |app| {
+                warm_up(app);
+                store(app, lanes, 900);
+                app.world.cluster.faults.script(ApiKey::PRODUCE, vec![Fault::LoseRequest; lanes]);
+                app.run_until("the requests are lost", |app| app.world.cluster.faults.is_script_finished());
+            });
+            for requests in starts {
+                boot(&mut rig, |app| answer_only(app, requests));
+            }
+            assert_eq!(finish(&mut rig), (1000, 0), "{starts:?} with {lanes} lanes");
+        }
+    }
+}
+
+#[test]
+fn the_small_pieces_of_a_repair_do_not_cut_a_later_batch_in_doubt() {
+    let mut rig = rig(Bottleneck::FAST);
+    boot(&mut rig, |app| {
+        warm_up(app);
+        store(app, 1, 4);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::INVALID_RECORD)]);
+        app.drain();
+        store(app, 1, 896);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseResponse]);
+        app.drain();
+        assert!(has_refused_probe(app));
+    });
+    assert_eq!(finish(&mut rig), (1000, 0));
+}
+
 #[test]
 fn a_device_that_is_never_awake_long_enough_for_the_batch_gets_past_it() {
     for (fault, expected) in [(Fault::LoseRequest, (1000, 0)), (Fault::Silence, (1900, 900))] {
