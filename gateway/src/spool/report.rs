@@ -127,7 +127,8 @@ impl StatusReporter {
         }
     }
 
-    fn log_duplicates_and_damage(&self, status: &Status) {
+    /// Logs the possible duplicates and the damaged records that have been counted since the latest report.
+    pub fn log_duplicates_and_damage(&self, status: &Status) {
         let StatusReporter { topic, previous, .. } = self;
         if let records @ 1.. = status.possible_duplicates.saturating_sub(previous.possible_duplicates) {
             warn!(topic, records, "the cluster may get records twice");

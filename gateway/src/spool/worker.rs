@@ -228,7 +228,11 @@ impl TopicWorker {
             outbox.bind(Some(id)).await?;
         }
         self.appender.has_compress_setting = config.forwarding.compress.is_some();
-        self.serve(&mut outbox, &config).await
+        let metrics = self.metrics.spools().of(self.folder.spool_dir(), &self.topic_name);
+        let mut reporter = StatusReporter::new(self.topic_name.clone(), metrics, outbox.status());
+        let result = self.serve(&mut outbox, &config, &mut reporter).await;
+        reporter.log_duplicates_and_damage(&outbox.status());
+        result
     }
 
     /// Appends and forwards until the outbox has to be closed.
@@ -236,13 +240,12 @@ impl TopicWorker {
         &mut self,
         outbox: &mut TopicOutbox<'_>,
         opened_with: &WorkerConfig,
+        reporter: &mut StatusReporter,
     ) -> Result<OutboxCloseReason, FileOutboxError> {
-        let metrics = self.metrics.spools().of(self.folder.spool_dir(), &self.topic_name);
         let mut status = outbox.status();
         if status.records > 0 || matches!(self.state.borrow().readiness, TopicReadiness::Failed(_)) {
             info!(topic = self.topic_name, records = status.records, "the spool is open");
         }
-        let mut reporter = StatusReporter::new(self.topic_name.clone(), metrics, status);
         let mut config = opened_with.clone();
         let mut has_forwarded = false;
         let mut backoff = ForwardingBackoff::default();
@@ -290,15 +293,16 @@ impl TopicWorker {
                 }
                 return Ok(OutboxCloseReason::Reopen);
             }
-            if let Some(reason) = self.resize_or_check_drained(outbox, config.role, &status).await? {
-                return Ok(reason);
-            }
             // A change of codec waits until the open round has finished, because after reopening it would be unknown whether the
             // cluster has stored that round. A round that was recovered from the file does not delay the change: its outcome is
             // unknown anyway, and resending it needs the memory for its codec.
             if self.has_pending_codec_change(outbox, &config) && (outbox.machine().is_settled() || !has_forwarded) {
                 self.producer_codec = outbox.machine().handler().codec;
                 return Ok(OutboxCloseReason::Reopen);
+            }
+            // A resize sends the open round, so it has to come after the change of codec.
+            if let Some(reason) = self.resize_or_check_drained(outbox, config.role, &status).await? {
+                return Ok(reason);
             }
 
             if is_full {

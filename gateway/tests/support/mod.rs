@@ -92,10 +92,15 @@ impl Gateway {
 
     /// Writes another configuration, and waits until the gateway uses it.
     pub fn reload(&self, broker: &str, listener: &str) {
-        std::fs::write(&self.config, configuration(broker, self.port, listener)).unwrap();
+        self.configure(broker, listener);
         self.log.lock().unwrap().clear();
         self.signal("HUP");
         self.wait_for("clients connect to");
+    }
+
+    /// Writes the configuration for the next reload or restart.
+    pub fn configure(&self, broker: &str, listener: &str) {
+        std::fs::write(&self.config, configuration(broker, self.port, listener)).unwrap();
     }
 
     /// The status and the body of a page of the gateway, such as `/metrics`.

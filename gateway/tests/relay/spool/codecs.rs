@@ -90,3 +90,20 @@ fn a_new_codec_waits_for_the_open_round() {
     assert_eq!(words(&site.cluster.records("readings")), "a b c");
     site.expect("readings", &[("possible_duplicates_total", 0)]);
 }
+
+/// Without its codec, the outbox has only half the memory, in which it could not rebuild a large round.
+#[test]
+fn a_start_with_a_new_size_resends_the_open_round_with_its_codec() {
+    let mut site = Site::online(READINGS, &[]);
+    site.cluster.state().withholds = true;
+    store(&site, "readings", "a", Codec::Lz4);
+    eventually(|| !site.cluster.records("readings").is_empty());
+    site.gateway.kill();
+    site.cluster.release();
+    site.restart_with(&READINGS.replace("16MiB", "24MiB"));
+    site.gateway.wait_for("the spool has its new size");
+    assert_eq!(forwarded_with(&site, "readings", 1), Codec::Lz4);
+    assert_eq!(words(&site.cluster.records("readings")), "a");
+    // The record is old, so it is counted while the outbox settles for the resize.
+    site.gateway.wait_for("the cluster may get records twice");
+}

@@ -53,6 +53,11 @@ impl Site {
         self.gateway.reload(&self.cluster.address, &with_dir(&self.scratch, listener));
     }
 
+    pub fn restart_with(&mut self, listener: &str) {
+        self.gateway.configure(&self.cluster.address, &with_dir(&self.scratch, listener));
+        self.gateway.restart();
+    }
+
     pub fn path(&self, name: &str) -> PathBuf {
         self.scratch.path(name)
     }
