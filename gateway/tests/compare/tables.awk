@@ -24,9 +24,11 @@ function target(what, value, limit) {
   if (value >= limit) missed = 1
 }
 
-function compare(mode, figure, other, limit) {
-  if (count[other "-" mode, figure])
-    target(mode " " figure " relative to " other, median("gateway-" mode, figure) / median(other "-" mode, figure), limit)
+function compare(mode, figure, other, limit,    ours, theirs) {
+  if (!count[other "-" mode, figure]) return
+  ours = median("gateway-" mode, figure)
+  theirs = median(other "-" mode, figure)
+  target(mode " " figure " relative to " other, (ours > 0 && theirs > 0 ? ours / theirs : ""), limit)
 }
 
 END {
