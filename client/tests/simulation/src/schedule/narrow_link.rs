@@ -157,7 +157,11 @@ pub fn run_outbox(world: &mut World) {
     site.check(world);
     if site.status.possible_duplicates > 0 {
         event!("counted on a narrow link", "");
-        assert!(is_stormy || link.excuses_doubt(false), "records are counted without a cause");
+        // A broker also closes the connection if the SASL session ends during a request.
+        let longest_request_ms = link.bottleneck.transfer_ms(BACKLOG_LEN);
+        let has_short_sessions = world.cluster.sasl_lifetime_ms.is_some_and(|ms| (1..longest_request_ms).contains(&ms));
+        let breaks = link.bottleneck.breaks_each_ms.is_some() || has_short_sessions;
+        assert!(is_stormy || (link.collapses && breaks), "records are counted without a cause");
     }
 }
 
