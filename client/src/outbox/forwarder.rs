@@ -85,7 +85,7 @@ struct InFlightAttempt {
     records_to_split: usize,
     /// If the attempt is a probe, the record number at which the original batch ends. That batch is restored if the broker
     /// refuses the probe as out of order.
-    probed_batch_end: Option<u64>,
+    restorable_end: Option<u64>,
     /// The latest batch that failed.
     last_failure: Option<BatchFailure>,
     /// The error that keeps a batch from being sent or stored.

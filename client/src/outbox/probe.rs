@@ -27,7 +27,7 @@ impl RepairPieceKind {
 
     /// Returns the record number at which the original batch ends, if the piece may be a probe. That batch is restored if the
     /// broker refuses the piece as out of order.
-    pub fn probed_batch_end(self, checkpoint: &Checkpoint) -> Option<u64> {
+    pub fn restorable_end(self, checkpoint: &Checkpoint) -> Option<u64> {
         let round = &checkpoint.round;
         let end = match self {
             // A checkpoint of release `c303e06` may hold an attempt whose first records were dropped.

@@ -59,7 +59,7 @@ pub(super) struct ForwardingRound {
     pub whole_attempt_in_doubt: Option<RoundAttempt>,
     /// How many probes for the attempt's piece the broker has refused as out of order.
     pub refused_probes: u8,
-    /// The end of the batch that a probe has replaced in this attempt, or `end` if there has been no probe.
+    /// In a repair, the end of the batch that a probe has replaced in this attempt, or `end` if there has been no probe.
     pub probed_batch_end: u64,
     pub topics: Vec<RoundTopicLayout, { RoundLimits::LARGE.topics }>,
     /// The lanes to repair. The last one is repaired first.

@@ -251,7 +251,7 @@ impl OutboxForwarder<'_> {
             first_record: builder.first_record,
             record_count: builder.added_count,
             records_to_split: 0,
-            probed_batch_end: self.piece_kind.probed_batch_end(&self.checkpoint),
+            restorable_end: self.piece_kind.restorable_end(&self.checkpoint),
             last_failure: None,
             blocking_error: None,
             next_attempt_at: if has_more_records { 0 } else { now.uptime() + u64::from(linger_ms) },

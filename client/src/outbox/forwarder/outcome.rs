@@ -48,6 +48,7 @@ impl OutboxForwarder<'_> {
         }
         self.select_next_repair_piece(attempt.last_failure);
         // The broker can confirm a batch in doubt only as a whole, so the refusal of another batch must not shorten it.
+        // A batch that was itself refused must still shrink.
         if self.checkpoint.round.attempt.is_some() && !attempt.has_refused_records() {
             self.max_piece_records = usize::MAX;
         }
@@ -144,6 +145,6 @@ impl InFlightAttempt {
     fn batch_end_to_restore(&self) -> Option<u64> {
         let is_out_of_order =
             self.last_failure.is_some_and(|failure| failure.reason == OutboxFailureReason::OutOfOrderSequence);
-        self.probed_batch_end.filter(|_| is_out_of_order)
+        self.restorable_end.filter(|_| is_out_of_order)
     }
 }

@@ -104,7 +104,7 @@ impl InFlightAttempt {
         let keeps_epoch = match failure.reason {
             OutboxFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted_as_duplicates,
             OutboxFailureReason::ExceedsWindow => true,
-            OutboxFailureReason::OutOfOrderSequence => self.probed_batch_end.is_some(),
+            OutboxFailureReason::OutOfOrderSequence => self.restorable_end.is_some(),
             OutboxFailureReason::ProducerIdRefused | OutboxFailureReason::Withdrawn => false,
         };
         if !keeps_epoch {
