@@ -6,6 +6,13 @@ function median(name, figure) {
   return samples[name, figure, int((count[name, figure] + 1) / 2)]
 }
 
+# Returns 0 unless there are samples and all of them are positive.
+function geometric_mean(name, figure,    i, sum) {
+  if (!count[name, figure] || samples[name, figure, 1] <= 0) return 0
+  for (i = 1; i <= count[name, figure]; i++) sum += log(samples[name, figure, i])
+  return exp(sum / count[name, figure])
+}
+
 function cell(name, figure, digits) {
   return count[name, figure] ? sprintf(" %." digits "f |", median(name, figure)) : " |"
 }
@@ -24,10 +31,12 @@ function target(what, value, limit) {
   if (value >= limit) missed = 1
 }
 
+# The machine's speed drifts from round to round. That cancels out in a ratio of geometric means, whereas two medians can come
+# from different rounds.
 function compare(mode, figure, other, limit,    ours, theirs) {
   if (!count[other "-" mode, figure]) return
-  ours = median("gateway-" mode, figure)
-  theirs = median(other "-" mode, figure)
+  ours = geometric_mean("gateway-" mode, figure)
+  theirs = geometric_mean(other "-" mode, figure)
   target(mode " " figure " relative to " other, (ours > 0 && theirs > 0 ? ours / theirs : ""), limit)
 }
 
