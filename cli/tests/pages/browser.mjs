@@ -109,6 +109,18 @@ export class Browser {
     }
   }
 
+  /** Clicks a link within the page, and waits for `hashchange`, which the browser fires some time after the click. */
+  async follow(selector) {
+    await this.run(() => {
+      window.followed = new Promise((resolve, reject) => {
+        addEventListener('hashchange', () => resolve(), { once: true });
+        setTimeout(() => reject(new Error('the link did not change the address')), 10000);
+      });
+    });
+    await this.point(selector, 'left');
+    await this.run(() => window.followed);
+  }
+
   /** Presses a key, such as `ArrowDown`, `Tab` or `a`. */
   async press(key, modifiers = 0) {
     const text = { Enter: '\r' }[key] ?? (key.length === 1 ? key : undefined);

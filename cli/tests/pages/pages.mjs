@@ -424,7 +424,7 @@ test('a site: from the index to an API, its versions and their differences', asy
 
   await browser.open(`file://${folder}/site/ShareFetch-1.html#response`);
   await browser.point('.message:not([hidden]) .changes summary', 'left');
-  await browser.point('.message:not([hidden]) .changes li a', 'left');
+  await browser.follow('.message:not([hidden]) .changes li a');
   assert.equal((await state()).selected, 'AcquisitionLockTimeoutMs');
 });
 
