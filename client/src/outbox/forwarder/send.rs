@@ -108,7 +108,12 @@ impl InFlightAttempt {
             OutboxFailureReason::ProducerIdRefused | OutboxFailureReason::Withdrawn => false,
         };
         if !keeps_epoch {
+            let whole_attempt = round.whole_attempt_in_doubt;
             checkpoint.count_round_as_duplicates();
+            // Brokers check sequence numbers per partition, so they can still confirm the batches of the lanes that wait.
+            if !is_whole_round && failure.reason == OutboxFailureReason::OutOfOrderSequence {
+                checkpoint.round.whole_attempt_in_doubt = whole_attempt;
+            }
         } else if is_whole_round {
             round.whole_attempt_in_doubt = round.attempt;
         }

@@ -190,3 +190,25 @@ fn a_batch_that_the_link_never_carries_again_is_counted() {
     rig.world.network.bottleneck = Some(Bottleneck::FLAKY);
     assert_eq!(finish(&mut rig), (1900, 900));
 }
+
+#[test]
+fn a_batch_that_cannot_be_confirmed_causes_no_duplicates_in_other_partitions() {
+    for (counts, has_power_cuts) in [([900, 300], false), ([300, 900], false), ([900, 300], true), ([300, 900], true)] {
+        let mut rig = rig(Bottleneck::FAST);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            for (lane, count) in counts.into_iter().enumerate() {
+                (0..count).for_each(|_| app.send(&app.record(lane, 1000)).unwrap());
+            }
+            app.sync().unwrap();
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Silence; 2]);
+            app.run_until("the requests have arrived", |app| app.world.cluster.faults.is_script_finished());
+            app.run_for(100);
+        });
+        rig.world.network.bottleneck = Some(Bottleneck::FLAKY);
+        if has_power_cuts {
+            (0..15).for_each(|_| boot(&mut rig, |app| app.run_for(13_000)));
+        }
+        assert_eq!(finish(&mut rig), (1300 + 900, 1200), "{counts:?}, power cuts: {has_power_cuts}");
+    }
+}
