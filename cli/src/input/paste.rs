@@ -8,6 +8,7 @@ mod candidate;
 mod digits;
 mod dump;
 mod ellipsis;
+mod escaped_dump;
 mod lists;
 mod log;
 mod packets;
@@ -100,6 +101,15 @@ fn connection(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
     if let Some(sides) = wireshark::sides(text)? {
         return sides::choose(sides.map(|side| whole::read(&side, Reading { form: None, ..reading })), reading);
     }
+    let Some(unfolded) = escaped_dump::unfold(text) else { return labeled_direction(text, reading) };
+    let remark = "line numbers count each row of an escaped dump";
+    labeled_direction(&unfolded, reading)
+        .map(|found| found.remark(remark))
+        .map_err(|error| format!("{error} ({remark})"))
+}
+
+/// Reads one direction of a log whose labels may name both.
+fn labeled_direction(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
     let sides = sides::split(text).map(|sides| {
         sides.map(|side| Some(one_direction(&side, reading)).filter(|found| has_message(found, &side, reading)))
     });

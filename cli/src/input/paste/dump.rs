@@ -19,7 +19,7 @@ const MAX_REPEATED: usize = 16 << 20;
 
 /// Reads the dumps in a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
-    let mut rows = lines(text).filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None });
+    let mut rows = rows(text);
     let is_od = text.trim_start().starts_with("0000000 ");
     let unsupported = || "this output of od or hexdump is damaged or not in hex or octal: use od -t x1".to_owned();
     let Some(first) = rows.next() else { return if is_od { Err(unsupported()) } else { Ok(Vec::new()) } };
@@ -68,6 +68,16 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
 /// Whether a text is clearly a dump, even a damaged one.
 pub(super) fn is_dump(text: &str) -> bool {
     parse(text, None).map_or(true, |dumps| dumps.len() > 1 || dumps.iter().any(|dump| dump.is_usual))
+}
+
+/// Whether a text's first row clearly begins a dump at offset zero. Unlike [`is_dump`], it does not read the bytes.
+pub(super) fn begins_clearly(text: &str) -> bool {
+    let mut rows = rows(text);
+    rows.next().is_some_and(|first| first.is_at_zero() && begins_dump(&first, rows.next().is_some()))
+}
+
+fn rows(text: &str) -> impl Iterator<Item = Row<'_>> {
+    lines(text).filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None })
 }
 
 /// Whether a line looks like a row of a dump.

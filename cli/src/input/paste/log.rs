@@ -155,7 +155,8 @@ fn without_comments(entry: &str) -> String {
 }
 
 fn read_run(run: Run<'_>, reading: Reading<'_>) -> Option<Value> {
-    let is_marked = near(run.before).trim_end().ends_with([':', '=', '"', '\'', '`']);
+    let before = near(run.before).trim_end();
+    let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || runs::ends_with_source_location(before);
     // In prose, a short number is a count, a port or a version.
     if !is_marked && !begins_line(run.before) && !run.begins_with_zero() && run.text.len() < 2 * LONG {
         return None;

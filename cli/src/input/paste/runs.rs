@@ -37,6 +37,9 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
     std::iter::from_fn(move || {
         loop {
             let first = tokens.next()?;
+            if ends_with_source_location(text.get(..first.end())?) {
+                continue;
+            }
             let end = if first.is_number() || tokens.peek().is_some_and(|next| first.is_typo_beside(next)) {
                 numbers(first, &mut tokens)
             } else {
@@ -51,6 +54,15 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
             }
         }
     })
+}
+
+/// Whether a text ends with a source file and a line number, such as `main.go:42`.
+pub(super) fn ends_with_source_location(text: &str) -> bool {
+    const EXTENSIONS: &str = "c cc cpp cs erl ex go h java js kt php py rb rs scala swift ts zig";
+    let (before, line) = text.split_at(text.trim_end_matches(|c: char| c.is_ascii_digit()).len());
+    let Some(file) = before.strip_suffix(':') else { return false };
+    let has_extension = |extension| file.strip_suffix(extension).is_some_and(|stem: &str| stem.ends_with('.'));
+    !line.starts_with('0') && line.parse::<u16>().is_ok() && EXTENSIONS.split(' ').any(has_extension)
 }
 
 /// Returns the end of the numbers that begin with `first`, or `None` if it is a word or a count before the bytes.

@@ -150,6 +150,36 @@ fn offsets_in_a_log_are_told_from_bytes_and_other_numbers() {
 }
 
 #[test]
+fn the_line_number_of_a_source_file_is_not_a_byte() {
+    for location in ["relay/main.go:42\t", "relay/main.go:142\t", "Relay.java:1042 ", "relay.py:7 "] {
+        for rows in [["0000000c0012000000000001", "ff026162"], ["00 00 00 0c 00 12 00 00 00 00 00 01", "ff 02 61 62"]] {
+            let log = rows.map(|row| format!("DEBUG {location}{row}\n")).concat();
+            let bytes = read(&log, Form::Text).map(|it| hex::encode(it.bytes));
+            assert_eq!(bytes.as_deref(), Ok("0000000c0012000000000001ff026162"), "{log}");
+        }
+    }
+}
+
+#[test]
+fn a_dump_in_one_json_string_reads_like_the_dump_alone() {
+    let request = "00000000  00 00 00 0e 00 12 00 00  00 00 00 01 00 04 5c 6e  |..............\\n|\n\
+                   00000010  22 61                                             |\"a|\n";
+    let response = "00000000  00 00 00 06 00 00 00 01  00 00                    |..........|\n";
+    for log in [
+        format!("{{\"msg\":\"sent\",\"dump\":{request:?}}}\n{{\"msg\":\"received\",\"dump\":{response:?}}}"),
+        format!("level=debug request={request:?} response={response:?} peer=a"),
+        format!("msg={:?}\nmsg={:?}", format!("sent:\n{request}"), format!("received:\n{response}")),
+    ] {
+        for (is_response, dump) in [(false, request), (true, response)] {
+            let found = parse(log.as_bytes(), Reading { is_response, ..Reading::frames(None) });
+            assert_eq!(found.map(|it| it.bytes), Ok(read(dump, Form::Text).unwrap().bytes), "{log}");
+        }
+        let damaged = read(&log.replace("00000010", "00000020"), Form::Text);
+        assert!(damaged.is_err_and(|it| it.contains("16 bytes are missing")), "{log}");
+    }
+}
+
+#[test]
 fn refusals_name_the_cause() {
     let cases = [
         ("0000001g", "'g' at byte 7"),
