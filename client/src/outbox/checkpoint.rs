@@ -65,13 +65,22 @@ impl Checkpoint {
         self.bound_cluster_hash.is_none_or(|bound| bound == cluster)
     }
 
-    /// Counts the records of the round as possible duplicates, unless they have been counted already.
+    /// Counts the records of the round as possible duplicates, and gives up the round's epoch for the lanes that wait for their
+    /// repair. Does nothing if the round has been counted already.
     #[inline(never)]
     pub fn count_round_as_duplicates(&mut self) {
         if !self.round.is_counted_as_duplicates {
+            self.round.whole_attempt_in_doubt = None;
+        }
+        self.count_round_and_keep_epoch();
+    }
+
+    /// Counts the records of the round as possible duplicates, unless they have been counted already.
+    #[inline(never)]
+    pub fn count_round_and_keep_epoch(&mut self) {
+        if !self.round.is_counted_as_duplicates {
             self.round.is_counted_as_duplicates = true;
             self.count_duplicates(self.round.end.saturating_add(self.round.dropped_in_flight));
-            self.round.whole_attempt_in_doubt = None;
         }
     }
 

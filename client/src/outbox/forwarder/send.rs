@@ -107,15 +107,15 @@ impl InFlightAttempt {
             OutboxFailureReason::OutOfOrderSequence => self.restorable_end.is_some(),
             OutboxFailureReason::ProducerIdRefused | OutboxFailureReason::Withdrawn => false,
         };
-        if !keeps_epoch {
-            let whole_attempt = round.whole_attempt_in_doubt;
-            checkpoint.count_round_as_duplicates();
-            // Brokers check sequence numbers per partition, so they can still confirm the batches of the lanes that wait.
-            if !is_whole_round && failure.reason == OutboxFailureReason::OutOfOrderSequence {
-                checkpoint.round.whole_attempt_in_doubt = whole_attempt;
+        if keeps_epoch {
+            if is_whole_round {
+                round.whole_attempt_in_doubt = round.attempt;
             }
-        } else if is_whole_round {
-            round.whole_attempt_in_doubt = round.attempt;
+        } else if !is_whole_round && failure.reason == OutboxFailureReason::OutOfOrderSequence {
+            // Brokers check sequence numbers per partition, so they can still confirm the batches of the lanes that wait.
+            checkpoint.count_round_and_keep_epoch();
+        } else {
+            checkpoint.count_round_as_duplicates();
         }
     }
 }
