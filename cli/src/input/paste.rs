@@ -101,11 +101,16 @@ fn connection(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
     if let Some(sides) = wireshark::sides(text)? {
         return sides::choose(sides.map(|side| whole::read(&side, Reading { form: None, ..reading })), reading);
     }
-    let Some(unfolded) = escaped_dump::unfold(text) else { return labeled_direction(text, reading) };
-    let remark = "line numbers count each row of an escaped dump";
-    labeled_direction(&unfolded, reading)
-        .map(|found| found.remark(remark))
-        .map_err(|error| format!("{error} ({remark})"))
+    let Some(log) = escaped_dump::unfold(text) else { return labeled_direction(text, reading) };
+    match labeled_direction(&log.without_dumps, reading) {
+        // The dumps were only a detail beside the message.
+        Ok(found) if found.bytes.len() >= runs::LONG && (reading.fits)(&found.bytes) => {
+            Ok(found.remark("ignored the dumps in JSON strings"))
+        }
+        _ => labeled_direction(&log.with_dumps, reading)
+            .map(|found| found.remark("read only the dumps, after splitting JSON strings into lines"))
+            .map_err(|error| format!("after splitting JSON strings into lines: {error}")),
+    }
 }
 
 /// Reads one direction of a log whose labels may name both.

@@ -19,7 +19,7 @@ const MAX_REPEATED: usize = 16 << 20;
 
 /// Reads the dumps in a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
-    let mut rows = rows(text);
+    let mut rows = lines(text).filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None });
     let is_od = text.trim_start().starts_with("0000000 ");
     let unsupported = || "this output of od or hexdump is damaged or not in hex or octal: use od -t x1".to_owned();
     let Some(first) = rows.next() else { return if is_od { Err(unsupported()) } else { Ok(Vec::new()) } };
@@ -70,19 +70,14 @@ pub(super) fn is_dump(text: &str) -> bool {
     parse(text, None).map_or(true, |dumps| dumps.len() > 1 || dumps.iter().any(|dump| dump.is_usual))
 }
 
-/// Whether a text's first row clearly begins a dump at offset zero. Unlike [`is_dump`], it does not read the bytes.
-pub(super) fn begins_clearly(text: &str) -> bool {
-    let mut rows = rows(text);
-    rows.next().is_some_and(|first| first.is_at_zero() && begins_dump(&first, rows.next().is_some()))
-}
-
-fn rows(text: &str) -> impl Iterator<Item = Row<'_>> {
-    lines(text).filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None })
-}
-
 /// Whether a line looks like a row of a dump.
 pub(super) fn is_row(line: &str) -> bool {
     Row::parse(line, Prefix::NONE).is_some()
+}
+
+/// Whether a text has a row whose offset is padded with zeros, unlike a line number in a stack trace.
+pub(super) fn has_padded_row(text: &str) -> bool {
+    lines(text).any(|(_, line)| matches!(line, Line::Row(row) if row.offset.len() >= 4 && row.offset.starts_with('0')))
 }
 
 /// Whether a first row clearly belongs to a dump. Hex that is grouped by field may look like a row, too.

@@ -156,7 +156,9 @@ fn without_comments(entry: &str) -> String {
 
 fn read_run(run: Run<'_>, reading: Reading<'_>) -> Option<Value> {
     let before = near(run.before).trim_end();
-    let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || runs::ends_with_source_location(before);
+    let precedes_word = run.after.trim_start_matches(' ').starts_with(char::is_alphabetic);
+    let is_log_text = runs::ends_with_source_location(before) && !precedes_word;
+    let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || is_log_text;
     // In prose, a short number is a count, a port or a version.
     if !is_marked && !begins_line(run.before) && !run.begins_with_zero() && run.text.len() < 2 * LONG {
         return None;
@@ -207,9 +209,14 @@ fn near(before: &str) -> &str {
     (before.len().saturating_sub(NEAR)..).find_map(|at| before.get(at..)).unwrap_or_default()
 }
 
-/// The last word before a value on its line. In a system call such as `write(3, `, it includes the descriptor.
+/// The last word before a value on its line. In a system call such as `write(3, `, it includes the descriptor, and
+/// in a source location the line number.
 fn label(before: &str) -> String {
     let line = near(before).rsplit('\n').next().unwrap_or_default();
+    if let Some(location) = line.split_whitespace().next_back().filter(|word| runs::ends_with_source_location(word)) {
+        // The file's name is left out, because a name such as `request.go` says nothing about the value.
+        return location.rsplit('.').next().unwrap_or(location).to_owned();
+    }
     let mut words = line.rsplit(|c: char| !c.is_alphabetic());
     let word = words.find(|word| word.len() > 1).unwrap_or_default();
     let call = line.strip_suffix(", ").and_then(|line| line.rsplit_once('('));

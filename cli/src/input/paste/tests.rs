@@ -153,7 +153,8 @@ fn offsets_in_a_log_are_told_from_bytes_and_other_numbers() {
 fn the_line_number_of_a_source_file_is_not_a_byte() {
     for location in ["relay/main.go:42\t", "relay/main.go:142\t", "Relay.java:1042 ", "relay.py:7 "] {
         for rows in [["0000000c0012000000000001", "ff026162"], ["00 00 00 0c 00 12 00 00 00 00 00 01", "ff 02 61 62"]] {
-            let log = rows.map(|row| format!("DEBUG {location}{row}\n")).concat();
+            let others = format!("INFO relay/main.go:50 1500\nDEBUG {location}36 bytes written\n");
+            let log = rows.map(|row| format!("DEBUG {location}{row}\n")).join(&others);
             let bytes = read(&log, Form::Text).map(|it| hex::encode(it.bytes));
             assert_eq!(bytes.as_deref(), Ok("0000000c0012000000000001ff026162"), "{log}");
         }
@@ -167,6 +168,7 @@ fn a_dump_in_one_json_string_reads_like_the_dump_alone() {
     let response = "00000000  00 00 00 06 00 00 00 01  00 00                    |..........|\n";
     for log in [
         format!("{{\"msg\":\"sent\",\"dump\":{request:?}}}\n{{\"msg\":\"received\",\"dump\":{response:?}}}"),
+        format!("{{\"dump\":{request:?},\"msg\":\"sent\"}}\n{{\"dump\":{response:?},\"msg\":\"received\"}}"),
         format!("level=debug request={request:?} response={response:?} peer=a"),
         format!("msg={:?}\nmsg={:?}", format!("sent:\n{request}"), format!("received:\n{response}")),
     ] {
@@ -177,6 +179,13 @@ fn a_dump_in_one_json_string_reads_like_the_dump_alone() {
         let damaged = read(&log.replace("00000010", "00000020"), Form::Text);
         assert!(damaged.is_err_and(|it| it.contains("16 bytes are missing")), "{log}");
     }
+}
+
+#[test]
+fn a_dump_in_a_json_string_does_not_hide_a_message() {
+    let frame = "0000000c001200000000000100026162";
+    let log = format!("sent: {frame}\n{{\"value\":\"00000000  68 65 6c 6c 6f 20 79 6f  75  |hello you|\\n\"}}");
+    assert_eq!(hex::encode(parse(log.as_bytes(), Reading::frames(None)).unwrap().bytes), frame);
 }
 
 #[test]
