@@ -32,6 +32,10 @@ fn crash_a_leader(topic: Topic, batch_size: usize) {
             send(&mut producer, topic, next..next + 50);
             producer.run_for(std::time::Duration::from_millis(pause_ms)).unwrap();
             next += 50;
+            // A busy cluster takes such small batches more slowly than they are queued, so an unlimited backlog would expire.
+            if next % 1000 == 0 {
+                producer.flush().unwrap();
+            }
         }
         launcher.join().unwrap();
         producer.flush().unwrap();
