@@ -130,10 +130,13 @@ fn a_cluster_can_have_more_topics_than_memory() {
         assert_eq!(response.brokers.iter().next().unwrap().port, i32::from(gateway.port) + 2);
     });
 
-    // Without the topics of others, the length is known only at the end. An entry has 83 bytes, and the pool 12 MiB.
+    // Without the topics of others, the length is known only at the end. An entry has 328 bytes, and the pool 12 MiB.
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    for (count, is_relayed) in [(3000, true), (60_000, true), (320_000, false)] {
-        let topics = ["a.t", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
+    let names = ["a.", "b."].map(|prefix| format!("{prefix}{}", "t".repeat(247)));
+    for (count, is_relayed) in [(750, true), (15_000, true), (82_000, false)] {
+        let topics = names
+            .each_ref()
+            .map(|name| MetadataResponseTopic { name: Some(name.as_str().into()), ..Default::default() });
         let topics: Vec<_> = topics.iter().cycle().take(count).copied().collect();
         let partitions = vec![MetadataResponsePartition::default(); 3];
         let topics: Vec<_> = { topics.into_iter() }
@@ -146,7 +149,9 @@ fn a_cluster_can_have_more_topics_than_memory() {
         if is_relayed {
             gateway.client().call(&all_topics(), 12, |response| assert_eq!(response.topics.len(), count / 2));
         } else {
-            gateway.client().send(&all_topics(), 12);
+            // The client stays connected, because the gateway abandons a response some time after its client has left.
+            let mut client = gateway.client();
+            client.send(&all_topics(), 12);
             gateway.wait_for("raise limits.memory");
         }
     }
