@@ -1,22 +1,16 @@
 //! The checksums of records and codecs: CRC-32C and CRC-32.
 //!
-//! `--cfg kafka_view_portable` overrides the feature `crc-fast`, for tests whose other packages turn it on.
+//! `--cfg kafka_view_portable` overrides the features `crc-hardware` and `crc-fast`, for tests whose other packages turn
+//! them on.
 
-#[cfg(any(test, kafka_view_portable, not(feature = "crc-fast")))]
 mod portable;
 #[cfg(test)]
 mod tests;
 
-#[cfg(all(feature = "crc-fast", not(kafka_view_portable)))]
-pub(crate) use hardware::{append_crc32, append_crc32c};
-#[cfg(any(kafka_view_portable, not(feature = "crc-fast")))]
-pub(crate) use portable::{append_crc32, append_crc32c};
-
 /// Computes the CRC-32C (Castagnoli), the checksum of record batches.
 ///
-/// [`RecordBatch::verify_crc`](crate::records::RecordBatch::verify_crc) applies it to the right bytes. It uses a table of 1 KB
-/// on microcontrollers and 16 KB elsewhere. On x86-64 and AArch64, inputs of 1 KiB or more take a faster path with 2 KB of
-/// stack. The feature `crc-fast` uses the processor's CRC instruction instead.
+/// [`RecordBatch::verify_crc`](crate::records::RecordBatch::verify_crc) applies it to the right bytes. With the default feature
+/// `crc-hardware`, it uses the CRC instructions of x86-64 and AArch64 processors. Otherwise it is [`crc32c_portable`].
 ///
 /// ```
 /// assert_eq!(kafka_view::records::crc32c(b"123456789"), 0xe306_9283);
@@ -38,10 +32,23 @@ pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
     append_crc32c(crc, bytes)
 }
 
+/// Computes the CRC-32C with tables, whatever the processor and the features.
+///
+/// The tables take 1 KB on microcontrollers and 16 KB elsewhere. On x86-64 and AArch64, inputs of 1 KiB or more take a faster
+/// path with 2 KB of stack.
+///
+/// ```
+/// assert_eq!(kafka_view::records::crc32c_portable(b"123456789"), 0xe306_9283);
+/// ```
+#[must_use]
+pub fn crc32c_portable(bytes: &[u8]) -> u32 {
+    portable::append_crc32c(0, bytes)
+}
+
 /// Computes the CRC-32 (IEEE 802.3), the checksum of messages of magic 0 and 1.
 ///
-/// It uses tables like [`crc32c()`], but none on microcontrollers, unless the feature `gzip` needs one. Since Kafka 0.11, brokers
-/// no longer write such messages on their own.
+/// It uses tables like [`crc32c_portable`], but none on microcontrollers, unless the feature `gzip` needs one. The feature
+/// `crc-fast` uses the processor's instructions instead. Since Kafka 0.11, brokers no longer write such messages on their own.
 ///
 /// ```
 /// assert_eq!(kafka_view::records::crc32(b"123456789"), 0xcbf4_3926);
@@ -69,14 +76,20 @@ impl Checksum {
     }
 }
 
-/// Both libraries detect the processor's instructions at run time, and fall back to tables.
-#[cfg(all(feature = "crc-fast", not(kafka_view_portable)))]
-mod hardware {
-    pub(crate) use crc32c::crc32c_append as append_crc32c;
+pub(crate) fn append_crc32c(crc: u32, bytes: &[u8]) -> u32 {
+    #[cfg(all(feature = "crc-hardware", not(any(kafka_view_portable, kafka_view_small))))]
+    if let Some(crc) = kafka_view_crc::crc32c_append(crc, bytes) {
+        return crc;
+    }
+    portable::append_crc32c(crc, bytes)
+}
 
-    pub(crate) fn append_crc32(crc: u32, bytes: &[u8]) -> u32 {
+pub(crate) fn append_crc32(crc: u32, bytes: &[u8]) -> u32 {
+    #[cfg(feature = "crc-fast")]
+    if !cfg!(kafka_view_portable) {
         let mut hasher = crc32fast::Hasher::new_with_initial(crc);
         hasher.update(bytes);
-        hasher.finalize()
+        return hasher.finalize();
     }
+    portable::append_crc32(crc, bytes)
 }

@@ -94,7 +94,7 @@ mod record_headers;
 mod record_iter;
 mod record_reader;
 
-pub use crate::checksum::{crc32, crc32c, crc32c_append};
+pub use crate::checksum::{crc32, crc32c, crc32c_append, crc32c_portable};
 pub use batch::RecordBatch;
 pub use batch_event::{BatchEvent, RecordPart};
 pub(crate) use batch_header::Base;

@@ -4,6 +4,10 @@
 //! strings are valid UTF-8, as most decoders do, and that no bytes are left over. Only the CRC comes from the crate, so
 //! that both sides use the same.
 
+mod records;
+
+pub use records::*;
+
 use super::workload::leak;
 
 /// The address that a proxy substitutes for a broker's. The broker's id is added to the port.
@@ -103,97 +107,24 @@ impl<'a> Slice<'a> {
     }
 }
 
-/// Checks the CRC of a batch.
-pub fn verify_crc(crc: u32, bytes: &[u8]) {
-    assert_eq!(kafka_view::records::crc32c(bytes), crc);
-}
-
-/// Leaves the CRC unchecked.
-pub fn ignore_crc(_: u32, _: &[u8]) {}
-
-/// Reads the header of a batch. Returns the base offset, the base timestamp, the number of records, and the records.
-#[inline(always)]
-fn batch<'a>(set: &mut Slice<'a>, check: impl Fn(u32, &[u8])) -> (u64, u64, u64, Slice<'a>) {
-    let base_offset = set.i64();
-    let length = set.i32() as usize;
-    let mut batch = Slice(set.take(length));
-    batch.take(4 + 1);
-    let crc = batch.i32() as u32;
-    check(crc, batch.0);
-    batch.take(2 + 4);
-    let base_timestamp = batch.i64();
-    batch.take(8 + 8 + 2 + 4);
-    let count = batch.i32();
-    (base_offset, base_timestamp, count, batch)
-}
-
-/// Sums up the offset, timestamp, first and last byte of key and value, and number of headers of every record.
-#[inline(always)]
-fn every_record(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
-    let ends = |bytes: &[u8]| match bytes {
-        [first, .., last] => u64::from(*first) + u64::from(*last),
-        [only] => 2 * u64::from(*only),
-        [] => 0,
-    };
-    let mut sum = 0u64;
-    let mut set = Slice(bytes);
-    while !set.0.is_empty() {
-        let (base_offset, base_timestamp, count, mut batch) = batch(&mut set, &check);
-        for _ in 0..count {
-            let length = batch.varint() as usize;
-            let mut record = Slice(batch.take(length));
-            record.take(1);
-            sum = sum.wrapping_add(base_timestamp.wrapping_add(record.varint() as u64));
-            sum = sum.wrapping_add(base_offset.wrapping_add(record.varint() as u64));
-            sum = sum.wrapping_add(ends(record.sized())).wrapping_add(ends(record.sized()));
-            sum = sum.wrapping_add(record.headers());
-        }
-    }
-    sum
-}
-
-/// The sum of the lengths of all values.
-pub fn value_lengths(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
-    let mut sum = 0;
-    let mut set = Slice(bytes);
-    while !set.0.is_empty() {
-        let (_, _, count, mut batch) = batch(&mut set, &check);
-        for _ in 0..count {
-            let length = batch.varint() as usize;
-            let mut record = Slice(batch.take(length));
-            record.take(1);
-            record.varint();
-            record.varint();
-            record.sized();
-            sum += record.sized().len() as u64;
-            record.headers();
-        }
-    }
-    sum
-}
-
-pub fn read_share_fetch(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
+/// The sum of the partition indexes.
+pub fn read_offset_fetch_request(bytes: &[u8]) -> u64 {
     let mut s = Slice(bytes);
-    let mut sum = s.i32() + s.i16() + s.string() as u64 + s.i32();
+    let mut sum = 0;
     for _ in 0..s.count() {
-        sum += u64::from(s.array::<16>()[0]);
+        s.string();
+        s.string();
+        s.take(4);
         for _ in 0..s.count() {
-            sum += s.i32() + s.i16() + s.string() as u64 + s.i16() + s.string() as u64 + s.i32() + s.i32();
-            s.tags();
-            let n = s.count();
-            sum += every_record(s.take(n), &check);
+            s.string();
             for _ in 0..s.count() {
-                sum += s.i64() + s.i64() + s.i16();
-                s.tags();
+                sum += s.i32();
             }
             s.tags();
         }
         s.tags();
     }
-    for _ in 0..s.count() {
-        sum += s.i32() + s.string() as u64 + s.i32() + s.string() as u64;
-        s.tags();
-    }
+    s.take(1);
     s.tags();
     assert!(s.0.is_empty());
     sum

@@ -5,10 +5,13 @@
 
 pub mod allocations;
 pub mod checksum;
+#[cfg(feature = "all")]
 pub mod codecs;
+pub mod fetch;
 pub mod floor;
 pub mod metadata;
 pub mod offset_fetch;
+pub mod produce;
 pub mod records;
 pub mod share_fetch;
 pub mod timing;
@@ -20,12 +23,22 @@ use workload::Workload;
 pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
     let mut all = share_fetch::workloads();
     all.extend(offset_fetch::workloads());
+    all.extend(fetch::workloads());
+    all.extend(produce::workloads());
     all.extend(metadata::workloads());
     all.extend(records::workloads());
     all.extend(checksum::workloads());
     all.extend(more);
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all
+}
+
+/// Same as [`all`], with the codecs' workloads if the feature `all` is on.
+pub fn with_codecs() -> Vec<Workload> {
+    #[cfg(feature = "all")]
+    return all(codecs::workloads());
+    #[cfg(not(feature = "all"))]
+    all([])
 }
 
 /// Runs each workload for `callgrind`. Prints a line before each: name, way, length, checksum and allocations.

@@ -1,4 +1,4 @@
-//! Reads and writes an OffsetFetchResponse with the offsets of 50 topics of 20 partitions.
+//! Reads and writes an OffsetFetchResponse with the offsets of 50 topics of 20 partitions, and reads the request for them.
 
 use super::floor;
 use super::workload::{Workload, encoded, leak};
@@ -11,7 +11,12 @@ const PARTITIONS: i32 = 20;
 pub fn workloads() -> Vec<Workload> {
     let (value, by_hand) = (response(), floor::OffsetFetchResponse::new(TOPICS, PARTITIONS));
     let bytes = encoded(&value, 9);
+    let request = request();
     vec![
+        Workload::read("read OffsetFetch request", "requested_groups", &request, by_requested_groups),
+        Workload::read("read OffsetFetch request", "view", &request, request_by_view),
+        Workload::read("read OffsetFetch request", "floor", &request, floor::read_offset_fetch_request),
+        Workload::read("read OffsetFetch", "committed_offsets", &bytes, by_committed_offsets),
         Workload::read("read OffsetFetch", "view", &bytes, by_view),
         Workload::read("read OffsetFetch", "Events", &bytes, by_events),
         Workload::read("read OffsetFetch", "floor", &bytes, floor::read_offset_fetch),
@@ -37,7 +42,52 @@ pub fn response() -> OffsetFetchResponse<'static> {
     OffsetFetchResponse { groups: groups.into(), ..Default::default() }
 }
 
-/// The sum of the offsets.
+fn request() -> Vec<u8> {
+    let partitions = leak(0..PARTITIONS);
+    let topics = leak((0..TOPICS).map(|i| OffsetFetchRequestTopics {
+        name: (&*format!("topic-{i:03}").leak()).into(),
+        partition_indexes: partitions.into(),
+        ..Default::default()
+    }));
+    encoded(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::new("group", topics)]), 9)
+}
+
+/// The sum of the partition indexes.
+fn by_requested_groups(bytes: &[u8]) -> u64 {
+    let mut sum = 0u64;
+    for group in OffsetFetchRequestView::decode(bytes, 9).unwrap().requested_groups() {
+        for topic in group.topics().unwrap() {
+            for index in topic.partition_indexes {
+                sum += index as u64;
+            }
+        }
+    }
+    sum
+}
+
+fn request_by_view(bytes: &[u8]) -> u64 {
+    let mut sum = 0u64;
+    for group in OffsetFetchRequestView::decode(bytes, 9).unwrap().groups {
+        for topic in group.topics.unwrap() {
+            for index in topic.partition_indexes {
+                sum += index as u64;
+            }
+        }
+    }
+    sum
+}
+
+/// The sum of the offsets, with the calls of the crate's front page.
+fn by_committed_offsets(bytes: &[u8]) -> u64 {
+    let mut sum = 0u64;
+    for committed in OffsetFetchResponseView::decode(bytes, 9).unwrap().committed_offsets() {
+        if let Some(offset) = committed.unwrap().offset.unwrap() {
+            sum += offset as u64;
+        }
+    }
+    sum
+}
+
 fn by_view(bytes: &[u8]) -> u64 {
     let mut sum = 0u64;
     for group in OffsetFetchResponseView::decode(bytes, 9).unwrap().groups {

@@ -2,20 +2,28 @@
 
 use super::workload::{Workload, encoded, leak};
 use super::{floor, records};
+use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::records::{BatchEvent, RecordBatch};
+use kafka_view::share::Acknowledgements;
 use kafka_view::{Decode, Encode, Events, Records, Uuid, Window};
 
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {
-        let no_crc = format!("{name}, no CRC");
         all.extend([
+            as_in_readme(name, "acquired", &bytes),
             Workload::read(name, "view", &bytes, |bytes| by_view(bytes, records::verify_crc)),
             Workload::read(name, "Events", &bytes, |bytes| by_events(bytes, records::verify_crc)),
             Workload::read(name, "ChunkedEvents", &bytes, by_chunks),
             Workload::read(name, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floor::verify_crc)),
+        ]);
+    }
+    for (name, bytes) in headline_responses() {
+        let no_crc = format!("{name}, no CRC");
+        all.extend([
+            Workload::read(name, "tables", &bytes, |bytes| by_view(bytes, records::verify_crc_by_tables)),
             Workload::read(&*no_crc, "view", &bytes, |bytes| by_view(bytes, records::ignore_crc)),
             Workload::read(&*no_crc, "Events", &bytes, |bytes| by_events(bytes, records::ignore_crc)),
             Workload::read(&*no_crc, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floor::ignore_crc)),
@@ -31,7 +39,20 @@ pub fn workloads() -> Vec<Workload> {
 }
 
 /// The responses to read, with the names of their workloads.
-pub fn responses() -> [(&'static str, Vec<u8>); 2] {
+pub fn responses() -> Vec<(&'static str, Vec<u8>)> {
+    let hourly = leak(records::batch_of(0..100, 0, |offset| offset * 3_600_000));
+    let single = |offset| records::batch_of(offset..offset + 1, 0, |offset| offset);
+    let mut all = Vec::from(headline_responses());
+    all.extend([
+        ("read ShareFetch, hourly records", response(hourly, 1, 1, 1)),
+        ("read ShareFetch, 100 batches of 1 record", response(leak((0..100).flat_map(single)), 1, 1, 1)),
+        ("read ShareFetch, 500 partitions of 1 record", response(leak(single(0)), 1, 500, 1)),
+        ("read ShareFetch, README", include_bytes!("../../examples/data/share-fetch-response.bin")[9..].to_vec()),
+    ]);
+    all
+}
+
+fn headline_responses() -> [(&'static str, Vec<u8>); 2] {
     let batch = records::batch(100, 0).leak();
     [
         ("read ShareFetch, 1 partition", response(batch, 1, 1, 1)),
@@ -39,17 +60,18 @@ pub fn responses() -> [(&'static str, Vec<u8>); 2] {
     ]
 }
 
-/// A response in which each partition has the batch and this many ranges of acquired records.
-pub fn response(batch: &'static [u8], topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
+/// A response in which each partition has these batches. All their records are acquired, in this many ranges.
+pub fn response(batches: &'static [u8], topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
+    let end = Records::from(batches).batches().last().unwrap().unwrap().next_offset();
     let acquired = leak((0..ranges).map(|i| AcquiredRecords {
-        first_offset: i,
-        last_offset: 99,
+        first_offset: i * end / ranges,
+        last_offset: (i + 1) * end / ranges - 1,
         delivery_count: 1,
         ..Default::default()
     }));
     let partitions = leak((0..partitions).map(|partition_index| PartitionData {
         partition_index,
-        records: Some(batch.into()),
+        records: Some(batches.into()),
         acquired_records: acquired.into(),
         ..Default::default()
     }));
@@ -59,6 +81,39 @@ pub fn response(batch: &'static [u8], topics: u8, partitions: i32, ranges: i64) 
         ..Default::default()
     }));
     encoded(&ShareFetchResponse { responses: responses.into(), ..Default::default() }, 1)
+}
+
+/// Reads and accepts the acquired records with the calls of the README.
+pub fn as_in_readme(name: impl Into<String>, way: &'static str, response: &[u8]) -> Workload {
+    let decompressor = records::decompressor();
+    Workload::read(name, way, response, move |bytes| by_acquired(bytes, &mut decompressor.borrow_mut()))
+}
+
+/// It also reads the fields that the README ignores, so that its sum is the same as with the other ways.
+fn by_acquired(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
+    let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
+    let mut sum = of_response(&response);
+    let mut previous_topic = None;
+    for (topic_id, partition) in response.partitions().unwrap() {
+        let mut acks = Acknowledgements::<512>::new();
+        let mut records = partition.acquired(decompressor).unwrap();
+        while let Some(record) = records.next_record(&mut acks).unwrap() {
+            sum = sum.wrapping_add(records::of_record(&record));
+            acks.accept(record.offset).unwrap();
+        }
+        std::hint::black_box(&acks);
+        if previous_topic.replace(topic_id) != Some(topic_id) {
+            sum += u64::from(topic_id.0[0]);
+        }
+        sum += of_partition(&partition);
+        for range in partition.acquired_records {
+            sum += of_range(&range);
+        }
+    }
+    for node in response.node_endpoints {
+        sum += of_node(&node);
+    }
+    sum
 }
 
 pub fn by_view(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {

@@ -28,8 +28,8 @@ fn by_sixteen_tables(state: u32, bytes: &[u8]) -> u32 {
     table::update(SIXTEEN_TABLES.table(), state, bytes)
 }
 
-/// The longest stride of the `crc32c` crate.
-const HARDWARE_STRIDE: usize = 3 * 8192;
+/// The longest block of `kafka-view-crc`.
+const HARDWARE_STRIDE: usize = 128 * 136;
 
 fn noise() -> [u8; 1 << 16] {
     let mut seed = 1u32;

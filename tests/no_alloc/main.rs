@@ -361,6 +361,7 @@ fn facts_and_frames_do_not_allocate() {
                 sum.add(varint::signed_long(bytes).map_or(0, |(number, _)| number));
                 sum.add(kafka_view::records::crc32(bytes));
                 sum.add(kafka_view::records::crc32c_append(1, bytes));
+                sum.add(kafka_view::records::crc32c_portable(bytes));
                 sum.add(kafka_view::records::partition_for_key(bytes, 9).unwrap_or_default());
                 let text = Str::from(bytes);
                 sum.add(text.as_bytes().len() + text.to_str().map_or(0, str::len));

@@ -16,7 +16,7 @@ build_proxy() {
   tap) [ -n "${TAP-}" ] || cargo build --quiet --release -p kafka-view-cli ;;
   shotover)
     [ -n "${SHOTOVER-}" ] ||
-      cargo build --quiet --profile shotover --manifest-path "$root/benches/peers/shotover/Cargo.toml" --target-dir "$cache/shotover"
+      cargo build --quiet --release --manifest-path "$root/benches/peers/shotover/Cargo.toml" --target-dir "$cache/shotover"
     ;;
   kroxylicious)
     [ -d "$cache/kroxylicious/libs" ] ||
@@ -79,7 +79,7 @@ sources:
             first_contact_points: ["$KAFKA_BROKER"]
             connect_timeout_ms: 3000
 END
-  start "$name" "${SHOTOVER:-$cache/shotover/shotover/shot}" -c "$out/$name.yaml" -t "$out/$name-topology.yaml"
+  start "$name" "${SHOTOVER:-$cache/shotover/release/shot}" -c "$out/$name.yaml" -t "$out/$name-topology.yaml"
 }
 
 start_kroxylicious() {

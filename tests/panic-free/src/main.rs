@@ -745,6 +745,7 @@ extern "C" fn main() -> i32 {
     records(Records::from(input()));
     output((kafka_view::records::crc32c(input()), kafka_view::records::crc32(input())));
     output(kafka_view::records::crc32c_append(black_box(1), input()));
+    output(kafka_view::records::crc32c_portable(input()));
     output(kafka_view::records::partition_for_key(input(), usize::from(number().unsigned_abs())));
     output((write!(Text, "{}", ControlType(number())), Record::decode_prefix(input())));
     if let Ok(response) = FetchResponseView::decode(input(), number()) {

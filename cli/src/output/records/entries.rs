@@ -2,7 +2,7 @@
 
 use super::tail::{Tail, TailKind};
 use crate::inspect::cut::CutBatch;
-use kafka_view::records::{Batches, HEADER_LEN, RecordBatch};
+use kafka_view::records::{Batches, HEADER_LEN, RecordBatch, crc32c_append};
 use kafka_view::{DecodeError, DecodeErrorKind};
 use std::io::{self, Read};
 use std::ops::Range;
@@ -286,7 +286,7 @@ impl Layout {
         match head.0[MAGIC] {
             0 => Some(legacy(26)),
             1 => Some(legacy(34)),
-            2 => Some(Layout { min_size: HEADER_LEN, crc: HEAD..HEAD + 4, append: crc32c::crc32c_append }),
+            2 => Some(Layout { min_size: HEADER_LEN, crc: HEAD..HEAD + 4, append: crc32c_append }),
             _ => None,
         }
     }

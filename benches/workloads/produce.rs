@@ -1,0 +1,43 @@
+//! Reads and writes a ProduceRequest with a finished batch of 100 records for each of 10 partitions.
+
+use super::workload::{Workload, encoded, leak};
+use super::{floor, records};
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceRequestView, TopicProduceData};
+use kafka_view::{Decode, Encode};
+
+pub const VERSION: i16 = 12;
+const TOPIC: &str = "readings";
+const PARTITIONS: i32 = 10;
+
+pub fn workloads() -> Vec<Workload> {
+    let value = request();
+    let bytes = encoded(&value, VERSION);
+    let batches = leak((0..PARTITIONS).map(|_| batch()));
+    vec![
+        Workload::read("read Produce", "view", &bytes, by_view),
+        Workload::read("read Produce", "floor", &bytes, floor::read_produce),
+        Workload::write("write Produce", "value", bytes.len(), move |buf| value.encode(VERSION, buf).unwrap()),
+        Workload::write("write Produce", "floor", bytes.len(), |buf| floor::write_produce(TOPIC, batches, buf)),
+    ]
+}
+
+pub fn request() -> ProduceRequest<'static> {
+    let partition = |index| PartitionProduceData { index, records: Some(batch().into()), ..Default::default() };
+    let partition_data = leak((0..PARTITIONS).map(partition)).into();
+    ProduceRequest::new(leak([TopicProduceData { name: TOPIC.into(), partition_data, ..Default::default() }]))
+}
+
+fn batch() -> &'static [u8] {
+    records::batch(100, 0).leak()
+}
+
+/// Sums up the index and the records of every partition.
+fn by_view(bytes: &[u8]) -> u64 {
+    let mut sum = 0u64;
+    for topic in ProduceRequestView::decode(bytes, VERSION).unwrap().topic_data {
+        for partition in topic.partition_data {
+            sum += partition.index as u64 + records::every_record(partition.records.unwrap(), records::verify_crc);
+        }
+    }
+    sum
+}
