@@ -4,9 +4,13 @@
 
 mod codec;
 mod input;
+mod iterators;
+mod wire;
 
 pub use codec::decompress_any;
 pub use input::Input;
+pub use iterators::assert_yields;
+pub use wire::{BodyWriter, push_varint};
 
 use kafka_view::messages::Message;
 use std::cell::Cell;

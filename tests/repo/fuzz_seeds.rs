@@ -55,10 +55,17 @@ fn make_seeds(folder: Option<PathBuf>) {
     }
     // These targets take choices from their input. They need no seeds, because any bytes are a good start.
     let unseeded = ["builder", "capture", "client", "committed", "compress", "framed", "outbox"];
+    // These targets have their seeds in git, so that they start without a build of the tests.
+    let sampled = ["offset_fetch", "share_fetch"];
+    for target in sampled {
+        let mut corpus = std::fs::read_dir(project.join("fuzz/corpus").join(target)).expect("the corpus exists");
+        let has_sample = corpus.any(|entry| entry.unwrap().file_name().to_string_lossy().starts_with("sample-"));
+        assert!(has_sample, "{target} has no seeds");
+    }
     let targets = std::fs::read_to_string(project.join("fuzz/targets")).expect("the file exists");
     let lines = targets.lines().filter(|line| !line.starts_with('#'));
     let named: BTreeSet<_> = lines.filter_map(|line| line.split_whitespace().next()).collect();
-    let seeded: BTreeSet<_> = seeds.counts.keys().map(String::as_str).chain(unseeded).collect();
+    let seeded: BTreeSet<_> = seeds.counts.keys().map(String::as_str).chain(unseeded).chain(sampled).collect();
     assert_eq!(named, seeded);
 }
 
