@@ -36,7 +36,7 @@ fn share_fetch(data: &[u8]) {
     let actions: [u8; 8] = input.chunk();
     let response = generate::response(input);
     let window_len = if size < 128 { response.body.len() + 64 } else { usize::from(size) - 64 };
-    let chunks = Chunks::of_byte(reader / 8 + 1);
+    let chunks = Chunks::of_byte((reader / 8) ^ 1);
     with_buffers([MEMORY, window_len], |[memory, window]| {
         let models: Vec<_> = response.partitions.iter().map(|partition| Model::new(partition, memory)).collect();
         let check_calls = match reader % 8 {
