@@ -29,8 +29,9 @@
 //! | `gzip` | without a heap | only with the feature `alloc` |
 //! | `zstd`, `zstd-native` | with a heap | with a heap |
 //!
-//! The feature `native`, for hosts, turns on all of them. It decompresses gzip with `zlib-rs`, which needs a heap, and snappy with
-//! `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ.
+//! The feature `native`, for hosts, turns on all of them. It uses `zlib-rs` for gzip, which needs a heap, and decompresses snappy
+//! with `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ. `zlib-rs`
+//! compresses large batches about twice as fast, and its output is a few percent larger.
 //!
 //! A program contains only what it calls, so one that never compresses does not get larger.
 //!
@@ -43,6 +44,7 @@
 //! | snappy | `snappy-java` frame with chunks of 32 KiB | 2.57 (`snap` 2.57) | none |
 //! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | none |
 //! | gzip | one member | 4.27 (zlib 4.27) | 250 KB |
+//! | gzip, with `native` | one member | within 3 % of zlib | up to 380 KB |
 //! | zstd | one frame | 3.03 (libzstd 4.28) | up to 3 MB |
 //! | zstd, with `zstd-native` | one frame at level 3, with a window of up to 512 KiB | within 3 % of libzstd | up to 2.2 MB |
 //!

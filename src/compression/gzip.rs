@@ -1,5 +1,5 @@
-//! gzip (RFC 1952): any number of members. A back end inflates their content: `miniz_oxide`, or `zlib-rs` with the feature
-//! `native`.
+//! gzip (RFC 1952): any number of members. A back end inflates and deflates their content: `miniz_oxide`, or `zlib-rs` with
+//! the feature `native`.
 //!
 //! This module reads the headers, checks the trailers and manages the output, so both back ends have the same limits.
 //!
@@ -201,22 +201,13 @@ fn with_size(kind: Kind, input: &Input<'_>, output: &Output<'_>) -> Kind {
     Kind::TooLarge { needed: said.unwrap_or(0).max(needed) }
 }
 
-/// Writes one member with the default level of zlib, as Kafka's own clients do.
+/// Writes one member at level 6, the default of zlib, as Kafka's own clients do.
 #[cfg(feature = "alloc")]
 #[inline(never)]
 pub(super) fn compress(input: &[u8], out: &mut Sink<'_>) {
-    use miniz_oxide::DataFormat;
-    use miniz_oxide::deflate::CompressionLevel;
-    use miniz_oxide::deflate::core::{CompressorOxide, TDEFLFlush, compress_to_output};
-
     // No time, and 255 for an unknown operating system.
     out.write(&[0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
-    let mut deflate = CompressorOxide::with_format_and_level(DataFormat::Raw, CompressionLevel::DefaultLevel);
-    // This always finishes, because the output accepts everything.
-    compress_to_output(&mut deflate, input, TDEFLFlush::Finish, |bytes| {
-        out.write(bytes);
-        true
-    });
+    back_end::deflate(input, out);
     out.write(&crc32(input).to_le_bytes());
     // The lowest 32 bits of the size.
     let [a, b, c, d, ..] = (input.len() as u64).to_le_bytes();

@@ -1,7 +1,11 @@
-//! The back end for hosts: `zlib-rs`. It allocates its state and its own copy of the history, once.
+//! The back end for hosts: `zlib-rs`. The decoder allocates its state and its own copy of the history, once.
 
 use super::inflater::{Inflater, Stop};
 use crate::compression::output::size;
+#[cfg(feature = "alloc")]
+use crate::compression::sink::Sink;
+#[cfg(feature = "alloc")]
+use zlib_rs::{Deflate, DeflateConfig, DeflateFlush};
 use zlib_rs::{Inflate, InflateFlush, Status};
 
 /// A history of 32 KiB, the maximum.
@@ -56,5 +60,44 @@ impl Decoder {
             Err(_) => Stop::Invalid,
         };
         (stop, size(stream.total_in() - read), size(stream.total_out() - written))
+    }
+}
+
+/// Writes one deflate stream.
+#[cfg(feature = "alloc")]
+pub(super) fn deflate(input: &[u8], out: &mut Sink<'_>) {
+    let mut stream = Deflate::new_with_config(deflate_config(input.len()));
+    // With a buffer of its own, the stream does not depend on the space in `out`, and its length is known even if it does not fit.
+    let mut buffer = [0; 4096];
+    loop {
+        let rest = input.get(size(stream.total_in())..).unwrap_or_default();
+        // One call sees less than 4 GiB of the input, and `Finish` would end the stream there.
+        let flush = if u32::try_from(rest.len()).is_ok() { DeflateFlush::Finish } else { DeflateFlush::NoFlush };
+        let before = stream.total_out();
+        let status = stream.compress(rest, &mut buffer, flush);
+        out.write(buffer.get(..size(stream.total_out() - before)).unwrap_or_default());
+        // Each call has space for output and allocates nothing, so the only other status is the end of the stream.
+        if status != Ok(Status::Ok) {
+            return;
+        }
+    }
+}
+
+/// Returns zlib's defaults, with buffers no larger than `len` bytes of input need. Clearing the buffers is most of the work for a
+/// short input.
+#[cfg(feature = "alloc")]
+fn deflate_config(len: usize) -> DeflateConfig {
+    const MIN_WINDOW_BITS: u8 = 9;
+    /// The part of zlib's window that a match cannot reach.
+    const LOOKAHEAD: usize = 262;
+
+    let bits = (MIN_WINDOW_BITS..WINDOW_BITS).find(|bits| len + LOOKAHEAD <= 1 << bits).unwrap_or(WINDOW_BITS);
+    let default = DeflateConfig::default();
+    DeflateConfig {
+        // A negative number omits the header of zlib.
+        window_bits: -i32::from(bits),
+        // A block holds up to 2^(mem_level + 6) symbols.
+        mem_level: default.mem_level.min(i32::from(bits) - 6),
+        ..default
     }
 }

@@ -1,6 +1,8 @@
-//! The back end without a heap: `miniz_oxide`.
+//! The portable back end: `miniz_oxide`. It inflates without a heap.
 
 use super::inflater::{Inflater, Stop};
+#[cfg(feature = "alloc")]
+use crate::compression::sink::Sink;
 use miniz_oxide::inflate::TINFLStatus as Status;
 use miniz_oxide::inflate::core::inflate_flags::{TINFL_FLAG_HAS_MORE_INPUT, TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF};
 use miniz_oxide::inflate::core::{DecompressorOxide, decompress};
@@ -32,4 +34,19 @@ impl Inflater for Decoder {
         };
         (stop, used, written)
     }
+}
+
+/// Writes one deflate stream.
+#[cfg(feature = "alloc")]
+pub(super) fn deflate(input: &[u8], out: &mut Sink<'_>) {
+    use miniz_oxide::DataFormat;
+    use miniz_oxide::deflate::CompressionLevel;
+    use miniz_oxide::deflate::core::{CompressorOxide, TDEFLFlush, compress_to_output};
+
+    let mut deflate = CompressorOxide::with_format_and_level(DataFormat::Raw, CompressionLevel::DefaultLevel);
+    // This always finishes, because the output accepts everything.
+    compress_to_output(&mut deflate, input, TDEFLFlush::Finish, |bytes| {
+        out.write(bytes);
+        true
+    });
 }

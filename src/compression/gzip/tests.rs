@@ -102,6 +102,27 @@ fn both_agree_on_damage() {
     }
 }
 
+/// The native back end sizes its buffers for the input, in powers of two.
+#[cfg(feature = "alloc")]
+#[test]
+fn both_deflate_to_a_similar_size() {
+    let noise = |len| (0u32..).map(|i| twox_hash::XxHash32::oneshot(i, &[]) as u8).take(len).collect::<Vec<_>>();
+    for len in (9..=17).flat_map(|bits| [512, 262, 261, 0].map(|less| (1usize << bits) - less)) {
+        let distant_match = [noise(len - len / 4), noise(len / 4)].concat();
+        for content in [text(len), noise(len), distant_match] {
+            let [native, portable] = [native::deflate, portable::deflate].map(|deflate| {
+                let mut stream = vec![0; len + len / 1000 + 40 - HEADER - TRAILER];
+                let mut sink = Sink::new(&mut stream);
+                deflate(&content, &mut sink);
+                let written = sink.finish().unwrap();
+                assert!(miniz_oxide::inflate::decompress_to_vec(&stream[..written]).unwrap() == content);
+                written
+            });
+            assert!(native <= portable + portable / 8, "{len} bytes: {native} and {portable}");
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(Config { cases: 3000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
 
