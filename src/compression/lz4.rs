@@ -12,6 +12,7 @@ use super::payload::Halt;
 use super::sink::Sink;
 use crate::error::clamp;
 use crate::window::Input;
+use crate::wire::SMALL;
 use core::hash::Hasher as _;
 use lz4_flex::block::{self, decompress_into, decompress_into_with_dict};
 use twox_hash::XxHash32;
@@ -175,7 +176,8 @@ impl Frame {
             let most = room.len().min(self.block_size);
             let room = room.get_mut(..most).unwrap_or_default();
             let result = match history {
-                [] => decompress_into(block, room),
+                // This is a second, faster copy of the decoder, which is not worth its flash on a microcontroller.
+                [] if !SMALL => decompress_into(block, room),
                 _ => decompress_into_with_dict(block, room, history),
             };
             match result {
