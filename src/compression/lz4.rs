@@ -36,6 +36,8 @@ const LENGTH: usize = 4;
 const HISTORY: usize = 64 << 10;
 /// The maximum number of bytes that one byte of a block expands to.
 const MAX_EXPANSION: u64 = 255;
+/// The maximum number of unread bytes that are moved in advance for each byte of a block. It keeps the work linear.
+const MAX_MOVED: usize = 32;
 
 /// The header of the frames that [`compress`] writes: independent blocks of 64 KiB, no checksums. The last byte is the checksum
 /// of the two before it.
@@ -171,6 +173,11 @@ impl Frame {
     }
 
     fn compressed(&self, block: &[u8], input: &Input<'_>, output: &mut Output<'_>) -> Result<usize, Halt> {
+        // A block that runs out of space is decoded again from its start. It is cheaper to move the unread bytes first.
+        let may_run_out = output.room() < self.block_size;
+        if may_run_out && self.flags & INDEPENDENT != 0 && output.unread().len() <= MAX_MOVED * block.len() {
+            output.make_room(0, 0, 0).map_err(|kind| input.error(kind))?;
+        }
         loop {
             let (history, room) = output.split(self.history());
             let most = room.len().min(self.block_size);

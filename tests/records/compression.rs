@@ -171,6 +171,25 @@ fn streamed(codec: Codec, mut input: &[u8], window: usize, limit: u64) -> (Vec<u
     }
 }
 
+/// A block that ran out of space would be decoded twice, and its first attempt would be left at the end of the memory.
+#[test]
+fn lz4_blocks_are_decoded_once() {
+    let text = content("text", 300_000);
+    let payload = lz4(BlockMode::Independent, BlockSize::Max64KB, false, false, 0, &text);
+    let mut memory = vec![0; 100 << 10];
+    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
+    decompressor.start(Codec::Lz4).unwrap();
+    let mut input = &payload[..];
+    let mut out = Vec::new();
+    while decompressor.fill(&mut input).unwrap() {
+        // A part of a record stays unread.
+        out.extend_from_slice(decompressor.take(decompressor.unread().len() - 100));
+    }
+    out.extend_from_slice(decompressor.unread());
+    assert!(out == text);
+    assert!(memory[65 << 10..].iter().all(|&byte| byte == 0));
+}
+
 /// Without `start`, there is no payload to read. Once this returned the compressed bytes, or said that all was read.
 #[test]
 fn a_payload_must_be_started() {
