@@ -2,9 +2,9 @@
 //!
 //! [`NOTES`] has the version history, and the errors with what a client should do about each.
 
-use crate::message::is_identified;
+use crate::message::{MessageStruct as _, is_identified};
 use crate::schema::api_notes;
-use crate::{Array, BrokerError, ErrorScope, Items, Str, Uuid};
+use crate::{Array, ArrayIter, BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
     /// Reads the committed offsets of consumer groups: of one up to version 7, of several since version 8 (KIP-709).
@@ -255,22 +255,74 @@ impl<'a> OffsetFetchResponseView<'a> {
     /// A request or a group that failed is one `Err` in place of its partitions, and other groups follow. The error of
     /// a partition is in its [`offset`](CommittedOffset::offset). Brokers report a failure of the group for the request
     /// in versions 2 to 7, and for each partition before that.
+    #[inline(always)]
     pub fn committed_offsets(&self) -> impl Iterator<Item = Result<CommittedOffset<'a>, BrokerError>> + use<'a> {
-        let single = self.topics.iter().flat_map(|topic| {
-            topic
-                .partitions
-                .iter()
-                .map(move |partition| CommittedOffset::new(None, topic.name, Uuid::ZERO, &partition.batched()))
-        });
-        let batched = self.groups.iter().enumerate().flat_map(|(position, group)| {
-            let offsets = group.topics.iter().flat_map(move |topic| {
-                let offset =
-                    move |partition| CommittedOffset::new(Some(group.group_id), topic.name, topic.topic_id, &partition);
-                topic.partitions.iter().map(offset)
-            });
-            unless_failed(ErrorScope::Group { position }.check(group.error_code), offsets)
-        });
-        unless_failed(ErrorScope::Request.check(self.error_code), single).chain(batched)
+        let failure = ErrorScope::Request.check(self.error_code).err();
+        let single_topics = if failure.is_none() { self.topics } else { Array::default() };
+        CommittedOffsets {
+            failure,
+            single_topics: single_topics.iter(),
+            groups: self.groups.iter(),
+ group_count: self.groups.len(),
+            group_id: None,
+            batched_topics: Array::default().iter(),
+            topic_name: Str::default(),
+            topic_id: Uuid::ZERO,
+            partitions: Array::default().iter(),
+        }
+    }
+}
+
+/// A position in the nested arrays of either layout. The arrays of the other layout are empty.
+///
+/// Nested iterator adapters take over three times as long, because they copy each item from level to level.
+struct CommittedOffsets<'a> {
+    /// The error of the whole request, until it has been returned.
+    failure: Option<BrokerError>,
+    /// The unread topics up to version 7.
+    single_topics: ArrayIter<'a, OffsetFetchResponseTopicView<'a>>,
+    /// The unread groups from version 8.
+    groups: ArrayIter<'a, OffsetFetchResponseGroupView<'a>>,
+    group_count: usize,
+    /// The current group's ID and unread topics.
+    group_id: Option<Str<'a>>,
+    batched_topics: ArrayIter<'a, OffsetFetchResponseTopicsView<'a>>,
+    /// The current topic's name, ID and unread partitions.
+    topic_name: Str<'a>,
+    topic_id: Uuid,
+    partitions: ArrayIter<'a, OffsetFetchResponsePartitionView<'a>>,
+}
+
+// Version 8 only renamed the struct of a partition, so one loop reads both. A new field would end that.
+const _: () = assert!(OffsetFetchResponsePartitionView::FIELDS.len() == OffsetFetchResponsePartitionsView::FIELDS.len());
+
+impl<'a> Iterator for CommittedOffsets<'a> {
+    type Item = Result<CommittedOffset<'a>, BrokerError>;
+
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            if let Some(partition) = self.partitions.next() {
+                return Some(Ok(CommittedOffset::new(self.group_id, self.topic_name, self.topic_id, &partition)));
+            } else if let Some(topic) = self.batched_topics.next() {
+                self.topic_name = topic.name;
+                self.topic_id = topic.topic_id;
+                self.partitions = topic.partitions.cast().iter();
+            } else if let Some(topic) = self.single_topics.next() {
+                self.topic_name = topic.name;
+                self.partitions = topic.partitions.iter();
+            } else if let Some(error) = self.failure.take() {
+                return Some(Err(error));
+            } else {
+                let position = self.group_count.wrapping_sub(self.groups.size_hint().0);
+let group = self.groups.next()?;
+                if let Err(error) = (ErrorScope::Group { position }).check(group.error_code) {
+                    return Some(Err(error));
+                }
+                self.group_id = Some(group.group_id);
+                self.batched_topics = group.topics.iter();
+            }
+        }
     }
 }
 
@@ -280,9 +332,9 @@ impl<'a> OffsetFetchResponseView<'a> {
 pub struct CommittedOffset<'a> {
     /// The group ID; `None` up to version 7, where it is the one group of the request.
     pub group_id: Option<Str<'a>>,
-    /// The topic name; `None` from version 10.
+    /// The topic name; `None` from version 10, or if it is empty.
     pub topic_name: Option<Str<'a>>,
-    /// The topic ID; `None` up to version 9.
+    /// The topic ID; `None` up to version 9, or if it is zero.
     pub topic_id: Option<Uuid>,
     /// The partition index.
     pub partition_index: i32,
@@ -296,11 +348,12 @@ pub struct CommittedOffset<'a> {
 }
 
 impl<'a> CommittedOffset<'a> {
+    #[inline(always)]
     fn new(
         group_id: Option<Str<'a>>,
         name: Str<'a>,
         id: Uuid,
-        partition: &OffsetFetchResponsePartitionsView<'a>,
+        partition: &OffsetFetchResponsePartitionView<'a>,
     ) -> Self {
         let (offset, epoch) = (partition.committed_offset, partition.committed_leader_epoch);
         let status = ErrorScope::Partition { index: partition.partition_index }.check(partition.error_code);
@@ -319,28 +372,6 @@ impl<'a> CommittedOffset<'a> {
 show!(CommittedOffset<'_>, |committed| {
     group_id, topic_name, topic_id, partition_index, offset, leader_epoch, metadata,
 });
-
-impl<'a> OffsetFetchResponsePartitionView<'a> {
-    /// The same fields in the struct that replaces this one in version 8.
-    fn batched(&self) -> OffsetFetchResponsePartitionsView<'a> {
-        OffsetFetchResponsePartitionsView {
-            partition_index: self.partition_index,
-            committed_offset: self.committed_offset,
-            committed_leader_epoch: self.committed_leader_epoch,
-            metadata: self.metadata,
-            error_code: self.error_code,
-            ..Default::default()
-        }
-    }
-}
-
-/// Yields the error of `status` if it has one, and otherwise the items.
-fn unless_failed<T>(
-    status: Result<(), BrokerError>,
-    items: impl Iterator<Item = T>,
-) -> impl Iterator<Item = Result<T, BrokerError>> {
-    status.err().map(Err).into_iter().chain(items.take_while(move |_| status.is_ok()).map(Ok))
-}
 
 api_notes! {
     OFFSET_FETCH

@@ -5,7 +5,7 @@
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
 use super::share_notes::share_api_notes;
-use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
+use crate::{Array, ArrayIter, BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
     /// Fetches records for a share group member, and acknowledges earlier ones (KIP-932).
@@ -215,9 +215,34 @@ impl<'a> ShareFetchResponseView<'a> {
     ///
     /// # Errors
     /// The error for the whole request, which would otherwise look like a response without records.
+    #[inline]
     pub fn partitions(&self) -> Result<impl Iterator<Item = (Uuid, PartitionDataView<'a>)> + use<'a>, BrokerError> {
         ErrorScope::Request.check(self.error_code)?;
-        Ok(self.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |data| (topic.topic_id, data))))
+        Ok(Partitions { topics: self.responses.iter(), topic_id: Uuid::ZERO, partitions: Array::default().iter() })
+    }
+}
+
+/// The partitions of all topics. `flat_map` would copy each view several times.
+struct Partitions<'a> {
+    topics: ArrayIter<'a, ShareFetchableTopicResponseView<'a>>,
+    /// The current topic's ID and unread partitions.
+    topic_id: Uuid,
+    partitions: ArrayIter<'a, PartitionDataView<'a>>,
+}
+
+impl<'a> Iterator for Partitions<'a> {
+    type Item = (Uuid, PartitionDataView<'a>);
+
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            if let Some(partition) = self.partitions.next() {
+                return Some((self.topic_id, partition));
+            }
+            let topic = self.topics.next()?;
+            self.topic_id = topic.topic_id;
+            self.partitions = topic.partitions.iter();
+        }
     }
 }
 

@@ -83,6 +83,13 @@ impl<'a, T> Array<'a, T> {
         self.version
     }
 
+    /// Reads the elements as another struct, which must have the same layout in this version.
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out OffsetFetch"))]
+    #[inline]
+    pub(crate) fn cast<U>(self) -> Array<'a, U> {
+        Array::new(self.bytes, self.count, self.version, self.flexible)
+    }
+
     /// The bytes of the elements, without the count before them.
     #[must_use]
     pub const fn as_bytes(&self) -> &'a [u8] {
@@ -306,12 +313,14 @@ impl<T> Clone for ArrayIter<'_, T> {
 impl<'a, T: Read<'a>> Iterator for ArrayIter<'a, T> {
     type Item = T;
 
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<T> {
         self.left = self.left.checked_sub(1)?;
         Some(T::read(&mut self.r))
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.left as usize, Some(self.left as usize))
     }
