@@ -140,6 +140,7 @@ impl BatchSettings {
     }
 
     /// Rejects a last offset that does not fit the base offset.
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn check_last(&self, base: i64) -> Result<(), BuildError> {
         match self.last_offset {
             Some(last) if last < base => Err(BuildError::OffsetOrder),
@@ -149,6 +150,7 @@ impl BatchSettings {
     }
 
     /// Rejects the key of a record that the batch cannot contain because it is a control batch.
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn check_key(&self, key: Option<&[u8]>) -> Result<(), BuildError> {
         if !self.is_control {
             return Ok(());
@@ -506,6 +508,7 @@ impl<'b> RecordBatchBuilder<'b> {
     /// # Errors
     /// All errors leave the batch unchanged. [`BufferTooSmall`](BuildError::BufferTooSmall) has the size of the batch including
     /// this record.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn push(&mut self, record: &NewRecord<'_>) -> Result<(), BuildError> {
         self.write(record, record.value)
     }
@@ -534,6 +537,7 @@ impl<'b> RecordBatchBuilder<'b> {
         self.write(&record, control)
     }
 
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write(&mut self, record: &NewRecord<'_>, value: impl Field) -> Result<(), BuildError> {
         let (deltas, totals) = self.totals.with(&self.settings, record, value)?;
         self.buf.grow(totals.size);
@@ -632,6 +636,7 @@ impl Totals {
     }
 
     /// Returns the numbers of the next record, and the totals including it.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn with(
         self,
         settings: &BatchSettings,
@@ -690,6 +695,7 @@ impl Deltas {
     }
 
     /// The number of bytes that [`write`](Self::write) writes.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn size(&self, record: &NewRecord<'_>, value: impl Field) -> Result<usize, BuildError> {
         let mut size = self.numbers_size().saturating_add(record.key.size()?).saturating_add(value.size()?);
         if record.headers.len() == 0 {
@@ -703,6 +709,7 @@ impl Deltas {
     }
 
     /// Writes a record without its length.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write(&self, record: &NewRecord<'_>, value: impl Field, w: &mut Writer<'_>) -> Result<(), BuildError> {
         self.write_numbers(w);
         record.key.write(w)?;
@@ -721,6 +728,7 @@ impl Deltas {
 }
 
 /// The length in the header of a batch.
+#[cfg_attr(not(kafka_view_small), inline)]
 fn batch_length(size: usize) -> Result<i32, BuildError> {
     length(size.saturating_sub(UNCOUNTED))
 }
@@ -732,6 +740,7 @@ pub(super) fn length(n: usize) -> Result<i32, BuildError> {
 }
 
 /// The delta of an offset.
+#[cfg_attr(not(kafka_view_small), inline)]
 fn delta(base: i64, offset: i64) -> Result<i32, BuildError> {
     let delta = offset.checked_sub(base).and_then(|delta| i32::try_from(delta).ok());
     delta.ok_or(BuildError::OffsetRange)

@@ -85,6 +85,7 @@ pub fn transcode<V: Transcode>(mut r: Reader<'_>, count: u32, w: &mut Writer<'_>
 
 impl<'b> Writer<'b> {
     /// Starts at the front of `buf`.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn new(buf: &'b mut [u8], version: i16, flexible: bool) -> Self {
         Writer {
             size: buf.len(),
@@ -262,11 +263,13 @@ impl<'b> Writer<'b> {
     }
 
     /// Writes a signed 32-bit varint in its shortest form.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn varint(&mut self, value: i32) {
         self.uvarint(zigzag(value));
     }
 
     /// Writes a signed 64-bit varint in its shortest form.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn varlong(&mut self, value: i64) {
         let mut bits = zigzag_long(value);
         while bits >= 0x80 {
