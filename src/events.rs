@@ -59,6 +59,7 @@ struct OpenStructs {
 
 impl OpenStructs {
     /// The position before the first event of a message.
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn new() -> Self {
         let none = OpenStruct { struct_id: 0, next_field: 0, left: 0 };
         OpenStructs { innermost: OpenStruct { left: 1, ..none }, around: [none; MAX_DEPTH - 1], depth: 1 }
@@ -141,6 +142,7 @@ impl<'a, M: Decode<'a>> Events<'a, M> {
     ///
     /// # Errors
     /// [`UnsupportedVersion`](crate::DecodeErrorKind::UnsupportedVersion). The iterator returns all other errors.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn new(bytes: &'a [u8], version: i16) -> Result<Self, DecodeError> {
         Ok(Events { r: M::SCHEMA.reader(bytes, version)?, place: OpenStructs::new(), ended: false, of: PhantomData })
     }

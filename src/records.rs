@@ -92,6 +92,7 @@ mod record;
 mod record_fields;
 mod record_headers;
 mod record_iter;
+mod record_layout;
 mod record_reader;
 
 pub use crate::checksum::{crc32, crc32c, crc32c_append, crc32c_portable};
@@ -114,6 +115,7 @@ pub use rebuild::Recipient;
 pub use record::{Record, RecordNumbers};
 pub use record_headers::{RecordHeader, RecordHeaderIter, RecordHeaders};
 pub use record_iter::RecordIter;
+pub(crate) use record_layout::RecordLayout;
 pub use record_reader::RecordReader;
 pub(crate) use record_reader::RecordsToCome;
 

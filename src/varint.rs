@@ -90,34 +90,53 @@ pub(crate) fn varint(bytes: &[u8]) -> Result<(i32, usize), Kind> {
 
 /// A signed 64-bit number from the front of `bytes`, and its size.
 pub(crate) fn varlong(bytes: &[u8]) -> Result<(i64, usize), Kind> {
-    uvarlong(bytes).map(|(value, used)| ((value >> 1) as i64 ^ -((value & 1) as i64), used))
+    uvarlong(bytes).map(|(value, used)| (unzigzag_long(value), used))
 }
 
-/// The number at position `at`, and the position after it, if it has at most three bytes.
-///
-/// This speeds up loops over records, where nearly every number is that short. It is inlined, and has a single exit for all
-/// other cases.
-#[inline(always)]
-pub(crate) fn short_uvarint(bytes: &[u8], mut at: usize) -> Option<(u32, usize)> {
-    let mut value = u32::from(*bytes.get(at)?);
-    let mut shift = 7;
-    at += 1;
-    while value >> shift != 0 {
-        if shift == 21 {
-            return None;
+/// Declares a function that speeds up loops over records, where nearly every number is short. It is inlined, and has a single
+/// exit for all other cases.
+macro_rules! short {
+    ($(#[doc = $about:literal])* $name:ident $t:ty, $max_size:literal) => {
+        $(#[doc = $about])*
+        #[inline(always)]
+        pub(crate) fn $name(bytes: &[u8], mut at: usize) -> Option<($t, usize)> {
+            let mut value = <$t>::from(*bytes.get(at)?);
+            let mut shift = 7;
+            at += 1;
+            while value >> shift != 0 {
+                if shift == 7 * $max_size {
+                    return None;
+                }
+                // Subtracting 1 clears the continuation bit of the previous byte.
+                value = value.wrapping_add(<$t>::from(*bytes.get(at)?).wrapping_sub(1) << shift);
+                shift += 7;
+                at += 1;
+            }
+            Some((value, at))
         }
-        // Subtracting 1 clears the continuation bit of the previous byte.
-        value = value.wrapping_add(u32::from(*bytes.get(at)?).wrapping_sub(1) << shift);
-        shift += 7;
-        at += 1;
-    }
-    Some((value, at))
+    };
+}
+
+short! {
+    /// The number at position `at`, and the position after it, if it has at most three bytes.
+    short_uvarint u32, 3
+}
+
+short! {
+    /// The same with at most seven bytes, which is a timestamp delta of over 8,000 years.
+    short_uvarlong u64, 7
 }
 
 /// Decodes a zigzag-encoded number.
 #[inline]
 pub(crate) const fn unzigzag(value: u32) -> i32 {
     (value >> 1) as i32 ^ ((value & 1) as i32).wrapping_neg()
+}
+
+/// Decodes a zigzag-encoded 64-bit number.
+#[inline]
+pub(crate) const fn unzigzag_long(value: u64) -> i64 {
+    (value >> 1) as i64 ^ ((value & 1) as i64).wrapping_neg()
 }
 
 /// Zigzag-encodes a 32-bit number.
@@ -189,6 +208,17 @@ mod tests {
             assert_eq!(varlong_size(value), size, "{value}");
             if let Ok(value) = i32::try_from(value) {
                 assert_eq!((varint_size(value), unzigzag(super::zigzag(value))), (size, value));
+            }
+        }
+    }
+
+    #[test]
+    fn short_64_bit_numbers() {
+        for size in 1..=10 {
+            for (filler, last) in [(0x80, 0), (0x80, 1), (0xd5, 0x2a), (0xff, 0x7f), (0xff, 0x80)] {
+                let bytes = &mut [filler; 10][..size];
+                bytes[size - 1] = last;
+                assert_eq!(short_uvarlong(bytes, 0), uvarlong(bytes).ok().filter(|_| size <= 7), "{bytes:x?}");
             }
         }
     }

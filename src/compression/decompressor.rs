@@ -130,6 +130,7 @@ impl<'w> Decompressor<'w> {
 
     /// The position of the first unread byte in the output.
     #[must_use]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn position(&self) -> u64 {
         self.output.position()
     }
@@ -219,6 +220,7 @@ impl Decompressor<'_> {
     }
 
     /// Same as [`take`](Self::take), for the reader that started the payload.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(crate) fn take_record(&mut self, size: usize) -> &[u8] {
         self.output.take(size)
     }

@@ -98,6 +98,7 @@ impl<'a> RecordBatch<'a> {
 
     /// The bytes covered by the checksum: everything after it.
     #[must_use]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn crc_bytes(&self) -> &'a [u8] {
         let at = if self.header.fields.is_some() { ATTRIBUTES_AT } else { MAGIC_AT };
         self.as_bytes().get(at..).unwrap_or_default()
@@ -105,6 +106,7 @@ impl<'a> RecordBatch<'a> {
 
     /// Computes the checksum in one pass over the batch: the [CRC-32C](crc32c()) in magic 2, otherwise the [CRC-32](crc32).
     #[must_use]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn compute_crc(&self) -> u32 {
         if self.header.fields.is_some() { crc32c(self.crc_bytes()) } else { crc32(self.crc_bytes()) }
     }
@@ -113,6 +115,7 @@ impl<'a> RecordBatch<'a> {
     ///
     /// # Errors
     /// [`CrcMismatch`](Kind::CrcMismatch) at the checksum: byte 17 of the batch, or byte 12 below magic 2.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn verify_crc(&self) -> Result<(), DecodeError> {
         self.verify_crc_with(|_| self.compute_crc())
     }
@@ -122,6 +125,7 @@ impl<'a> RecordBatch<'a> {
     ///
     /// # Errors
     /// As [`verify_crc`](Self::verify_crc).
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn verify_crc_with(&self, crc: impl FnOnce(&[u8]) -> u32) -> Result<(), DecodeError> {
         if crc(self.crc_bytes()) == self.crc() {
             return Ok(());
@@ -144,9 +148,12 @@ impl<'a> RecordBatch<'a> {
     ///   null value, and the errors of a record if key and value do not fill it.
     ///
     /// The iterator itself also returns errors: see [`RecordIter`].
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
-        let Some(fields) = self.header.fields else { return self.message_records() };
+        let Some(fields) = self.header.fields else {
+            return Ok(RecordIter::of_messages(&self.message_set()?, Base::ZERO, self.start()));
+        };
         let count_error = self.error(Kind::RecordCount, COUNT_AT);
         let codec = self.payload_codec();
         if codec != Codec::None {
@@ -217,6 +224,7 @@ impl<'a> RecordBatch<'a> {
     /// # }
     /// # Ok::<(), kafka_view::ReadError>(())
     /// ```
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn records_in<'d>(&self, decompressed: &'d [u8]) -> Result<RecordIter<'d>, DecodeError> {
         let error_at_end = |kind| DecodeError::new(kind, decompressed.len());
         if let Some(fields) = self.header.fields {
@@ -233,11 +241,12 @@ impl<'a> RecordBatch<'a> {
         Ok(RecordIter::of_messages(&set, base, 0))
     }
 
+    /// An uncompressed message of magic 0 or 1, as a set of one.
     #[cold]
-    fn message_records(&self) -> Result<RecordIter<'a>, DecodeError> {
+    fn message_set(self) -> Result<MessageSet<'a>, DecodeError> {
         let codec = self.codec();
         if codec == Codec::None {
-            return Ok(RecordIter::of_messages(&MessageSet::new(self.as_bytes()), Base::ZERO, self.start()));
+            return Ok(MessageSet::new(self.as_bytes()));
         }
         let (kind, at) = match legacy::wrapped(&self.header) {
             Ok(_) => (compressed_message(codec), MESSAGE_ATTRIBUTES_AT),

@@ -11,6 +11,7 @@ use core::iter::FusedIterator;
 impl<'a> Records<'a> {
     /// Iterates over the batches.
     #[must_use]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub const fn batches(self) -> Batches<'a> {
         Batches::new(self.as_bytes())
     }
@@ -88,11 +89,13 @@ impl<'a> Batches<'a> {
     }
 
     /// Ends the iteration with an error whose offset counts from the current entry.
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn end(&mut self, error: DecodeError) -> DecodeError {
         self.next = Next::Nothing;
         error.shifted(self.consumed)
     }
 
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn entry(&mut self) -> Result<RecordBatch<'a>, DecodeError> {
         let left = self.rest.len();
         let prefix = match EntryPrefix::read(self.rest, left) {
@@ -115,6 +118,7 @@ impl<'a> Batches<'a> {
         Ok(RecordBatch::new(entry.0, start))
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn advance(&mut self, (entry, rest): (&'a [u8], &'a [u8])) {
         self.consumed += entry.len();
         self.rest = rest;
@@ -124,7 +128,8 @@ impl<'a> Batches<'a> {
 impl<'a> Iterator for Batches<'a> {
     type Item = Result<RecordBatch<'a>, DecodeError>;
 
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         if self.rest.is_empty() || self.next == Next::Nothing {
             return None;

@@ -120,18 +120,12 @@ impl<'a> Record<'a> {
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers
-        let length = r.length()?;
-        let end = r.at.wrapping_add(length);
-        r.bytes = r.bytes.get(..end)?;
-        let attributes = *r.bytes.get(r.at)?;
-        r.at = r.at.wrapping_add(1);
-        let timestamp_delta = i64::from(r.number()?);
-        let offset_delta = r.number()?;
+        let numbers = RecordNumbers::read_short(r, base)?;
         let key = r.sized()?;
         let value = r.sized()?;
         let headers = RecordHeaders::read_short(r)?;
-        reader.at = end;
-        Some(RecordNumbers::new(attributes, timestamp_delta, offset_delta, base).with(key, value, headers))
+        reader.at = r.bytes.len();
+        Some(numbers.with(key, value, headers))
     }
 }
 
@@ -177,6 +171,18 @@ impl RecordNumbers {
         Ok(Self::new(attributes, varlong(rest)?, varint(rest)?, base))
     }
 
+    /// Reads the length and the numbers, if they are short, and limits `r` to the record.
+    #[inline(always)]
+    pub(super) fn read_short(r: &mut Short<'_>, base: &Base) -> Option<Self> {
+        let length = r.length()?;
+        r.bytes = r.bytes.get(..r.at.wrapping_add(length))?;
+        let attributes = *r.bytes.get(r.at)?;
+        r.at = r.at.wrapping_add(1);
+        let timestamp_delta = r.timestamp_delta()?;
+        let offset_delta = r.number()?;
+        Some(Self::new(attributes, timestamp_delta, offset_delta, base))
+    }
+
     #[inline(always)]
     fn new(attributes: u8, timestamp_delta: i64, offset_delta: i32, base: &Base) -> Self {
         RecordNumbers {
@@ -191,7 +197,12 @@ impl RecordNumbers {
     }
 
     #[inline]
-    fn with<'a>(self, key: Option<&'a [u8]>, value: Option<&'a [u8]>, headers: RecordHeaders<'a>) -> Record<'a> {
+    pub(super) fn with<'a>(
+        self,
+        key: Option<&'a [u8]>,
+        value: Option<&'a [u8]>,
+        headers: RecordHeaders<'a>,
+    ) -> Record<'a> {
         let RecordNumbers { attributes, timestamp, timestamp_delta, offset, offset_delta, sequence } = self;
         Record { attributes, timestamp, timestamp_delta, offset, offset_delta, sequence, key, value, headers }
     }

@@ -4,12 +4,13 @@
 //! and gives up on everything else without building an error. The functions then read the record again, or return its error.
 
 use crate::error::DecodeErrorKind as Kind;
-use crate::varint::{self, short_uvarint, unzigzag};
+use crate::varint::{self, short_uvarint, short_uvarlong, unzigzag, unzigzag_long};
+use crate::wire::SMALL;
 
 /// An error in a record, and its offset from the start of the record.
 pub(super) type Fault = (Kind, usize);
 
-/// Reads fields whose numbers are *short*: varints of at most three bytes.
+/// Reads fields whose numbers are *short*: varints of at most three bytes, and timestamp deltas of at most seven.
 pub(super) struct Short<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) at: usize,
@@ -24,10 +25,21 @@ impl<'a> Short<'a> {
         Some(value)
     }
 
-    /// A number of 32 or 64 bits.
+    /// A 32-bit number.
     #[inline(always)]
     pub(super) fn number(&mut self) -> Option<i32> {
         self.zigzag().map(unzigzag)
+    }
+
+    /// A timestamp delta. Three bytes cover only 17 minutes, but more would cost a microcontroller 64-bit shifts.
+    #[inline(always)]
+    pub(super) fn timestamp_delta(&mut self) -> Option<i64> {
+        if SMALL {
+            return self.number().map(i64::from);
+        }
+        let (value, after) = short_uvarlong(self.bytes, self.at)?;
+        self.at = after;
+        Some(unzigzag_long(value))
     }
 
     /// A non-negative length or count.

@@ -2,7 +2,7 @@
 
 use super::record_fields::{Short, sized, varint};
 use crate::error::DecodeErrorKind as Kind;
-use crate::wire::{DebugBytes, Str, debug_list};
+use crate::wire::{DebugBytes, SMALL, Str, debug_list};
 use core::fmt;
 use core::iter::FusedIterator;
 
@@ -16,6 +16,12 @@ pub struct RecordHeaders<'a> {
 }
 
 impl<'a> RecordHeaders<'a> {
+    /// Headers that have been checked.
+    #[inline]
+    pub(super) const fn new(bytes: &'a [u8], count: usize) -> Self {
+        RecordHeaders { bytes, count }
+    }
+
     /// The number of headers.
     #[must_use]
     pub const fn len(&self) -> usize {
@@ -139,8 +145,14 @@ pub struct RecordHeaderIter<'a> {
 impl<'a> Iterator for RecordHeaderIter<'a> {
     type Item = RecordHeader<'a>;
 
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn next(&mut self) -> Option<RecordHeader<'a>> {
         self.left = self.left.checked_sub(1)?;
+        if !SMALL {
+            if let Some(header) = RecordHeader::read_short(&mut self.rest) {
+                return Some(header);
+            }
+        }
         // It was checked when the record was decoded.
         RecordHeader::read(&mut self.rest).ok()
     }
@@ -171,6 +183,16 @@ impl<'a> RecordHeader<'a> {
     #[must_use]
     pub fn new(key: impl Into<Str<'a>>, value: Option<&'a [u8]>) -> Self {
         RecordHeader { key: key.into(), value }
+    }
+
+    /// Reads a header from the front of `rest`, if it is valid and has short lengths.
+    #[inline(always)]
+    fn read_short(rest: &mut &'a [u8]) -> Option<Self> {
+        let mut r = Short { bytes: rest, at: 0 };
+        let key = r.sized()??;
+        let value = r.sized()?;
+        *rest = r.bytes.get(r.at..)?;
+        Some(RecordHeader { key: Str::from(key), value })
     }
 
     /// Reads a header from the front of `rest`. After an error, `rest` begins with the invalid bytes.

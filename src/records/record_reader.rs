@@ -3,10 +3,12 @@
 use super::batch::RecordBatch;
 use super::batch_header::{Base, BatchHeader, COUNT_AT, HeaderFields, MAGIC_AT};
 use super::record::{Record, RecordNumbers, needed, record_size};
+use super::record_layout::RecordLayout;
 use crate::compression::{DecompressError, DecompressErrorKind, Decompressor};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
 use crate::window::{Halt, Input};
+use crate::wire::SMALL;
 
 /// Reads the records of a compressed batch that is larger than memory, one at a time, through a [`Decompressor`].
 ///
@@ -55,6 +57,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     }
 
     /// A reader that has no batch yet.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(crate) fn idle(decompressor: &'a mut Decompressor<'w>) -> Self {
         let records = RecordsToCome { left: 0, base: Base::ZERO, payload: 0 };
         RecordReader { payload: Input::new(&[], 0), records, decompressor, has_failed: true }
@@ -86,7 +89,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
             }
         }
         // This checks the end of the payload, or gives the error with its position.
-        self.next_record().map(|_| None)
+        self.decompress_record().map(|_| None)
     }
 
     /// Streams past the record that [`peek_offset`](Self::peek_offset) found, even after it proved too large to read.
@@ -110,7 +113,38 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     ///
     /// # Errors
     /// The errors of [`RecordIter`](super::RecordIter) and [`Decompressor::fill`], after all records before the fault.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn next_record(&mut self) -> Result<Option<Record<'_>>, ReadError> {
+        if SMALL {
+            return self.decompress_record();
+        }
+        if let Some(layout) = self.peek_layout() {
+            return Ok(Some(self.take(layout)));
+        }
+        // Rebuilding the result field by field keeps the record above in registers.
+        let Some(record) = self.decompress_record()? else { return Ok(None) };
+        Ok(Some(Record { ..record }))
+    }
+
+    /// Returns the layout of the next record, if it is already decompressed, is valid and has short numbers.
+    #[inline(always)]
+    pub(crate) fn peek_layout(&self) -> Option<RecordLayout> {
+        if self.has_failed || self.records.left == 0 {
+            return None;
+        }
+        RecordLayout::read(self.decompressor.unread(), &self.records.base)
+    }
+
+    /// Takes the record that [`peek_layout`](Self::peek_layout) found.
+    #[inline(always)]
+    pub(crate) fn take(&mut self, layout: RecordLayout) -> Record<'_> {
+        self.records.left = self.records.left.wrapping_sub(1);
+        let bytes = self.decompressor.take_record(layout.size());
+        layout.record_in(bytes)
+    }
+
+    /// Same as [`next_record`](Self::next_record), without trying the fast path.
+    fn decompress_record(&mut self) -> Result<Option<Record<'_>>, ReadError> {
         if self.has_failed {
             return Ok(None);
         }

@@ -4,9 +4,10 @@
 
 use super::share_error::ShareError;
 use crate::messages::share_fetch::{AcknowledgeType, AcknowledgementBatch, AcknowledgementBatchView};
-use crate::wire::Items;
-use core::mem;
+use crate::wire::{Items, SMALL};
+use core::mem::{self, ManuallyDrop};
 use core::ops::RangeInclusive;
+use heapless::Vec;
 use zerocopy::big_endian::I64;
 use zerocopy::{Immutable, IntoBytes};
 
@@ -40,22 +41,28 @@ use zerocopy::{Immutable, IntoBytes};
 ///
 /// Adding in ascending order takes constant time while there is room. Otherwise the work is linear in `N`.
 #[derive(Clone)]
+#[repr(C)] // If `len` came last, the compiler would initialize it with one `memset` of the whole struct.
 pub struct Acknowledgements<const N: usize> {
-    entries: [Entry; N],
+    /// The number of slots in use.
     len: usize,
+    /// The slots that have ever been used; the others cost no time to initialize. A destructor would keep this type out of
+    /// constant expressions, and entries need none.
+    entries: ManuallyDrop<Vec<Entry, N>>,
 }
 
 impl<const N: usize> Acknowledgements<N> {
     /// Starts without acknowledgements.
     #[must_use]
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub const fn new() -> Self {
-        Acknowledgements { entries: [Entry::new(0, 0, AcknowledgeType::GAP); N], len: 0 }
+        Acknowledgements { entries: ManuallyDrop::new(Vec::new()), len: 0 }
     }
 
     /// Marks a record as processed.
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn accept(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::ACCEPT)
     }
@@ -64,6 +71,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn release(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::RELEASE)
     }
@@ -72,6 +80,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn reject(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::REJECT)
     }
@@ -80,6 +89,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn renew(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::RENEW)
     }
@@ -89,8 +99,28 @@ impl<const N: usize> Acknowledgements<N> {
     /// # Errors
     /// [`Full`](ShareError::Full) or [`InvalidRange`](ShareError::InvalidRange). Every record keeps the acknowledgement
     /// that it had.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn add(&mut self, offsets: RangeInclusive<i64>, kind: AcknowledgeType) -> Result<(), ShareError> {
         let (first, last) = offsets.into_inner();
+        if !SMALL && self.continue_last(first, last, kind) {
+            return Ok(());
+        }
+        self.add_anywhere(first, last, kind)
+    }
+
+    /// Lengthens the last range, if these offsets directly follow it and have its type, as they do for most records.
+    #[inline(always)]
+    fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
+        let Some(entry) = self.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
+        let continues = entry.kind() == kind && entry.last().checked_add(1) == Some(first) && first <= last;
+        if continues {
+            entry.last_offset.set(last);
+        }
+        continues
+    }
+
+    #[cfg_attr(not(kafka_view_small), cold, inline(never))]
+    fn add_anywhere(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> Result<(), ShareError> {
         if first < 0 || last < first {
             return Err(ShareError::InvalidRange);
         }
@@ -169,6 +199,9 @@ impl<const N: usize> Acknowledgements<N> {
         }
         self.remove(start, end);
         for entry in [after, Some(new), before].iter().flatten() {
+            if self.len == self.entries.len() {
+                let _ = self.entries.push(*entry); // the room was checked above
+            }
             self.len += 1;
             let mut carried = *entry;
             for slot in self.entries.get_mut(start..self.len).unwrap_or_default() {
@@ -244,6 +277,7 @@ struct Entry {
 }
 
 impl Entry {
+    #[cfg_attr(not(kafka_view_small), inline)]
     #[cfg_attr(kafka_view_small, inline(never))]
     const fn new(first: i64, last: i64, kind: AcknowledgeType) -> Self {
         let (first_offset, last_offset) = (I64::new(first), I64::new(last));
@@ -264,10 +298,12 @@ impl Entry {
         (self.last() == next.first() - 1).then(|| Entry::new(self.first(), next.last(), kind))
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     const fn first(&self) -> i64 {
         self.first_offset.get()
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     const fn last(&self) -> i64 {
         self.last_offset.get()
     }

@@ -9,7 +9,7 @@ use crate::compression::{DecompressError, DecompressErrorKind::MemoryTooSmall, D
 use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView, PartitionDataView};
 use crate::read_error::ReadError;
 use crate::records::{Batches, Record, RecordBatch};
-use crate::wire::ArrayIter;
+use crate::wire::{ArrayIter, SMALL};
 use core::ops::Deref;
 
 impl<'a> PartitionDataView<'a> {
@@ -20,6 +20,7 @@ impl<'a> PartitionDataView<'a> {
     ///
     /// # Errors
     /// The partition's `error_code`. Check `acknowledge_error_code` separately: it concerns earlier records.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn acquired<'w>(&self, decompressor: &'a mut Decompressor<'w>) -> Result<AcquiredReader<'a, 'w>, BrokerError> {
         ErrorScope::Partition { index: self.partition_index }.check(self.error_code)?;
         Ok(AcquiredReader {
@@ -59,6 +60,12 @@ impl State {
     /// No more batches follow, so nothing is known about the remaining offsets.
     const END: Self = State { last_offset: Some(i64::MAX), missing: AcknowledgeType::RELEASE };
 
+    /// Whether a batch is being read that ends at or after this offset.
+    #[inline]
+    fn covers(&self, offset: i64) -> bool {
+        self.last_offset.is_some_and(|last| offset <= last)
+    }
+
     /// Gives up the batch. Its header may be wrong, so any offset before the next good record may have been in it.
     fn fail(&mut self, error: impl Into<ShareError>) -> ShareError {
         *self = State { last_offset: None, missing: AcknowledgeType::RELEASE };
@@ -79,53 +86,107 @@ impl AcquiredReader<'_, '_> {
     /// too large for the decompressor's memory is released alone. A truncated last batch is not an error.
     ///
     /// Each release uses up a delivery, so stop at an error of [configuration](ShareError::is_configuration).
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn next_record<const N: usize>(
         &mut self,
         acks: &mut Acknowledgements<N>,
     ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
-        let Some(offset) = self.seek(acks)? else { return Ok(None) };
-        let (record, delivery_count) = (self.records.take(), self.range.delivery_count);
-        self.range.take_through(offset);
-        record.map(|record| record.map(|record| AcquiredRecord { record, delivery_count })).map_err(|error| {
-            let _ = acks.release(offset); // without room, its lock expires
-            match error {
-                // The batch is intact, and the next call skips the record.
-                ReadError::Decompress(DecompressError { kind: MemoryTooSmall { .. }, .. }) => error.into(),
-                _ => self.state.fail(error),
+        let Some(wanted) = self.wanted_offset()? else { return Ok(None) };
+        // Nearly always, the batch's next record is the wanted one. Only that case is inlined into the caller's loop.
+        if !SMALL {
+            if !self.records.is_compressed() {
+                if let Some(record) = self.records.take_plain(wanted) {
+                    let delivery_count = self.deliver(wanted);
+                    return Ok(Some(AcquiredRecord { record, delivery_count }));
+                }
+            } else if let Some(layout) = self.records.peek_decompressed(wanted) {
+                let delivery_count = self.deliver(wanted);
+                return Ok(Some(AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }));
             }
-        })
+        }
+        // Rebuilding the result field by field keeps the records above in registers.
+        let Some(found) = self.find_record(acks)? else { return Ok(None) };
+        Ok(Some(AcquiredRecord { record: Record { ..found.record }, ..found }))
     }
 
-    /// Moves to the next acquired record, and returns its offset. Each step passes a range, a batch or a record, or the
-    /// offsets before one.
-    fn seek<const N: usize>(&mut self, acks: &mut Acknowledgements<N>) -> Result<Option<i64>, ShareError> {
+    /// Returns the next acquired offset, and moves to the batch that would contain it.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    fn wanted_offset(&mut self) -> Result<Option<i64>, ShareError> {
+        match self.range.peek() {
+            Some(wanted) if self.state.covers(wanted) => Ok(Some(wanted)),
+            _ => self.seek_batch(),
+        }
+    }
+
+    /// Passes the ranges and the batches that have no more acquired offsets, and returns the next acquired offset.
+    #[cfg_attr(not(kafka_view_small), cold)]
+    fn seek_batch(&mut self) -> Result<Option<i64>, ShareError> {
         loop {
-            let Some(wanted) = self.range.peek() else {
-                let Some(range) = self.ranges.next() else { return Ok(None) };
-                self.range.start(&range)?;
-                continue;
-            };
-            let Some(last_offset) = self.state.last_offset else {
-                self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
-                continue;
-            };
-            let found = if wanted > last_offset { Ok(None) } else { self.records.peek() };
-            let found = found.map_err(|error| self.state.fail(error))?;
-            let last_missing = found.map_or(last_offset, |offset| offset.saturating_sub(1).min(last_offset));
-            if let Some(offsets) = self.range.take_through(last_missing) {
-                let _ = acks.add(offsets, self.state.missing); // without room, their lock expires
-                continue;
-            }
-            self.state.missing = AcknowledgeType::GAP;
-            match found {
-                Some(offset) if offset == wanted => return Ok(found),
-                Some(_) => self.records.skip().map_err(|error| self.state.fail(error))?,
-                None => self.state = State::BETWEEN_BATCHES,
+            match self.range.peek() {
+                Some(wanted) if self.state.covers(wanted) => return Ok(Some(wanted)),
+                Some(wanted) => self.next_batch(wanted).map_err(|error| self.state.fail(error))?,
+                None => {
+                    let Some(range) = self.ranges.next() else { return Ok(None) };
+                    self.range.start(&range)?;
+                }
             }
         }
     }
 
+    /// Takes the next acquired record, from a batch of any format and codec.
+    #[cfg_attr(not(kafka_view_small), cold, inline(never))]
+    fn find_record<const N: usize>(
+        &mut self,
+        acks: &mut Acknowledgements<N>,
+    ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
+        let Some(offset) = self.seek_record(acks)? else { return Ok(None) };
+        let delivery_count = self.deliver(offset);
+        match self.records.take() {
+            Ok(record) => Ok(record.map(|record| AcquiredRecord { record, delivery_count })),
+            Err(error) => {
+                let _ = acks.release(offset); // without room, its lock expires
+                match error {
+                    // The batch is intact, and the next call skips the record.
+                    ReadError::Decompress(DecompressError { kind: MemoryTooSmall { .. }, .. }) => Err(error.into()),
+                    _ => Err(self.state.fail(error)),
+                }
+            }
+        }
+    }
+
+    /// Moves to the next acquired record, and returns its offset. Each step passes a record, or the offsets before one.
+    fn seek_record<const N: usize>(&mut self, acks: &mut Acknowledgements<N>) -> Result<Option<i64>, ShareError> {
+        while let Some(wanted) = self.wanted_offset()? {
+            let last_missing = match self.records.peek().map_err(|error| self.state.fail(error))? {
+                Some(offset) if offset == wanted => return Ok(Some(wanted)),
+                Some(offset) if offset < wanted => {
+                    self.state.missing = AcknowledgeType::GAP;
+                    self.records.skip().map_err(|error| self.state.fail(error))?;
+                    continue;
+                }
+                Some(offset) => self.state.last_offset.map(|last| last.min(offset.saturating_sub(1))),
+                None => self.state.last_offset,
+            };
+            if let Some(offsets) = last_missing.and_then(|last| self.range.take_through(last)) {
+                let _ = acks.add(offsets, self.state.missing); // without room, their lock expires
+            }
+        }
+        Ok(None)
+    }
+
+    /// Passes the wanted offset, whose record was found, and returns its delivery count.
+    #[inline(always)]
+    fn deliver(&mut self, offset: i64) -> i16 {
+        self.state.missing = AcknowledgeType::GAP;
+        self.range.take(offset);
+        self.range.delivery_count
+    }
+
     fn next_batch(&mut self, wanted: i64) -> Result<(), ShareError> {
+        if self.state.last_offset.is_some() {
+            // An intact batch has ended, so no earlier batch can have had the offsets after it.
+            self.state = State::BETWEEN_BATCHES;
+        }
         self.records.clear();
         match self.batches.next() {
             Some(Ok(batch)) => {
@@ -172,6 +233,7 @@ pub struct AcquiredRecord<'a> {
 impl<'a> Deref for AcquiredRecord<'a> {
     type Target = Record<'a>;
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn deref(&self) -> &Record<'a> {
         &self.record
     }

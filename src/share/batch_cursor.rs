@@ -3,7 +3,7 @@
 use crate::compression::Decompressor;
 use crate::error::DecodeErrorKind as Kind;
 use crate::read_error::ReadError;
-use crate::records::{Record, RecordBatch, RecordIter, RecordReader};
+use crate::records::{Record, RecordBatch, RecordIter, RecordLayout, RecordReader};
 
 /// The unread records of a batch.
 ///
@@ -32,32 +32,67 @@ enum Source<'a> {
 }
 
 impl<'a, 'w> BatchCursor<'a, 'w> {
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn new(decompressor: &'a mut Decompressor<'w>) -> Self {
         BatchCursor { reader: RecordReader::idle(decompressor), source: Source::Empty }
     }
 
     /// Drops the unread records.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn clear(&mut self) {
         self.source = Source::Empty;
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
-        self.source = match batch.records() {
-            Ok(records) => Source::Plain { records, peeked: None },
-            Err(error) if !matches!(error.kind, Kind::Compressed(_)) => return Err(error.into()),
-            Err(_) if batch.magic() >= 2 => {
-                self.reader.start(batch)?;
-                Source::Compressed
-            }
-            Err(_) => {
-                let (decompressor, mut payload) = (self.reader.decompressor(), batch.payload());
-                decompressor.start_with_magic(batch.magic(), batch.codec())?;
-                while decompressor.fill(&mut payload)? {}
-                let records = batch.records_in(decompressor.unread()).map_err(ReadError::Decompressed)?;
-                Source::Legacy { position: records.with_bytes(&[]), len: records.rest().len() }
-            }
-        };
+        match batch.records() {
+            Ok(records) => self.source = Source::Plain { records, peeked: None },
+            Err(error) if matches!(error.kind, Kind::Compressed(_)) => self.start_compressed(*batch)?,
+            Err(error) => return Err(error.into()),
+        }
         Ok(())
+    }
+
+    #[cfg_attr(not(kafka_view_small), inline(never))]
+    fn start_compressed(&mut self, batch: RecordBatch<'a>) -> Result<(), ReadError> {
+        if batch.magic() >= 2 {
+            self.reader.start(&batch)?;
+            self.source = Source::Compressed;
+            return Ok(());
+        }
+        let decompressor = self.reader.decompressor();
+        let mut payload = batch.payload();
+        decompressor.start_with_magic(batch.magic(), batch.codec())?;
+        while decompressor.fill(&mut payload)? {}
+        let records = batch.records_in(decompressor.unread()).map_err(ReadError::Decompressed)?;
+        self.source = Source::Legacy { position: records.with_bytes(&[]), len: records.rest().len() };
+        Ok(())
+    }
+
+    /// Whether the records come from a compressed batch of magic 2.
+    #[inline(always)]
+    pub(super) fn is_compressed(&self) -> bool {
+        matches!(self.source, Source::Compressed)
+    }
+
+    /// Takes the next record, if it is uncompressed, has short numbers, and has this offset.
+    #[inline(always)]
+    pub(super) fn take_plain(&mut self, wanted: i64) -> Option<Record<'a>> {
+        let Source::Plain { records, peeked: None } = &mut self.source else { return None };
+        records.short_record(|offset| offset == wanted)
+    }
+
+    /// Returns the layout of the next record, if it is already decompressed, has short numbers, and has this offset.
+    #[inline(always)]
+    pub(super) fn peek_decompressed(&self, wanted: i64) -> Option<RecordLayout> {
+        debug_assert!(self.is_compressed());
+        self.reader.peek_layout().filter(|layout| layout.offset() == wanted)
+    }
+
+    /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
+    #[inline(always)]
+    pub(super) fn take_decompressed(&mut self, layout: RecordLayout) -> Record<'_> {
+        self.reader.take(layout)
     }
 
     /// The offset of the next record; `None` at the end of the batch.

@@ -8,7 +8,7 @@ use core::ops::RangeInclusive;
 pub(super) struct RangeCursor {
     first: i64,
     last: i64,
-    /// The last offset that was taken, from any range.
+    /// The last offset that was taken, or that lies before the range.
     taken: i64,
     pub(super) delivery_count: i16,
 }
@@ -19,20 +19,33 @@ impl RangeCursor {
     }
 
     /// Moves on to the next range.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn start(&mut self, range: &AcquiredRecordsView<'_>) -> Result<(), ShareError> {
         if range.first_offset < self.first || range.last_offset < range.first_offset {
             return Err(ShareError::InvalidRange);
         }
-        (self.first, self.last, self.delivery_count) = (range.first_offset, range.last_offset, range.delivery_count);
+        self.first = range.first_offset;
+        self.last = range.last_offset;
+        self.taken = self.taken.max(self.first.wrapping_sub(1));
+        self.delivery_count = range.delivery_count;
         Ok(())
     }
 
     /// The next offset; `None` at the end of the range.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn peek(&self) -> Option<i64> {
-        (self.taken < self.last).then(|| self.first.max(self.taken.wrapping_add(1)))
+        (self.taken < self.last).then_some(self.taken.wrapping_add(1))
+    }
+
+    /// Takes the offset that [`peek`](Self::peek) returned.
+    #[inline]
+    pub(super) fn take(&mut self, offset: i64) {
+        debug_assert_eq!(self.peek(), Some(offset));
+        self.taken = offset;
     }
 
     /// Takes the offsets up to and including `last`, if the range has any.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn take_through(&mut self, last: i64) -> Option<RangeInclusive<i64>> {
         let first = self.peek().filter(|first| *first <= last)?;
         self.taken = last.min(self.last);

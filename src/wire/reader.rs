@@ -133,6 +133,7 @@ impl<'a> Reader<'a> {
         self.ran_out();
     }
 
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn end_error(&self) -> DecodeError {
         DecodeError::incomplete(self.buf.len(), self.pos.wrapping_sub(self.buf.len()))
     }
@@ -298,6 +299,18 @@ impl<'a> Reader<'a> {
             };
             self.check_null(n, nullable, at)
         }
+    }
+
+    /// Same as [`long_length`](Self::long_length). Unlike other lengths, that of records usually takes two or three bytes.
+    #[inline(always)]
+    pub(super) fn records_length(&mut self, nullable: bool) -> Option<usize> {
+        if self.flexible {
+            if let Some((length_plus_one @ 1.., after)) = varint::short_uvarint(self.buf, self.pos) {
+                self.pos = after;
+                return Some((length_plus_one as usize).wrapping_sub(1));
+            }
+        }
+        self.long_length(nullable)
     }
 
     #[inline]

@@ -1,6 +1,6 @@
 //! The type of fields that hold record batches.
 
-use super::{DebugBytes, Read, Reader};
+use super::{DebugBytes, Read, Reader, SMALL};
 
 /// A records field: record batches and message sets, one after the other.
 ///
@@ -38,8 +38,13 @@ impl<'a> From<&'a [u8]> for Records<'a> {
 show!(Records<'_>, |records| { bytes: DebugBytes(records.0) });
 
 impl<'a> Read<'a> for Records<'a> {
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn read_nullable(r: &mut Reader<'a>, allowed: bool) -> Option<Self> {
-        <&[u8]>::read_nullable(r, allowed).map(Records)
+        if SMALL {
+            return <&[u8]>::read_nullable(r, allowed).map(Records);
+        }
+        let n = r.records_length(allowed)?;
+        Some(Records(r.take(n)))
     }
 }
