@@ -41,8 +41,13 @@ func main() {
 		message, err := os.ReadFile(path)
 		check(err)
 		name, read := filepath.Base(path), offsetFetch
-		if strings.Contains(name, "ShareFetch") {
+		switch {
+		case strings.Contains(name, "ShareFetch"):
 			read = shareFetch
+		case name == "read Fetch":
+			read = fetch
+		case name == "read Produce":
+			read = produce
 		}
 		fmt.Printf("%s\tfranz-go\t%.2f\t%d\n", name, bestTime(read, message), uint64(read(message)))
 	}
@@ -97,6 +102,29 @@ func shareFetch(message []byte) (sum int64) {
 	}
 	for _, node := range response.NodeEndpoints {
 		sum += int64(node.NodeID) + int64(node.Port) + int64(len(node.Host)) + length(node.Rack)
+	}
+	return sum
+}
+
+func fetch(message []byte) (sum int64) {
+	response := kmsg.FetchResponse{Version: 17}
+	check(response.UnsafeReadFrom(message))
+	for _, topic := range response.Topics {
+		for i := range topic.Partitions {
+			p := &topic.Partitions[i]
+			sum += int64(p.Partition) + int64(p.ErrorCode) + p.HighWatermark + everyRecord(p.RecordBatches)
+		}
+	}
+	return sum
+}
+
+func produce(message []byte) (sum int64) {
+	request := kmsg.ProduceRequest{Version: 12}
+	check(request.UnsafeReadFrom(message))
+	for _, topic := range request.Topics {
+		for i := range topic.Partitions {
+			sum += int64(topic.Partitions[i].Partition) + everyRecord(topic.Partitions[i].Records)
+		}
 	}
 	return sum
 }

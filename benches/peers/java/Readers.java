@@ -4,7 +4,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.function.ToLongFunction;
+import org.apache.kafka.common.message.FetchResponseData;
 import org.apache.kafka.common.message.OffsetFetchResponseData;
+import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.message.ShareFetchResponseData;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.record.internal.MemoryRecords;
@@ -29,7 +31,11 @@ final class Readers {
         for (String path : paths) {
             byte[] message = Files.readAllBytes(Path.of(path));
             String name = Path.of(path).getFileName().toString();
-            ToLongFunction<byte[]> read = name.contains("ShareFetch") ? Readers::shareFetch : Readers::offsetFetch;
+            ToLongFunction<byte[]> read = switch (name) {
+                case "read Fetch" -> Readers::fetch;
+                case "read Produce" -> Readers::produce;
+                default -> name.contains("ShareFetch") ? Readers::shareFetch : Readers::offsetFetch;
+            };
             for (long start = System.nanoTime(); System.nanoTime() - start < WARM_UP_NANOS; ) {
                 bestTime(read, message);
             }
@@ -89,6 +95,28 @@ final class Readers {
         }
         for (var node : response.nodeEndpoints()) {
             sum += node.nodeId() + node.port() + length(node.host()) + length(node.rack());
+        }
+        return sum;
+    }
+
+    private static long fetch(byte[] message) {
+        var response = new FetchResponseData(new ByteBufferAccessor(ByteBuffer.wrap(message)), (short) 17);
+        long sum = 0;
+        for (var topic : response.responses()) {
+            for (var p : topic.partitions()) {
+                sum += p.partitionIndex() + p.errorCode() + p.highWatermark() + everyRecord((MemoryRecords) p.records());
+            }
+        }
+        return sum;
+    }
+
+    private static long produce(byte[] message) {
+        var request = new ProduceRequestData(new ByteBufferAccessor(ByteBuffer.wrap(message)), (short) 12);
+        long sum = 0;
+        for (var topic : request.topicData()) {
+            for (var p : topic.partitionData()) {
+                sum += p.index() + everyRecord((MemoryRecords) p.records());
+            }
         }
         return sum;
     }

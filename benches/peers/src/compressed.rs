@@ -3,10 +3,9 @@
 use kafka_view::Records;
 use kafka_view::compression::Codec;
 use kafka_view::records::BuildError;
-use std::cell::RefCell;
 use test_support::content;
 use workloads::workload::Workload;
-use workloads::{codecs, records, share_fetch};
+use workloads::{codecs, share_fetch};
 
 /// The responses, with the names of their workloads.
 pub fn responses() -> Vec<(String, Vec<u8>)> {
@@ -29,44 +28,41 @@ pub fn responses() -> Vec<(String, Vec<u8>)> {
     all
 }
 
-/// Reads each response with memory that is reused.
-pub fn workloads(way: &'static str, read: impl Fn(Records<'_>, &mut [u8]) -> u64 + Copy + 'static) -> Vec<Workload> {
-    let workload = |(name, bytes): (String, Vec<u8>)| {
-        let memory = RefCell::new(vec![0; 1 << 20]);
-        Workload::read(name, way, &bytes, move |bytes| {
-            share_fetch::by_view_with(bytes, |records| read(records, &mut memory.borrow_mut()))
-        })
-    };
-    responses().into_iter().map(workload).collect()
+/// Reads each response with `acquired`.
+pub fn as_in_readme(way: &'static str) -> Vec<Workload> {
+    responses().into_iter().map(|(name, bytes)| share_fetch::as_in_readme(name, way, &bytes)).collect()
 }
 
-/// Decompresses each batch as a whole, as krabka does.
-pub fn by_buffer(records: Records<'_>, memory: &mut [u8]) -> u64 {
-    let mut sum = 0u64;
-    for batch in records.batches() {
-        let batch = batch.unwrap();
-        records::verify_crc(&batch);
-        for record in batch.records_in(batch.decompress(memory).unwrap()).unwrap() {
-            sum = sum.wrapping_add(records::of_record(&record.unwrap()));
-        }
-    }
-    sum
-}
-
-/// Streams each batch through a new `Decompressor`.
+/// Reads each response with a loop over its batches, and with memory that is reused.
 #[cfg(feature = "native")]
-pub fn by_reader(records: Records<'_>, memory: &mut [u8]) -> u64 {
-    use kafka_view::{compression::Decompressor, records::RecordReader};
-    let (mut decompressor, mut sum) = (Decompressor::new(memory, 16 << 20), 0u64);
-    for batch in records.batches() {
-        let batch = batch.unwrap();
-        records::verify_crc(&batch);
-        let mut reader = RecordReader::new(&batch, &mut decompressor).unwrap();
-        while let Some(record) = reader.next_record().unwrap() {
-            sum = sum.wrapping_add(records::of_record(&record));
+pub fn by_batch() -> Vec<Workload> {
+    use workloads::records;
+
+    /// Decompresses each batch as a whole, as krabka does.
+    fn by_buffer(records: Records<'_>, memory: &mut [u8]) -> u64 {
+        let mut sum = 0u64;
+        for batch in records.batches() {
+            let batch = batch.unwrap();
+            records::verify_crc(&batch);
+            for record in batch.records_in(batch.decompress(memory).unwrap()).unwrap() {
+                sum = sum.wrapping_add(records::of_record(&record.unwrap()));
+            }
         }
+        sum
     }
-    sum
+
+    let mut all = Vec::new();
+    for (name, bytes) in responses() {
+        let memory = std::cell::RefCell::new(vec![0; 1 << 20]);
+        all.push(Workload::read(&*name, "decompress", &bytes, move |bytes| {
+            share_fetch::by_view_with(bytes, |records| by_buffer(records, &mut memory.borrow_mut()))
+        }));
+        let decompressor = records::decompressor();
+        all.push(Workload::read(name, "RecordReader", &bytes, move |bytes| {
+            share_fetch::by_view_with(bytes, |records| records::by_reader(records, &mut decompressor.borrow_mut()))
+        }));
+    }
+    all
 }
 
 /// The frame of `snappy-java`. krabka reads no raw blocks.

@@ -1,13 +1,15 @@
 //! The workloads with kafka-protocol. It decodes into owned structs with reference-counted slices of the input.
 
-use ::kafka_protocol::messages::{MetadataResponse, OffsetFetchResponse, ShareFetchRequest, ShareFetchResponse};
+use ::kafka_protocol::messages::{
+    FetchResponse, MetadataResponse, OffsetFetchResponse, ProduceRequest, ShareFetchRequest, ShareFetchResponse,
+};
 use ::kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
-use ::kafka_protocol::records::RecordBatchDecoder;
+use ::kafka_protocol::records::{Compression, RecordBatchDecoder, RecordBatchEncoder, RecordEncodeOptions};
 use bytes::Bytes;
 use std::cell::RefCell;
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
 use workloads::workload::{Workload, encoded};
-use workloads::{metadata, offset_fetch, records, share_fetch};
+use workloads::{fetch, metadata, offset_fetch, produce, records, share_fetch};
 
 const WAY: &str = "kafka-protocol";
 
@@ -46,6 +48,17 @@ pub fn workloads() -> Vec<Workload> {
         let sets = RecordBatchDecoder::decode_all(&mut bytes).unwrap();
         sets.iter().flat_map(|set| &set.records).map(|r| r.value.as_ref().map_or(0, Bytes::len) as u64).sum()
     }));
+    let batch = records::batch(100, 0);
+    let set = RecordBatchDecoder::decode(&mut Bytes::from(batch.clone())).unwrap();
+    let options = RecordEncodeOptions { version: 2, compression: Compression::None };
+    all.push(write("write records", &batch, move |buf| {
+        RecordBatchEncoder::encode(buf, &set.records, &options).unwrap()
+    }));
+    all.push(read("read Fetch", &fetch::response(), fetch_response));
+    let request = encoded(&produce::request(), produce::VERSION);
+    all.push(read("read Produce", &request, produce_request));
+    let value = ProduceRequest::decode(&mut Bytes::from(request.clone()), produce::VERSION).unwrap();
+    all.push(write("write Produce", &request, move |buf| value.encode(buf, produce::VERSION).unwrap()));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode(&mut Bytes::from(request.clone()), 1).unwrap();
     all.push(write("write ShareFetch", &request, move |buf| value.encode(buf, 1).unwrap()));
@@ -109,13 +122,7 @@ fn share_fetch_response(mut bytes: Bytes) -> u64 {
             sum += p.partition_index as u64 + p.error_code as u64 + p.acknowledge_error_code as u64;
             sum += length(&p.error_message) + length(&p.acknowledge_error_message);
             sum += p.current_leader.leader_id as u64 + p.current_leader.leader_epoch as u64;
-            for set in RecordBatchDecoder::decode_all(&mut p.records.unwrap_or_default()).unwrap() {
-                for record in set.records {
-                    sum = sum.wrapping_add(record.offset as u64).wrapping_add(record.timestamp as u64);
-                    sum += records::ends(record.key.as_deref());
-                    sum += records::ends(record.value.as_deref()) + record.headers.len() as u64;
-                }
-            }
+            sum += every_record(p.records);
             for range in p.acquired_records {
                 sum += (range.first_offset + range.last_offset) as u64 + range.delivery_count as u64;
             }
@@ -123,6 +130,39 @@ fn share_fetch_response(mut bytes: Bytes) -> u64 {
     }
     for node in response.node_endpoints {
         sum += *node.node_id as u64 + node.port as u64 + node.host.len() as u64 + length(&node.rack);
+    }
+    sum
+}
+
+fn fetch_response(mut bytes: Bytes) -> u64 {
+    let mut sum = 0;
+    for topic in FetchResponse::decode(&mut bytes, fetch::VERSION).unwrap().responses {
+        for p in topic.partitions {
+            sum += p.partition_index as u64 + p.error_code as u64 + p.high_watermark as u64 + every_record(p.records);
+        }
+    }
+    sum
+}
+
+fn produce_request(mut bytes: Bytes) -> u64 {
+    let mut sum = 0;
+    for topic in ProduceRequest::decode(&mut bytes, produce::VERSION).unwrap().topic_data {
+        for p in topic.partition_data {
+            sum += p.index as u64 + every_record(p.records);
+        }
+    }
+    sum
+}
+
+#[inline(always)]
+fn every_record(batches: Option<Bytes>) -> u64 {
+    let mut sum = 0u64;
+    for set in RecordBatchDecoder::decode_all(&mut batches.unwrap_or_default()).unwrap() {
+        for record in set.records {
+            sum = sum.wrapping_add(record.offset as u64).wrapping_add(record.timestamp as u64);
+            sum += records::ends(record.key.as_deref());
+            sum += records::ends(record.value.as_deref()) + record.headers.len() as u64;
+        }
     }
     sum
 }

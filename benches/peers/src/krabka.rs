@@ -1,14 +1,16 @@
 //! The workloads with krabka-protocol. It decodes into borrowing structs with a `Vec` for each array.
 
+use krabka_protocol::borrowed::fetch_response::FetchResponse;
 use krabka_protocol::borrowed::metadata_response::MetadataResponse;
 use krabka_protocol::borrowed::offset_fetch_response::OffsetFetchResponse;
+use krabka_protocol::borrowed::produce_request::ProduceRequest;
 use krabka_protocol::borrowed::share_fetch_request::ShareFetchRequest;
 use krabka_protocol::borrowed::share_fetch_response::ShareFetchResponse;
-use krabka_protocol::records::{RecordsPayloadBorrowed, validate_one_v2_batch};
+use krabka_protocol::records::{Record, RecordBatch, RecordsPayloadBorrowed, validate_one_v2_batch};
 use krabka_protocol::{DecodeBorrow, Encode};
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
 use workloads::workload::{Workload, encoded};
-use workloads::{checksum, metadata, offset_fetch, records, share_fetch};
+use workloads::{checksum, fetch, metadata, offset_fetch, produce, records, share_fetch};
 
 const WAY: &str = "krabka";
 
@@ -49,6 +51,12 @@ pub fn workloads() -> Vec<Workload> {
         sum as u64
     }));
     all.extend(checksum::of_each_size(WAY, krabka_protocol::records::crc32c));
+    all.push(write_records());
+    all.push(Workload::read("read Fetch", WAY, &fetch::response(), fetch_response));
+    let request = encoded(&produce::request(), produce::VERSION);
+    all.push(Workload::read("read Produce", WAY, &request, produce_request));
+    let value = ProduceRequest::decode_borrow(&mut &*request.clone().leak(), produce::VERSION).unwrap();
+    all.push(Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION)));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode_borrow(&mut &*request.clone().leak(), 1).unwrap();
     all.push(Workload::write("write ShareFetch", WAY, request.len(), move |buf| write(&value, buf, 1)));
@@ -100,18 +108,7 @@ fn share_fetch_response(mut bytes: &[u8]) -> u64 {
             sum += p.partition_index as u64 + p.error_code as u64 + p.acknowledge_error_code as u64;
             sum += length(p.error_message) + length(p.acknowledge_error_message);
             sum += p.current_leader.leader_id as u64 + p.current_leader.leader_epoch as u64;
-            // Decoding the message has checked the CRCs.
-            let Some(RecordsPayloadBorrowed::V2(batches)) = p.records else { panic!("unexpected format of records") };
-            for batch in &batches {
-                let (offset, timestamp) = (batch.header().base_offset.get(), batch.header().base_timestamp.get());
-                for record in batch {
-                    let record = record.unwrap();
-                    sum = sum.wrapping_add((offset + i64::from(record.offset_delta)) as u64);
-                    sum = sum.wrapping_add((timestamp + record.timestamp_delta) as u64);
-                    sum += records::ends(record.key) + records::ends(record.value);
-                    sum += record.headers.len() as u64;
-                }
-            }
+            sum += every_record(p.records);
             for range in p.acquired_records {
                 sum += (range.first_offset + range.last_offset) as u64 + range.delivery_count as u64;
             }
@@ -121,4 +118,66 @@ fn share_fetch_response(mut bytes: &[u8]) -> u64 {
         sum += node.node_id as u64 + node.port as u64 + node.host.len() as u64 + length(node.rack);
     }
     sum
+}
+
+fn fetch_response(mut bytes: &[u8]) -> u64 {
+    let mut sum = 0;
+    for topic in FetchResponse::decode_borrow(&mut bytes, fetch::VERSION).unwrap().responses {
+        for p in topic.partitions {
+            sum += p.partition_index as u64 + p.error_code as u64 + p.high_watermark as u64 + every_record(p.records);
+        }
+    }
+    sum
+}
+
+fn produce_request(mut bytes: &[u8]) -> u64 {
+    let mut sum = 0;
+    for topic in ProduceRequest::decode_borrow(&mut bytes, produce::VERSION).unwrap().topic_data {
+        for p in topic.partition_data {
+            sum += p.index as u64 + every_record(p.records);
+        }
+    }
+    sum
+}
+
+#[inline(always)]
+fn every_record(payload: Option<RecordsPayloadBorrowed<'_>>) -> u64 {
+    let mut sum = 0u64;
+    // Decoding the message has checked the CRCs.
+    let Some(RecordsPayloadBorrowed::V2(batches)) = payload else { panic!("unexpected format of records") };
+    for batch in &batches {
+        let (offset, timestamp) = (batch.header().base_offset.get(), batch.header().base_timestamp.get());
+        for record in batch {
+            let record = record.unwrap();
+            sum = sum.wrapping_add((offset + i64::from(record.offset_delta)) as u64);
+            sum = sum.wrapping_add((timestamp + record.timestamp_delta) as u64);
+            sum += records::ends(record.key) + records::ends(record.value);
+            sum += record.headers.len() as u64;
+        }
+    }
+    sum
+}
+
+/// Encodes a batch. Collecting its records is not part of the operation.
+fn write_records() -> Workload {
+    let (readings, size) = records::readings();
+    let base_timestamp = readings[0].0;
+    let records = (0..).zip(readings).map(|(offset_delta, &(timestamp, value))| Record {
+        timestamp_delta: timestamp - base_timestamp,
+        offset_delta,
+        value: Some(value.into()),
+        ..Default::default()
+    });
+    let batch = RecordBatch {
+        partition_leader_epoch: -1,
+        last_offset_delta: readings.len() as i32 - 1,
+        base_timestamp,
+        max_timestamp: readings[readings.len() - 1].0,
+        records: records.collect(),
+        ..Default::default()
+    };
+    Workload::write("write records", WAY, size, move |mut buf| {
+        batch.encode_batch(&mut buf).unwrap();
+        size - buf.len()
+    })
 }

@@ -20,7 +20,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use workloads::timing::print_times;
 use workloads::workload::{Workload, encoded};
-use workloads::{checksum, offset_fetch, share_fetch};
+use workloads::{fetch, offset_fetch, produce, share_fetch};
 
 /// The way of this build's views and functions.
 const OURS: &str = if cfg!(feature = "native") { "native" } else { "view" };
@@ -45,40 +45,28 @@ fn all() -> Vec<Workload> {
     let mut more = kafka_protocol::workloads();
     more.extend(krabka::workloads());
     more.extend(codecs::workloads(OURS));
-    more.extend(compressed::workloads(OURS, compressed::by_buffer));
-    for (name, bytes) in share_fetch::responses() {
-        more.push(Workload::read(name, "view, 16 tables", &bytes, |bytes| {
-            share_fetch::by_view(bytes, |batch| {
-                assert_eq!(checksum::by_sixteen_tables(&batch.as_bytes()[21..]), batch.crc())
-            })
-        }));
-    }
+    more.extend(compressed::as_in_readme("acquired"));
     workloads::all(more)
 }
 
 #[cfg(feature = "native")]
 fn all() -> Vec<Workload> {
-    use workloads::records;
     let mut all = codecs::workloads(OURS);
     // In one program, so that their rounds alternate.
-    all.extend(compressed::workloads(OURS, compressed::by_buffer));
-    all.extend(compressed::workloads("RecordReader", compressed::by_reader));
+    all.extend(compressed::as_in_readme(OURS));
+    all.extend(compressed::by_batch());
     all.extend(krabka::compressed_workloads());
-    all.extend(checksum::of_each_size(OURS, kafka_view::records::crc32c));
-    all.extend(checksum::of_each_size("crc32c", crc32c::crc32c));
-    for (name, bytes) in share_fetch::responses() {
-        all.push(Workload::read(name, OURS, &bytes, |bytes| share_fetch::by_view(bytes, records::verify_crc)));
-    }
-    all.push(Workload::read("read records", OURS, &records::large_batch(), |bytes| {
-        records::value_lengths(bytes, records::verify_crc)
-    }));
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all
 }
 
 fn write_inputs(folder: &Path) {
-    let offsets = ("read OffsetFetch", encoded(&offset_fetch::response(), 9));
-    let plain = share_fetch::responses().into_iter().chain([offsets]).map(|(name, bytes)| (name.to_owned(), bytes));
+    let others = [
+        ("read OffsetFetch", encoded(&offset_fetch::response(), 9)),
+        ("read Fetch", fetch::response()),
+        ("read Produce", encoded(&produce::request(), produce::VERSION)),
+    ];
+    let plain = share_fetch::responses().into_iter().chain(others).map(|(name, bytes)| (name.to_owned(), bytes));
     for (name, bytes) in plain.chain(compressed::responses()) {
         std::fs::write(folder.join(name), bytes).expect("the folder is writable");
     }

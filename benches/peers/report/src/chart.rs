@@ -1,6 +1,8 @@
 //! A bar chart of the time that each library takes to read ShareFetch and OffsetFetch.
 
-use crate::results::{CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_SHARE_FETCH, compressed_share_fetch};
+use crate::results::{
+    CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_BATCHES, SMALL_SHARE_FETCH, compressed_share_fetch,
+};
 use anyhow::Result;
 use plotters::coord::Shift;
 use plotters::prelude::*;
@@ -13,15 +15,16 @@ const GRAY: RGBColor = RGBColor(0xaf, 0xb8, 0xc1);
 /// A way, its label and its color.
 type Bar = (&'static str, &'static str, RGBColor);
 
-const IN_EVERY_PANEL: [Bar; 5] = [
-    ("view", "kafka-view", BLUE),
+const PEERS: [Bar; 4] = [
     ("krabka", "krabka-protocol", GRAY),
     ("kafka-protocol", "kafka-protocol", GRAY),
     ("franz-go", "franz-go (Go)", GRAY),
     ("Java", "Apache Kafka (Java)", GRAY),
 ];
 const NATIVE: Bar = ("native", "kafka-view, native", LIGHT_BLUE);
-const EVENTS: Bar = ("Events", "kafka-view, Events", LIGHT_BLUE);
+const ACQUIRED: Bar = ("acquired", "kafka-view", BLUE);
+const COMMITTED_OFFSETS: Bar = ("committed_offsets", "kafka-view", BLUE);
+const LOOPS: Bar = ("view", "kafka-view, bare loops", LIGHT_BLUE);
 
 // In pixels.
 const SIZE: (u32, u32) = (960, 760);
@@ -36,9 +39,8 @@ pub fn svg(results: &Results) -> Result<String> {
         page.fill(&WHITE)?;
         let columns = page.split_evenly((1, 2));
         let areas = columns.iter().flat_map(|column| column.split_evenly((CODECS.len(), 1)));
-        for (area, (title, workload, variant)) in areas.zip(panels()) {
-            let bars =
-                IN_EVERY_PANEL.into_iter().chain([variant]).map(|bar| Ok((results.micros(&workload, bar.0)?, bar)));
+        for (area, (title, workload, ours)) in areas.zip(panels()) {
+            let bars = PEERS.into_iter().chain(ours).map(|bar| Ok((results.micros(&workload, bar.0)?, bar)));
             panel(&area, &title, bars.collect::<Result<_>>()?)?;
         }
         page.present()?;
@@ -46,17 +48,22 @@ pub fn svg(results: &Results) -> Result<String> {
     Ok(svg)
 }
 
-/// The title, the workload and the additional bar of each panel. The compressed batches fill the first column.
-fn panels() -> impl Iterator<Item = (String, String, Bar)> {
+/// The title, the workload and this crate's bars of each panel. The compressed batches fill the second column.
+fn panels() -> impl Iterator<Item = (String, String, [Bar; 2])> {
     let compressed = CODECS.map(|codec| {
-        (format!("Read ShareFetch: 2,000 JSON records, {codec}"), compressed_share_fetch(codec, 2000), NATIVE)
+        (
+            format!("Read ShareFetch: 2,000 JSON records, {codec}"),
+            compressed_share_fetch(codec, 2000),
+            [ACQUIRED, NATIVE],
+        )
     });
     let plain = [
-        ("Read ShareFetch: 11 kB, uncompressed", SMALL_SHARE_FETCH, NATIVE),
-        ("Read ShareFetch: 1.1 MB, uncompressed", LARGE_SHARE_FETCH, NATIVE),
-        ("Read OffsetFetch: 21 kB", OFFSET_FETCH, EVENTS),
+        ("Read ShareFetch: 11 kB, uncompressed", SMALL_SHARE_FETCH, [ACQUIRED, LOOPS]),
+        ("Read ShareFetch: 1.1 MB, uncompressed", LARGE_SHARE_FETCH, [ACQUIRED, LOOPS]),
+        ("Read ShareFetch: 100 batches of one record", SMALL_BATCHES, [ACQUIRED, LOOPS]),
+        ("Read OffsetFetch: 21 kB", OFFSET_FETCH, [COMMITTED_OFFSETS, LOOPS]),
     ];
-    compressed.into_iter().chain(plain.map(|(title, workload, bar)| (title.into(), workload.into(), bar)))
+    plain.into_iter().map(|(title, workload, bars)| (title.into(), workload.into(), bars)).chain(compressed)
 }
 
 fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(f64, Bar)>) -> Result<()> {

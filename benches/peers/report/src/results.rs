@@ -6,6 +6,7 @@ use std::path::Path;
 
 pub const SMALL_SHARE_FETCH: &str = "read ShareFetch, 1 partition";
 pub const LARGE_SHARE_FETCH: &str = "read ShareFetch, 100 partitions";
+pub const SMALL_BATCHES: &str = "read ShareFetch, 100 batches of 1 record";
 pub const OFFSET_FETCH: &str = "read OffsetFetch";
 pub const CODECS: [&str; 4] = ["gzip", "snappy", "lz4", "zstd"];
 

@@ -1,7 +1,46 @@
 //! The tables, in Markdown.
 
-use crate::results::{CODECS, Results, Row, compressed_share_fetch};
-use anyhow::Result;
+use crate::results::{
+    CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, Row, SMALL_BATCHES, SMALL_SHARE_FETCH, compressed_share_fetch,
+};
+use anyhow::{Context, Result};
+
+const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
+
+/// The headline workloads, each with the way that the manual teaches.
+const DOCUMENTED: [(&str, &str); 13] = [
+    (SMALL_SHARE_FETCH, "acquired"),
+    (LARGE_SHARE_FETCH, "acquired"),
+    (OFFSET_FETCH, "committed_offsets"),
+    ("read ShareFetch, README", "acquired"),
+    ("read ShareFetch, hourly records", "acquired"),
+    (SMALL_BATCHES, "acquired"),
+    ("read ShareFetch, 500 partitions of 1 record", "acquired"),
+    ("read Fetch", "view"),
+    ("read Produce", "view"),
+    ("write records", "builder"),
+    ("write Produce", "value"),
+    ("write ShareFetch", "value"),
+    ("write OffsetFetch", "value"),
+];
+
+pub fn documented(results: &Results) -> Result<String> {
+    let mut table = format!("| workload | way | kafka-view | {} | × best peer |\n", PEERS.join(" | "));
+    table += &format!("|---|---|{}\n", "--:|".repeat(PEERS.len() + 2));
+    for (workload, way) in DOCUMENTED {
+        let ours = results.micros(workload, way)?;
+        // The Go and Java programs only read.
+        let peers = PEERS.map(|peer| results.micros(workload, peer).ok());
+        let best = peers.into_iter().flatten().reduce(f64::min).with_context(|| format!("{workload} has no peer"))?;
+        let cells = peers.map(|micros| micros.map(rounded).unwrap_or_default()).join(" | ");
+        table += &format!("| {workload} | {way} | {} | {cells} | **{:.2}** |\n", rounded(ours), ours / best);
+    }
+    Ok(table)
+}
+
+fn is_in_headline(row: &Row) -> bool {
+    DOCUMENTED.iter().any(|&(workload, way)| row.workload == workload && (row.way == way || PEERS.contains(&&*row.way)))
+}
 
 pub fn codecs(results: &Results) -> Result<String> {
     let mut table =
@@ -33,7 +72,7 @@ pub fn all(results: &Results) -> Result<String> {
 }
 
 fn compressed(results: &Results) -> Result<String> {
-    const WAYS: [&str; 6] = ["native", "RecordReader", "view", "kafka-protocol", "franz-go", "Java"];
+    const WAYS: [&str; 7] = ["native", "decompress", "RecordReader", "acquired", "kafka-protocol", "franz-go", "Java"];
     let mut table =
         format!("| read ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
     for codec in CODECS {
@@ -54,8 +93,10 @@ fn times(results: &Results) -> String {
     let mut table =
         format!("| workload | {} | other ways |\n|---|{}---|\n", COLUMNS.join(" | "), "--:|".repeat(COLUMNS.len()));
     for (workload, rows) in workloads(results).filter(|(workload, _)| !is_compressed(workload)) {
-        let columns = COLUMNS.map(|way| results.micros(workload, way).map(rounded).unwrap_or_default());
-        let others = rows.iter().filter(|row| !COLUMNS.contains(&row.way.as_str()));
+        let rows = rows.iter().filter(|row| !is_in_headline(row));
+        let cell = |way| rows.clone().find(|row| row.way == way).map(|row| rounded(row.micros));
+        let columns = COLUMNS.map(|way| cell(way).unwrap_or_default());
+        let others = rows.filter(|row| !COLUMNS.contains(&row.way.as_str()));
         let others: Vec<_> = others.map(|row| format!("{} {}", row.way, rounded(row.micros))).collect();
         table += &format!("| {workload} | {} | {} |\n", columns.join(" | "), others.join("; "));
     }
@@ -64,13 +105,12 @@ fn times(results: &Results) -> String {
 
 /// The workloads in which some way allocates.
 fn counts(results: &Results) -> String {
-    /// The ways whose instructions `benches/count-instructions` records, for workloads with a floor.
-    const COUNTED: [&str; 7] = ["view", "Events", "ChunkedEvents", "Schema", "Rewriter", "value", "floor"];
     let allocates = |row: &Row| !matches!(row.allocations.as_str(), "" | "0");
     let mut table = String::from("| workload | ways |\n|---|---|\n");
     for (workload, rows) in workloads(results).filter(|(_, rows)| rows.iter().any(allocates)) {
+        // `benches/count-instructions` records our own ways of the workloads with a floor.
         let has_floor = rows.iter().any(|row| row.way == "floor");
-        let is_elsewhere = |row: &Row| has_floor && COUNTED.contains(&row.way.as_str()) && !allocates(row);
+        let is_elsewhere = |row: &Row| has_floor && !PEERS.contains(&row.way.as_str()) && !allocates(row);
         let cell = |row: &Row| match allocates(row) {
             true => format!("{} {} ({})", row.way, row.instructions, row.allocations),
             false => format!("{} {}", row.way, row.instructions),
