@@ -88,6 +88,8 @@ pub struct ChunkedAcquiredReader<const N: usize> {
     ordered: i64,
     /// The last offset in the header of the latest batch that was intact and in order.
     previous_last: i64,
+    /// The highest candidate that the caller may still hold. It exceeds `seen` after its batch has been given up.
+    last_candidate: i64,
     /// Whether records may have been missed after `seen`.
     has_missed: bool,
     batch: Batch,
@@ -121,6 +123,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
             verified: -1,
             ordered: -1,
             previous_last: -1,
+            last_candidate: -1,
             has_missed: false,
             batch: Batch::NONE,
             range: RangeCursor::new(),
@@ -243,6 +246,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         if self.batch.in_candidate {
             self.pass_gap(offset.wrapping_sub(1));
             self.pass(offset, AcknowledgeType::ACCEPT);
+            self.last_candidate = offset;
         }
     }
 
@@ -258,7 +262,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
 
     /// Passes offsets for which no record came.
     fn pass_gap(&mut self, last: i64) {
-        if core::mem::take(&mut self.has_missed) {
+        // A confirmed range can span gaps, so the offset of a candidate must never become one.
+        if core::mem::take(&mut self.has_missed) || self.seen < self.last_candidate {
             self.seen = self.seen.max(last);
         }
         self.pass(last, AcknowledgeType::GAP);

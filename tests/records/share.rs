@@ -313,6 +313,18 @@ fn a_corrupt_batch_is_released_and_the_others_are_read() {
 }
 
 #[test]
+fn a_candidate_from_a_corrupt_batch_is_not_confirmed_as_part_of_a_gap() {
+    let mut corrupt = batch(&[10], Codec::None);
+    corrupt[80] ^= 1;
+    let settings = BatchSettings { base_offset: Some(5), last_offset: Some(5), ..Default::default() };
+    let empty = RecordBatchBuilder::new(&mut [0; 61], settings).unwrap().finish().unwrap().as_bytes().to_vec();
+    let body = response(&[corrupt, empty, batch(&[12, 14, 16], Codec::None)].concat(), &[(10, 16)]);
+    for outcome in [CHUNKED.read::<2>(&body), CHUNKED.read::<99>(&body)] {
+        assert_eq!(outcome.delivered(), [12, 14, 16]);
+    }
+}
+
+#[test]
 fn a_batch_that_does_not_fit_is_released() {
     let log = three_batches(Codec::Snappy).concat();
     let body = response(&log, &[(0, 8)]);
