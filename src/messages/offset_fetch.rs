@@ -300,6 +300,7 @@ impl<'a> Iterator for CommittedOffsets<'a> {
     type Item = Result<CommittedOffset<'a>, BrokerError>;
 
     #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             if let Some(partition) = self.partitions.next() {

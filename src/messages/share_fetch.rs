@@ -234,6 +234,7 @@ impl<'a> Iterator for Partitions<'a> {
     type Item = (Uuid, PartitionDataView<'a>);
 
     #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             if let Some(partition) = self.partitions.next() {

@@ -151,9 +151,7 @@ impl<'a> RecordBatch<'a> {
     #[cfg_attr(not(kafka_view_small), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
-        let Some(fields) = self.header.fields else {
-            return Ok(RecordIter::of_messages(&self.message_set()?, Base::ZERO, self.start()));
-        };
+        let Some(fields) = self.header.fields else { return self.message_records() };
         let count_error = self.error(Kind::RecordCount, COUNT_AT);
         let codec = self.payload_codec();
         if codec != Codec::None {
@@ -241,12 +239,13 @@ impl<'a> RecordBatch<'a> {
         Ok(RecordIter::of_messages(&set, base, 0))
     }
 
-    /// An uncompressed message of magic 0 or 1, as a set of one.
-    #[cold]
-    fn message_set(self) -> Result<MessageSet<'a>, DecodeError> {
+    // An iterator that a call returns would have to stay in memory, also for batches of magic 2.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, cold)]
+    fn message_records(&self) -> Result<RecordIter<'a>, DecodeError> {
         let codec = self.codec();
         if codec == Codec::None {
-            return Ok(MessageSet::new(self.as_bytes()));
+            return Ok(RecordIter::of_messages(&MessageSet::new(self.as_bytes()), Base::ZERO, self.start()));
         }
         let (kind, at) = match legacy::wrapped(&self.header) {
             Ok(_) => (compressed_message(codec), MESSAGE_ATTRIBUTES_AT),

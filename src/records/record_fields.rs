@@ -31,7 +31,7 @@ impl<'a> Short<'a> {
         self.zigzag().map(unzigzag)
     }
 
-    /// A timestamp delta. Three bytes cover only 17 minutes, but more would cost a microcontroller 64-bit shifts.
+    /// A timestamp delta. Three bytes cover only 17 minutes, but microcontrollers stop there to save 150 bytes of flash.
     #[inline(always)]
     pub(super) fn timestamp_delta(&mut self) -> Option<i64> {
         if SMALL {

@@ -64,13 +64,13 @@ impl<'a> RecordIter<'a> {
         self.bytes.get(self.at..).unwrap_or_default()
     }
 
-    /// Returns the next record, if it is valid and has short numbers, and its offset is wanted.
+    /// Returns the next record, if it is valid and has short numbers, and has the wanted offset if one is given.
     #[inline(always)]
-    pub(crate) fn short_record(&mut self, is_wanted: impl FnOnce(i64) -> bool) -> Option<Record<'a>> {
+    pub(crate) fn short_record(&mut self, wanted: Option<i64>) -> Option<Record<'a>> {
         let left = self.left.checked_sub(1)?;
         let mut r = Short { bytes: self.bytes, at: self.at };
         let record = Record::read_short(&mut r, &self.base)?;
-        if !is_wanted(record.offset) {
+        if wanted.is_some_and(|offset| offset != record.offset) {
             return None;
         }
         self.at = r.at;
@@ -100,7 +100,7 @@ impl<'a> Iterator for RecordIter<'a> {
 
     #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
-        if let Some(record) = self.short_record(|_| true) {
+        if let Some(record) = self.short_record(None) {
             return Some(Ok(record));
         }
         if self.left == 0 && self.at == self.bytes.len() {
@@ -175,7 +175,7 @@ mod tests {
             bytes[0] = u8::try_from(2 * (len - [0, 1, 1, 1, 2, 3][next(6) as usize])).unwrap();
             let mut iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
             let wanted = iter.any_record();
-            if let Some(record) = iter.short_record(|_| true) {
+            if let Some(record) = iter.short_record(None) {
                 assert_eq!(wanted, Ok((record, iter.at)), "{bytes:?}");
                 records += 1;
                 assert_eq!(record.headers.iter().count(), record.headers.len(), "{bytes:?}");

@@ -91,26 +91,27 @@ impl AcquiredReader<'_, '_> {
         &mut self,
         acks: &mut Acknowledgements<N>,
     ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
+        if SMALL {
+            return self.find_record(acks);
+        }
         let Some(wanted) = self.wanted_offset()? else { return Ok(None) };
         // Nearly always, the batch's next record is the wanted one. Only that case is inlined into the caller's loop.
-        if !SMALL {
-            if !self.records.is_compressed() {
-                if let Some(record) = self.records.take_plain(wanted) {
-                    let delivery_count = self.deliver(wanted);
-                    return Ok(Some(AcquiredRecord { record, delivery_count }));
-                }
-            } else if let Some(layout) = self.records.peek_decompressed(wanted) {
+        if !self.records.is_compressed() {
+            if let Some(record) = self.records.take_plain(wanted) {
                 let delivery_count = self.deliver(wanted);
-                return Ok(Some(AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }));
+                return Ok(Some(AcquiredRecord { record, delivery_count }));
             }
+        } else if let Some(layout) = self.records.peek_decompressed(wanted) {
+            let delivery_count = self.deliver(wanted);
+            return Ok(Some(AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }));
         }
         // Rebuilding the result field by field keeps the records above in registers.
         let Some(found) = self.find_record(acks)? else { return Ok(None) };
         Ok(Some(AcquiredRecord { record: Record { ..found.record }, ..found }))
     }
 
-    /// Returns the next acquired offset, and moves to the batch that would contain it.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    /// Same as [`seek_batch`](Self::seek_batch), without a call while the range and the batch last.
+    #[inline(always)]
     fn wanted_offset(&mut self) -> Result<Option<i64>, ShareError> {
         match self.range.peek() {
             Some(wanted) if self.state.covers(wanted) => Ok(Some(wanted)),
@@ -120,6 +121,7 @@ impl AcquiredReader<'_, '_> {
 
     /// Passes the ranges and the batches that have no more acquired offsets, and returns the next acquired offset.
     #[cfg_attr(not(kafka_view_small), cold)]
+    #[cfg_attr(kafka_view_small, inline)]
     fn seek_batch(&mut self) -> Result<Option<i64>, ShareError> {
         loop {
             match self.range.peek() {
@@ -156,7 +158,7 @@ impl AcquiredReader<'_, '_> {
 
     /// Moves to the next acquired record, and returns its offset. Each step passes a record, or the offsets before one.
     fn seek_record<const N: usize>(&mut self, acks: &mut Acknowledgements<N>) -> Result<Option<i64>, ShareError> {
-        while let Some(wanted) = self.wanted_offset()? {
+        while let Some(wanted) = self.seek_batch()? {
             let last_missing = match self.records.peek().map_err(|error| self.state.fail(error))? {
                 Some(offset) if offset == wanted => return Ok(Some(wanted)),
                 Some(offset) if offset < wanted => {

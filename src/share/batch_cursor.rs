@@ -79,7 +79,7 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
     #[inline(always)]
     pub(super) fn take_plain(&mut self, wanted: i64) -> Option<Record<'a>> {
         let Source::Plain { records, peeked: None } = &mut self.source else { return None };
-        records.short_record(|offset| offset == wanted)
+        records.short_record(Some(wanted))
     }
 
     /// Returns the layout of the next record, if it is already decompressed, has short numbers, and has this offset.

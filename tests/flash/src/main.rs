@@ -27,6 +27,10 @@ extern "C" fn main() -> i32 {
     views::share_fetch();
     #[cfg(feature = "five")]
     views::four_more();
+    #[cfg(feature = "acquired")]
+    output(acquired());
+    #[cfg(feature = "offsets")]
+    offsets();
     #[cfg(feature = "device")]
     output(kafka_view::frame::split(input(), kafka_view::frame::FrameKind::Response, 1 << 20));
     #[cfg(feature = "records")]
@@ -120,6 +124,33 @@ mod views {
                 }
             }
         }
+    }
+}
+
+/// The loop of the README.
+#[cfg(feature = "acquired")]
+fn acquired() -> Option<()> {
+    use kafka_view::messages::share_fetch::ShareFetchResponseView;
+    use kafka_view::{Decode, compression::Decompressor, share::Acknowledgements};
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    for (topic_id, partition) in ShareFetchResponseView::decode(input(), 1).ok()?.partitions().ok()? {
+        let mut acks = Acknowledgements::<8>::new();
+        let mut records = partition.acquired(&mut decompressor).ok()?;
+        while let Some(record) = records.next_record(&mut acks).ok()? {
+            output(record);
+            acks.accept(record.offset).ok()?;
+        }
+        output((topic_id, &acks));
+    }
+    Some(())
+}
+
+#[cfg(feature = "offsets")]
+fn offsets() {
+    use kafka_view::{Decode, messages::offset_fetch::OffsetFetchResponseView};
+    let Ok(response) = OffsetFetchResponseView::decode(input(), 9) else { return };
+    for committed in response.committed_offsets() {
+        output(committed);
     }
 }
 
