@@ -104,9 +104,7 @@ fn connection(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
     let Some(log) = escaped_dump::unfold(text) else { return labeled_direction(text, reading) };
     match labeled_direction(&log.without_dumps, reading) {
         // The dumps were only a detail beside the message.
-        Ok(found) if found.bytes.len() >= runs::LONG && (reading.fits)(&found.bytes) => {
-            Ok(found.remark("ignored the dumps in JSON strings"))
-        }
+        Ok(found) if found.is_message(reading) => Ok(found.remark("ignored the dumps in JSON strings")),
         _ => labeled_direction(&log.with_dumps, reading)
             .map(|found| found.remark("read only the dumps, after splitting JSON strings into lines"))
             .map_err(|error| format!("after splitting JSON strings into lines: {error}")),
@@ -141,7 +139,7 @@ fn one_direction(text: &str, reading: Reading<'_>) -> Result<Candidate, String> 
     }
     match (whole, log::read(text, reading)) {
         // The list or string was only a detail beside the message.
-        (Ok(_), Ok(Some(found))) if found.bytes.len() >= runs::LONG && (reading.fits)(&found.bytes) => Ok(found),
+        (Ok(_), Ok(Some(found))) if found.is_message(reading) => Ok(found),
         (Ok(found), _) => Ok(found),
         (Err(_), Ok(Some(found))) => stray::check(found, &unicode::plain_text(text), reading),
         (Err(_), Err(error)) | (Err(error), Ok(None)) => Err(error),

@@ -1,6 +1,7 @@
 //! One reading of a text.
 
-use crate::input::reading::Form;
+use super::runs::LONG;
+use crate::input::reading::{Form, Reading};
 
 /// The result of a parser: no readings if the text has another form, and an error if it has this form but is damaged.
 pub(super) type Parsed = Result<Vec<Candidate>, String>;
@@ -30,6 +31,11 @@ pub(super) struct Candidate {
 impl Candidate {
     pub(super) fn new(form: Form, bytes: Vec<u8>) -> Self {
         Candidate { form, bytes, splits: Vec::new(), is_usual: false, has_ellipsis: false, remarks: Vec::new() }
+    }
+
+    /// Whether the bytes fit what is being read, and are too many to do so by chance.
+    pub(super) fn is_message(&self, reading: Reading<'_>) -> bool {
+        self.bytes.len() >= LONG && (reading.fits)(&self.bytes)
     }
 
     pub(super) fn usual(self, is_usual: bool) -> Self {

@@ -29,7 +29,7 @@ pub(super) fn read(text: &str, reading: Reading<'_>) -> Result<Option<Candidate>
     }
     let joined = pieces::join(pieces, reading);
     if !has_words {
-        return Ok(joined.ok().flatten().filter(|it| it.bytes.len() >= LONG && (reading.fits)(&it.bytes)));
+        return Ok(joined.ok().flatten().filter(|it| it.is_message(reading)));
     }
     let none = "found no bytes in the text: expected hex, a dump, a byte list, an escaped string or base64";
     joined?.map(Ok).or(only).unwrap_or_else(|| Err(none.to_owned())).map(Some)
