@@ -67,7 +67,7 @@
 //!
 //! # Features
 //!
-//! All features are additive. Only `storage` is on by default; without it the crate builds faster.
+//! All features are additive. `crc-hardware` and `storage` are on by default; without `storage` the crate builds faster.
 //!
 //! | feature | effect |
 //! |---|---|
@@ -79,8 +79,9 @@
 //! | `storage` | the 85 records that brokers persist in internal topics, the metadata log and beside segments |
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
 //! | `defmt` | `defmt::Format` for messages, records, events and errors |
-//! | `crc-fast` | checksums with the processor's CRC instructions; needs `std` |
-//! | `native` | for hosts: all codecs with their [fastest decompressors](compression#features), and `crc-fast`; needs `std`, a C compiler and Rust 1.87 |
+//! | `crc-hardware` | the CRC-32C of record batches with the instructions of x86-64 and AArch64 processors; other processors use tables |
+//! | `crc-fast` | `crc-hardware`, and the same for the CRC-32 of gzip and of magic 0 and 1; needs `std` |
+//! | `native` | for hosts: all codecs with their [fastest libraries](compression#features), and `crc-fast`; needs `std`, a C compiler and Rust 1.87 |
 //!
 //! # Guarantees
 //!
