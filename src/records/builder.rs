@@ -52,6 +52,7 @@ pub struct BatchSettings {
 }
 
 impl Default for BatchSettings {
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn default() -> Self {
         BatchSettings {
             base_offset: Some(0),
@@ -110,6 +111,7 @@ impl BatchSettings {
 
     /// Rejects what Kafka's `MemoryRecordsBuilder` and `DefaultRecordBatch.writeHeader` reject, and what no broker accepts: an
     /// incomplete producer or an impossible last offset.
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn check(&self) -> Result<(), BuildError> {
         self.check_producer()?;
         let is_below_none = |time: Option<i64>| time.is_some_and(|time| time < -1);
@@ -125,6 +127,7 @@ impl BatchSettings {
     }
 
     /// Rejects an incomplete producer.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn check_producer(&self) -> Result<(), BuildError> {
         let (id, epoch, sequence) = (self.producer_id, self.producer_epoch, self.base_sequence);
         if id < -1 || (id == -1 && (self.is_transactional || epoch != -1 || sequence != -1)) {
@@ -339,6 +342,7 @@ impl<'b> RecordBatchBuilder<'b> {
     ///
     /// # Errors
     /// Settings that no broker accepts.
+    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn new(buf: &'b mut [u8], settings: BatchSettings) -> Result<Self, BuildError> {
         Self::start(Buffer::Fixed(buf), settings)
     }
@@ -623,6 +627,7 @@ impl<'b> RecordBatchBuilder<'b> {
 show!(RecordBatchBuilder<'_>, |builder| { settings, count: builder.count(), size: builder.size() });
 
 impl Totals {
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn new(settings: &BatchSettings) -> Self {
         Totals {
             size: HEADER_LEN,
@@ -762,6 +767,7 @@ pub(super) fn seal(
     Ok(RecordBatch::new(batch, 0))
 }
 
+#[cfg_attr(not(kafka_view_small), inline)]
 fn header_of(batch: &mut [u8]) -> Option<&mut HeaderFields> {
     HeaderFields::mut_from_prefix(batch).ok().map(|(header, _)| header)
 }

@@ -8,7 +8,7 @@ use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::{DecompressError, DecompressErrorKind::MemoryTooSmall, Decompressor};
 use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView, PartitionDataView};
 use crate::read_error::ReadError;
-use crate::records::{Batches, Record, RecordBatch};
+use crate::records::{Batches, Record};
 use crate::wire::{ArrayIter, SMALL};
 use core::ops::Deref;
 
@@ -193,9 +193,10 @@ impl AcquiredReader<'_, '_> {
         match self.batches.next() {
             Some(Ok(batch)) => {
                 batch.verify_crc().map_err(ReadError::Decode)?;
-                self.check_order(&batch)?;
-                self.state.last_offset = Some(batch.last_offset());
-                if !batch.is_control() && wanted <= batch.last_offset() {
+                let last_offset = batch.last_offset();
+                self.check_order(batch.base_offset(), last_offset)?;
+                self.state.last_offset = Some(last_offset);
+                if !batch.is_control() && wanted <= last_offset {
                     self.records.start(&batch)?;
                 }
             }
@@ -206,16 +207,16 @@ impl AcquiredReader<'_, '_> {
     }
 
     /// No checksum covers base offsets. If the next batch contradicts this one, either may be wrong, so both are dropped.
-    fn check_order(&mut self, batch: &RecordBatch<'_>) -> Result<(), ShareError> {
-        if batch.base_offset() <= self.previous_last {
+    fn check_order(&mut self, base_offset: i64, last_offset: i64) -> Result<(), ShareError> {
+        if base_offset <= self.previous_last {
             return Err(ShareError::BatchOrder);
         }
         let mut later = self.batches.clone();
-        if later.find_map(Result::ok).is_some_and(|next| next.base_offset() <= batch.last_offset()) {
+        if later.find_map(Result::ok).is_some_and(|next| next.base_offset() <= last_offset) {
             self.batches = later;
             return Err(ShareError::BatchOrder);
         }
-        self.previous_last = batch.last_offset();
+        self.previous_last = last_offset;
         Ok(())
     }
 }
