@@ -27,7 +27,7 @@ pub fn request() -> ProduceRequest<'static> {
     ProduceRequest::new(leak([TopicProduceData { name: TOPIC.into(), partition_data, ..Default::default() }]))
 }
 
-fn batch() -> &'static [u8] {
+pub fn batch() -> &'static [u8] {
     records::batch(100, 0).leak()
 }
 

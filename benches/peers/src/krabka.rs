@@ -6,8 +6,8 @@ use krabka_protocol::borrowed::offset_fetch_response::OffsetFetchResponse;
 use krabka_protocol::borrowed::produce_request::ProduceRequest;
 use krabka_protocol::borrowed::share_fetch_request::ShareFetchRequest;
 use krabka_protocol::borrowed::share_fetch_response::ShareFetchResponse;
-use krabka_protocol::records::{Record, RecordBatch, RecordsPayloadBorrowed, validate_one_v2_batch};
-use krabka_protocol::{DecodeBorrow, Encode};
+use krabka_protocol::records::{Record, RecordBatch, RecordsPayload, RecordsPayloadBorrowed, validate_one_v2_batch};
+use krabka_protocol::{Decode, DecodeBorrow, Encode, owned};
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
 use workloads::workload::{Workload, encoded};
 use workloads::{checksum, fetch, metadata, offset_fetch, produce, records, share_fetch};
@@ -55,8 +55,7 @@ pub fn workloads() -> Vec<Workload> {
     all.push(Workload::read("read Fetch", WAY, &fetch::response(), fetch_response));
     let request = encoded(&produce::request(), produce::VERSION);
     all.push(Workload::read("read Produce", WAY, &request, produce_request));
-    let value = ProduceRequest::decode_borrow(&mut &*request.clone().leak(), produce::VERSION).unwrap();
-    all.push(Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION)));
+    all.push(write_produce(&request));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode_borrow(&mut &*request.clone().leak(), 1).unwrap();
     all.push(Workload::write("write ShareFetch", WAY, request.len(), move |buf| write(&value, buf, 1)));
@@ -180,4 +179,13 @@ fn write_records() -> Workload {
         batch.encode_batch(&mut buf).unwrap();
         size - buf.len()
     })
+}
+
+/// Only the owned struct takes finished batches as bytes. The borrowed one would encode their records again.
+fn write_produce(request: &[u8]) -> Workload {
+    let mut value = owned::produce_request::ProduceRequest::decode(&mut &*request, produce::VERSION).unwrap();
+    for partition in &mut value.topic_data[0].partition_data {
+        partition.records = Some(RecordsPayload::Raw(produce::batch().into()));
+    }
+    Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION))
 }
