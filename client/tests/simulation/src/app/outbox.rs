@@ -39,6 +39,13 @@ pub struct Fate {
     is_counted: bool,
 }
 
+impl Fate {
+    /// A confirmed record of a saved image.
+    pub fn confirmed(number: u64) -> Self {
+        Fate { number, is_confirmed: true, ..Fate::default() }
+    }
+}
+
 pub struct OutboxApp<'a, 'm> {
     pub world: &'a mut World,
     pub site: &'a mut Site,

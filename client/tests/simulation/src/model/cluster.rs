@@ -55,7 +55,8 @@ pub struct Cluster {
     pub obsolete_connections: usize,
     /// The node that fails InitProducerId and FindCoordinator, although any other would answer them.
     pub failing_node: Option<i32>,
-    pub(super) producer_ids: i64,
+    /// The next producer ID.
+    pub producer_ids: i64,
     /// Where each topic's partitions started when it was created. It saves a search, unless a test has changed the topic.
     first_by_name: HashMap<&'static [u8], usize>,
     first_by_id: HashMap<Uuid, usize>,

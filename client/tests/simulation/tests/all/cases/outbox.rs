@@ -1,6 +1,7 @@
 //! An outbox in scripted situations. `Site::check` compares the cluster's logs with what it has confirmed and counted.
 
 mod golden;
+mod golden_rounds;
 mod limits;
 mod losses;
 mod medium;

@@ -11,7 +11,7 @@ use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Geometry};
 
 /// The model cluster's clock starts here.
-const START_MS: i64 = 1_800_000_000_000;
+pub const START_MS: i64 = 1_800_000_000_000;
 
 fn record(number: u32) -> Sent {
     let key = (number % 3 == 1).then(|| format!("key {number}").into_bytes());
