@@ -1,5 +1,5 @@
-//! Pins the interface of the releases `fc2d489`, `56b516f` and `c303e06`: the crate, flags, configuration keys, metrics
-//! and HTTP routes. It may grow, but nothing here may change.
+//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06` and `2877fdf`: the crate, flags, configuration keys,
+//! metrics and HTTP routes. It may grow, but nothing here may change.
 
 #[allow(dead_code, unused_imports, reason = "other test programs use the rest")]
 mod support;
@@ -174,6 +174,31 @@ topics.readings = { size = 16777216, partitions = 12, refused_size = 16777216 }
 topics."a.b" = { size = 16777216, partitions = 1, refused_size = 17825792 }
 "#;
 
+/// The keys and the forms of values that `2877fdf` adds.
+const KEYS_OF_2877FDF: &str = r#"
+[upstream]
+bootstrap = ["broker.test:9092"]
+
+[[listener]]
+listen = "127.0.0.1:9092"
+
+[listener.spool]
+dir = "2877fdf-spool"
+topics.readings = { size = "16MiB", partitions = 1, linger_seconds = 60, repartition = true }
+topics.events = { size = "16MiB", partitions = 1, linger_seconds = "5s" }
+topics.alarms = { size = "16MiB", partitions = 1 }
+"#;
+
+/// What `--check` makes of them.
+const EFFECTIVE_IN_2877FDF: &str = r#"
+[[listener]]
+
+[listener.spool.topics]
+readings = { linger_seconds = 60, repartition = true }
+events = { linger_seconds = 5 }
+alarms = { linger_seconds = 0, repartition = false }
+"#;
+
 /// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
 fn check(args: &str, status: i32) -> String {
     run(&format!("--check {args}"), status)
@@ -279,6 +304,14 @@ fn keys_and_forms_of_c303e06() {
         let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
         assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_C303E06).unwrap()), "{output}");
     }
+}
+
+#[test]
+fn keys_and_forms_of_2877fdf() {
+    write("2877fdf.toml", KEYS_OF_2877FDF);
+    let output = check("--config 2877fdf.toml", 0);
+    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+    assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_2877FDF).unwrap()), "{output}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use kafka_view::messages::init_producer_id::InitProducerIdResponse;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
 use kafka_view::{ApiKey, Decode, ErrorCode, frame};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::ops::Range;
@@ -39,8 +39,8 @@ pub struct State {
     pub topics: BTreeMap<String, Vec<Record>>,
     /// If set, it refuses a batch with a timestamp outside this range.
     pub timestamps: Option<Range<i64>>,
-    /// The codec of the latest batch.
-    pub codec: Option<Codec>,
+    /// The codec of each topic's latest batch.
+    pub codecs: BTreeMap<String, Codec>,
     /// A topic that it does not have.
     pub missing: &'static str,
     /// The port in Metadata, if it is not its own.
@@ -48,9 +48,10 @@ pub struct State {
     pub connections: usize,
     /// The API of each answered request.
     pub requests: Vec<ApiKey>,
-    producers: i64,
-    /// The topic, partition and stamp of each stored batch.
-    batches: BTreeSet<(String, i32, i64, i16, i32)>,
+    /// The latest producer ID.
+    pub producers: i64,
+    /// The number of records in each stored batch, by its topic, partition and stamp.
+    pub batches: BTreeMap<(String, i32, i64, i16, i32), usize>,
 }
 
 impl Cluster {
@@ -191,10 +192,15 @@ impl State {
             return ErrorCode::INVALID_TIMESTAMP;
         }
         let key = (topic.clone(), data.index, batch.producer_id(), batch.producer_epoch(), batch.base_sequence());
-        if self.batches.insert(key) {
-            self.topics.entry(topic).or_default().extend(records);
+        match self.batches.get(&key) {
+            Some(&count) if count != records.len() => return ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+            Some(_) => {}
+            None => {
+                self.batches.insert(key, records.len());
+                self.topics.entry(topic.clone()).or_default().extend(records);
+            }
         }
-        self.codec = Some(batch.codec());
+        self.codecs.insert(topic, batch.codec());
         NONE
     }
 }

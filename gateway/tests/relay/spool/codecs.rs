@@ -16,7 +16,7 @@ fn store(site: &Site, topic: &str, word: &str, codec: Codec) {
 #[track_caller]
 fn forwarded_with(site: &Site, topic: &str, accepted: u64) -> Codec {
     site.drain(topic, accepted);
-    site.cluster.state().codec.unwrap()
+    site.cluster.state().codecs[topic]
 }
 
 #[test]

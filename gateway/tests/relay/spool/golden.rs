@@ -1,6 +1,7 @@
-//! A spool in version 1 of the format, which every later release must open. Never change the files in `format-1/`.
+//! Spools in version 1 of the format, which every later release must open. Never change the files in `format-1/` and `2877fdf/`.
 //!
-//! They are what `write` leaves, compressed with zstd. For another format, `NEW_GOLDEN_SPOOL=DIR` saves a new set.
+//! All are compressed with zstd. Those in `format-1/` are what `write` leaves. For another format, `NEW_GOLDEN_SPOOL=DIR` saves
+//! a new set.
 
 use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
@@ -26,13 +27,31 @@ const FIVE: [(i32, &str); 5] = [(10, "a"), (11, "b c"), (13, "d e f"), (16, "g h
 
 #[test]
 fn a_spool_of_format_1_opens() {
-    let scratch = Scratch::new();
-    for name in FILES {
-        let (packed, mut bytes) = (fs::read(format!("tests/relay/spool/format-1/{name}.zst")).unwrap(), Vec::new());
-        append_decompressed(Codec::Zstd, &packed, 32 << 20, &mut bytes).unwrap();
-        create(&scratch.path(name), &bytes);
+    verify(Site::start(Cluster::start(), unpack("format-1", &FILES), BOTH));
+}
+
+/// `readings` has its codec in a note, and `events` in the summary of its second sector. `readings` also has an open round: the
+/// cluster has stored a full batch, which miniz_oxide compressed, but has not answered.
+#[test]
+fn a_spool_of_2877fdf_keeps_its_codecs_and_its_open_round() {
+    const ACKNOWLEDGED: usize = 10;
+    const IN_FLIGHT: usize = 58;
+    let readings = numbered();
+    let cluster = Cluster::start();
+    cluster.state().producers = 100;
+    cluster.state().batches.insert(("readings".into(), 0, 1, 2, 0), IN_FLIGHT);
+    cluster.state().topics.insert("readings".into(), readings[..ACKNOWLEDGED + IN_FLIGHT].into());
+    let site = Site::start(cluster, unpack("2877fdf", &["readings/outbox", "events/outbox"]), BOTH);
+
+    // The facts and the producer's sequence numbers are known without a link.
+    assert_eq!([site.partitions("readings"), site.partitions("events")], [3, 3]);
+    assert_eq!(site.send("readings", (1, 0, 0), &readings[..ACKNOWLEDGED]), NONE);
+
+    for (topic, expected, codec) in [("readings", readings, Codec::Gzip), ("events", across_sectors(), Codec::Zstd)] {
+        let forwarded = site.drain(topic, expected.len() as u64);
+        assert!(forwarded == expected, "{}", words(&forwarded));
+        assert_eq!(site.cluster.state().codecs[topic], codec);
     }
-    verify(Site::start(Cluster::start(), scratch, BOTH));
 }
 
 #[test]
@@ -117,6 +136,21 @@ fn across_sectors() -> Vec<Record> {
 
 fn with_keys() -> Vec<Record> {
     varied().into_iter().map(|record| Record { key: record.key.or(Some("key".into())), ..record }).collect()
+}
+
+fn numbered() -> Vec<Record> {
+    (0..120).map(|number| large(&number.to_string(), 10_000)).collect()
+}
+
+fn unpack(folder: &str, files: &[&str]) -> Scratch {
+    let scratch = Scratch::new();
+    for name in files {
+        let packed = fs::read(format!("tests/relay/spool/{folder}/{name}.zst")).unwrap();
+        let mut bytes = Vec::new();
+        append_decompressed(Codec::Zstd, &packed, 32 << 20, &mut bytes).unwrap();
+        create(&scratch.path(name), &bytes);
+    }
+    scratch
 }
 
 fn create(path: &Path, bytes: &[u8]) {

@@ -75,7 +75,7 @@ fn a_record_that_fits_the_topic_only_when_compressed_is_forwarded_compressed() {
         let site = Site::online(&format!("{READINGS}\n{setting}"), &[]);
         assert_eq!(site.produce("readings", 0, &batch(&sent, PLAIN, Codec::Zstd)), NONE);
         assert!(site.forward("readings", 1) == sent);
-        assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
+        assert_eq!(site.cluster.state().codecs["readings"], Codec::Zstd);
     }
 }
 
@@ -150,6 +150,6 @@ fn the_listeners_settings_apply() {
     let (error, pause) = site.produce_with(request, "readings", 0, &batch(&sent, PLAIN, Codec::None));
     assert!(error == NONE && (1..20_000).contains(&pause), "{error} {pause}");
     assert_eq!(site.forward("plant.readings", 1), sent);
-    assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
+    assert_eq!(site.cluster.state().codecs["plant.readings"], Codec::Zstd);
     assert!(site.path("plant.readings/outbox").is_file());
 }
