@@ -2,8 +2,10 @@
 //!
 //! Each line of `released/COMMIT.jsonl` records a run of that commit's build: `args`, optional `stdin`, `status`, and
 //! `stdout` or `json` if the output is meant for programs. Text for people, such as `about` and `note`, is recorded as
-//! `"<text>"`. A release adds a file with what is new in it. Where the first two releases differ, the run is in the
-//! later file. `UPDATE_GOLDEN` does not rewrite these files.
+//! `"<text>"`. A list that grows with Kafka is recorded as a few of its elements, followed by `"<more>"`.
+//!
+//! A release adds a file with what is new in it. Where the first two releases differ, the run is in the later file.
+//! `UPDATE_GOLDEN` does not rewrite these files.
 
 use crate::common::{kafka_view, project};
 use clap::Parser;
@@ -28,6 +30,11 @@ fn command_lines_of_56b516f() {
 #[test]
 fn command_lines_of_c303e06() {
     replay(include_str!("released/c303e06.jsonl"));
+}
+
+#[test]
+fn command_lines_of_2877fdf() {
+    replay(include_str!("released/2877fdf.jsonl"));
 }
 
 /// `tap` runs until it is stopped, so its flags are only parsed. It shares its JSON with `pcap`.
@@ -57,6 +64,13 @@ fn only_new_keys_and_new_wording_are_compatible() {
     ] {
         assert!(first_break(&released, &changed).is_some(), "{changed}");
     }
+}
+
+#[test]
+fn a_growing_list_keeps_its_elements() {
+    let released = json!([1, 3, "<more>"]);
+    assert_eq!(first_break(&released, &json!([1, 2, 3, 4])), None);
+    assert!(first_break(&released, &json!([1, 2, 4])).is_some());
 }
 
 fn replay(runs: &str) {
@@ -89,6 +103,10 @@ fn first_break(released: &Value, current: &Value) -> Option<String> {
             let Some(current) = current.get(key) else { return Some(format!(".{key} is missing")) };
             Some(format!(".{key}{}", first_break(released, current)?))
         }),
+        (Value::Array(released), Value::Array(current)) if released.last().is_some_and(|last| last == "<more>") => {
+            let is_missing = |old: &&Value| current.iter().all(|new| first_break(old, new).is_some());
+            released[..released.len() - 1].iter().find(is_missing).map(|old| format!(" lacks {old}"))
+        }
         (Value::Array(released), Value::Array(current)) if released.len() == current.len() => {
             (0..released.len()).find_map(|i| Some(format!("[{i}]{}", first_break(&released[i], &current[i])?)))
         }
