@@ -16,6 +16,9 @@ edition = "2024"
 
 [workspace]
 
+[profile.dev]
+debug = false
+
 [dependencies]
 defmt = "1"
 embedded-io = "0.7"
@@ -48,6 +51,13 @@ embedded-storage-async = "0.4"
 kafka-view-client = { path = "$1/client", default-features = false, features = $(array "$2") }
 mio = { version = "1", default-features = false, features = ["net", "os-poll"] }
 tokio = { version = "1", default-features = false, features = ["net", "rt", "time"] }
+END
+}
+
+# add_tls LIBRARY FEATURES: the same for the TLS connector.
+add_tls() {
+  cat >>"$work/dependant/Cargo.toml" <<END
+kafka-view-tls = { path = "$1/tls", features = $(array "$2") }
 END
 }
 
