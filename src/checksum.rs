@@ -79,7 +79,7 @@ impl Checksum {
 }
 
 pub(crate) fn append_crc32c(crc: u32, bytes: &[u8]) -> u32 {
-    #[cfg(all(feature = "crc-hardware", not(any(kafka_view_portable, kafka_view_small))))]
+    #[cfg(all(feature = "crc-hardware", not(kafka_view_portable)))]
     if let Some(crc) = kafka_view_crc::crc32c_append(crc, bytes) {
         return crc;
     }

@@ -45,7 +45,7 @@
 //! |---|---|
 //! | `full` | for hosts: `tokio`, `properties`, `file`, `log` and `native`; it needs a C compiler and Rust 1.87 |
 //! | `scram` (default) | SCRAM-SHA-256 and SCRAM-SHA-512 |
-//! | `std` | [`Client`] with its blocking clients, and `StdNetwork` |
+//! | `std` | [`Client`] with its blocking clients, `StdNetwork`, and the processor's CRC instructions |
 //! | `tokio` | `std`, [`Client::tokio`], the shared producer, `serve` for concurrent jobs, and `TokioNetwork` |
 //! | `rustls` | `std`, and [`Tls`](adapters::Tls); it needs a C compiler |
 //! | `properties` | `rustls`, and [`Properties`], which reads the settings of Java and librdkafka clients |
