@@ -13,7 +13,7 @@
 mod inflater;
 #[cfg(all(feature = "native", any(test, not(kafka_view_portable))))]
 mod native;
-#[cfg(any(test, kafka_view_portable, not(feature = "native")))]
+#[cfg_attr(feature = "native", allow(dead_code, reason = "`native` uses only its compressor"))]
 mod portable;
 #[cfg(all(test, feature = "native"))]
 mod tests;
@@ -205,9 +205,18 @@ fn with_size(kind: Kind, input: &Input<'_>, output: &Output<'_>) -> Kind {
 #[cfg(feature = "alloc")]
 #[inline(never)]
 pub(super) fn compress(input: &[u8], out: &mut Sink<'_>) {
+    /// Less input fits into Kafka's default `max.message.bytes`, however badly it compresses.
+    const NEAR_MAX_MESSAGE_BYTES: usize = 1_000_000;
+
     // No time, and 255 for an unknown operating system.
     out.write(&[0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
-    back_end::deflate(input, out);
+    // zlib-rs can write more bytes than zlib and miniz_oxide. A spool or a proxy could then no longer forward a record that
+    // met the broker's limit only because its producer had compressed it.
+    if input.len() < NEAR_MAX_MESSAGE_BYTES {
+        back_end::deflate(input, out);
+    } else {
+        portable::deflate(input, out);
+    }
     out.write(&crc32(input).to_le_bytes());
     // The lowest 32 bits of the size.
     let [a, b, c, d, ..] = (input.len() as u64).to_le_bytes();

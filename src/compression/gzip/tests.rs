@@ -123,6 +123,21 @@ fn both_deflate_to_a_similar_size() {
     }
 }
 
+#[cfg(feature = "alloc")]
+#[test]
+fn input_that_may_exceed_the_brokers_limit_compresses_as_without_native() {
+    let content = text(1_000_000);
+    let [member, stream] = [super::compress, portable::deflate].map(|write| {
+        let mut bytes = vec![0; content.len()];
+        let mut sink = Sink::new(&mut bytes);
+        write(&content, &mut sink);
+        let written = sink.finish().unwrap();
+        bytes.truncate(written);
+        bytes
+    });
+    assert!(member[HEADER..member.len() - TRAILER] == stream);
+}
+
 proptest! {
     #![proptest_config(Config { cases: 3000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
 
