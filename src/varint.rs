@@ -123,7 +123,7 @@ short! {
 }
 
 short! {
-    /// The same with at most seven bytes, which is a timestamp delta of over 8,000 years.
+    /// Same as [`short_uvarint`], for up to seven bytes. That covers timestamp deltas of 8,000 years.
     short_uvarlong u64, 7
 }
 

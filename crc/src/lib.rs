@@ -1,7 +1,8 @@
 //! CRC-32C with the processor's instructions, for `kafka-view`. It needs neither `std` nor a heap, and does not panic.
 //!
 //! This is a separate crate so that `kafka-view` can forbid `unsafe` code. Here, `unsafe` is used only to detect the
-//! instructions and to call them. All input is read through slices.
+//! instructions and to call them. All input is read through slices. The crate is an implementation detail:
+//! call `kafka_view::records::crc32c` instead.
 //!
 //! | processor | instructions | detection |
 //! |---|---|---|
@@ -38,6 +39,6 @@ mod kernel {
 #[must_use]
 #[inline]
 pub fn crc32c_append(crc: u32, bytes: &[u8]) -> Option<u32> {
-    // A checksum is the inverse of the CRC's register.
+    // A checksum is the bitwise complement of the CRC's register.
     kernel::update(!crc, bytes).map(|register| !register)
 }

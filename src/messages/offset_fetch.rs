@@ -263,7 +263,7 @@ impl<'a> OffsetFetchResponseView<'a> {
             failure,
             single_topics: single_topics.iter(),
             groups: self.groups.iter(),
- group_count: self.groups.len(),
+            group_count: self.groups.len(),
             group_id: None,
             batched_topics: Array::default().iter(),
             topic_name: Str::default(),
@@ -293,8 +293,9 @@ struct CommittedOffsets<'a> {
     partitions: ArrayIter<'a, OffsetFetchResponsePartitionView<'a>>,
 }
 
-// Version 8 only renamed the struct of a partition, so one loop reads both. A new field would end that.
-const _: () = assert!(OffsetFetchResponsePartitionView::FIELDS.len() == OffsetFetchResponsePartitionsView::FIELDS.len());
+// Version 8 only renamed the struct of a partition, so one loop reads both. Both structs must keep the same layout.
+const _: () =
+    assert!(OffsetFetchResponsePartitionView::FIELDS.len() == OffsetFetchResponsePartitionsView::FIELDS.len());
 
 impl<'a> Iterator for CommittedOffsets<'a> {
     type Item = Result<CommittedOffset<'a>, BrokerError>;
@@ -316,7 +317,7 @@ impl<'a> Iterator for CommittedOffsets<'a> {
                 return Some(Err(error));
             } else {
                 let position = self.group_count.wrapping_sub(self.groups.size_hint().0);
-let group = self.groups.next()?;
+                let group = self.groups.next()?;
                 if let Err(error) = (ErrorScope::Group { position }).check(group.error_code) {
                     return Some(Err(error));
                 }
@@ -324,6 +325,11 @@ let group = self.groups.next()?;
                 self.batched_topics = group.topics.iter();
             }
         }
+    }
+
+    #[inline]
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.partitions.len(), None)
     }
 }
 

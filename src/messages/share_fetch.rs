@@ -245,6 +245,11 @@ impl<'a> Iterator for Partitions<'a> {
             self.partitions = topic.partitions.iter();
         }
     }
+
+    #[inline]
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.partitions.len(), None)
+    }
 }
 
 /// What a member reports about an acquired offset: an element of `acknowledge_types`.

@@ -239,7 +239,7 @@ impl<'a> RecordBatch<'a> {
         Ok(RecordIter::of_messages(&set, base, 0))
     }
 
-    // An iterator that a call returns would have to stay in memory, also for batches of magic 2.
+    // Without inlining, the caller would keep its iterator on the stack instead of in registers, even for magic 2.
     #[cfg_attr(not(kafka_view_small), inline(always))]
     #[cfg_attr(kafka_view_small, cold)]
     fn message_records(&self) -> Result<RecordIter<'a>, DecodeError> {

@@ -43,7 +43,7 @@ use zerocopy::{Immutable, IntoBytes};
 #[derive(Clone)]
 #[repr(C)] // If `len` came last, the compiler would initialize it with one `memset` of the whole struct.
 pub struct Acknowledgements<const N: usize> {
-    /// The number of slots in use.
+    /// The number of slots in use. Unlike the length of `entries`, a `const fn` can read and reset it.
     len: usize,
     /// The slots that have ever been used; the others cost no time to initialize. A destructor would keep this type out of
     /// constant expressions, and entries need none.
@@ -277,11 +277,11 @@ struct Entry {
 }
 
 impl Entry {
-    #[cfg_attr(not(kafka_view_small), inline)]
-    #[cfg_attr(kafka_view_small, inline(never))]
-    const fn new(first: i64, last: i64, kind: AcknowledgeType) -> Self {
-        let (first_offset, last_offset) = (I64::new(first), I64::new(last));
-        Entry { first_offset, last_offset, types_length: 2, acknowledge_type: kind.0, tag_count: 0 }
+    inline_on_hosts! {
+        const fn new(first: i64, last: i64, kind: AcknowledgeType) -> Self {
+            let (first_offset, last_offset) = (I64::new(first), I64::new(last));
+            Entry { first_offset, last_offset, types_length: 2, acknowledge_type: kind.0, tag_count: 0 }
+        }
     }
 
     /// One entry for both, if `next` follows directly and no record changes its type.

@@ -110,7 +110,7 @@ impl AcquiredReader<'_, '_> {
         Ok(Some(AcquiredRecord { record: Record { ..found.record }, ..found }))
     }
 
-    /// Same as [`seek_batch`](Self::seek_batch), without a call while the range and the batch last.
+    /// Same as [`seek_batch`](Self::seek_batch), but inlines the case where the current range and batch contain the offset.
     #[inline(always)]
     fn wanted_offset(&mut self) -> Result<Option<i64>, ShareError> {
         match self.range.peek() {
@@ -119,7 +119,7 @@ impl AcquiredReader<'_, '_> {
         }
     }
 
-    /// Passes the ranges and the batches that have no more acquired offsets, and returns the next acquired offset.
+    /// Skips the ranges and the batches that have no more acquired offsets, and returns the next acquired offset.
     #[cfg_attr(not(kafka_view_small), cold)]
     #[cfg_attr(kafka_view_small, inline)]
     fn seek_batch(&mut self) -> Result<Option<i64>, ShareError> {
@@ -176,7 +176,7 @@ impl AcquiredReader<'_, '_> {
         Ok(None)
     }
 
-    /// Passes the wanted offset, whose record was found, and returns its delivery count.
+    /// Advances past the wanted offset, whose record was found, and returns its delivery count.
     #[inline(always)]
     fn deliver(&mut self, offset: i64) -> i16 {
         self.state.missing = AcknowledgeType::GAP;

@@ -8,7 +8,7 @@ use core::ops::RangeInclusive;
 pub(super) struct RangeCursor {
     first: i64,
     last: i64,
-    /// The last offset that was taken, or that lies before the range.
+    /// The last offset that was taken from any range, but at least `first - 1`.
     taken: i64,
     pub(super) delivery_count: i16,
 }

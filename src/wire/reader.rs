@@ -301,7 +301,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Same as [`long_length`](Self::long_length). Unlike other lengths, that of records usually takes two or three bytes.
+    /// Same as [`long_length`](Self::long_length). The length of a records field usually takes two or three bytes.
     #[inline(always)]
     pub(super) fn records_length(&mut self, nullable: bool) -> Option<usize> {
         if self.flexible {

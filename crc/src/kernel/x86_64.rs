@@ -23,7 +23,7 @@ cpufeatures::new!(has_crc, "sse4.2");
 const FOLDED_STEP_LEN: usize = 64;
 const LANE_STEP_LEN: usize = 24;
 const STEP_LEN: usize = FOLDED_STEP_LEN + 3 * LANE_STEP_LEN;
-/// Below this length, combining the parts of a block takes longer than they save.
+/// Below this length, combining the parts of a block costs more time than splitting saves.
 const MIN_BLOCK_LEN: usize = 2 * STEP_LEN;
 const MAX_STEPS: usize = 128;
 

@@ -33,7 +33,7 @@ impl Candidate {
         Candidate { form, bytes, splits: Vec::new(), is_usual: false, has_ellipsis: false, remarks: Vec::new() }
     }
 
-    /// Whether the bytes fit what is being read, and are too many to do so by chance.
+    /// Whether the bytes match the expected input, and are long enough to rule out a chance match.
     pub(super) fn is_message(&self, reading: Reading<'_>) -> bool {
         self.bytes.len() >= LONG && (reading.fits)(&self.bytes)
     }
