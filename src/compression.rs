@@ -31,8 +31,9 @@
 //!
 //! The feature `native`, for hosts, turns on all of them. It uses `zlib-rs` for gzip, which needs a heap, and decompresses snappy
 //! with `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ. `zlib-rs`
-//! compresses large batches about twice as fast, but its output can be about a tenth larger. Input of 1 MB or more therefore
-//! goes to `miniz_oxide`, because its compressed size decides whether a broker with default settings accepts it.
+//! compresses large batches about twice as fast, but its output is up to a tenth larger for typical records, and up to half
+//! larger for very repetitive ones. Input of 1 MB or more goes to `miniz_oxide`, because its compressed size decides whether a
+//! broker with default settings accepts it.
 //!
 //! A program contains only what it calls, so one that never compresses does not get larger.
 //!
