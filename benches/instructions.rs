@@ -1,5 +1,5 @@
 //! Runs every workload under callgrind. The script `count-instructions` starts it and makes a table of the result.
 
 fn main() {
-    workloads::run_for_callgrind(workloads::with_codecs());
+    workloads::run_for_callgrind(workloads::enabled());
 }

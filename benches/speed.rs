@@ -1,29 +1,29 @@
-//! Times the headline workloads, or all workloads with the feature `all`, and prints their allocations. Checks that all ways
-//! return the same result and that this crate never allocates.
+//! Times ShareFetch, OffsetFetch and the CRCs, or all workloads with the feature `all`, and prints their allocations. Checks
+//! that all ways return the same result and that this crate never allocates.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use std::collections::HashMap;
 use std::time::Duration;
 use workloads::workload::Workload;
 
-/// The names and ways of the headline workloads.
-const HEADLINE: &[(&str, &[&str])] = &[
+/// The names and ways that run without the feature `all`.
+const DEFAULT_WORKLOADS: &[(&str, &[&str])] = &[
     ("read ShareFetch, 1 partition", &["acquired", "view"]),
     ("read ShareFetch, 100 partitions", &["acquired", "view"]),
     ("read OffsetFetch", &["committed_offsets", "view"]),
     ("write ShareFetch", &["value"]),
     ("write OffsetFetch", &["value"]),
-    ("checksum, 300 B", &["view", "tables"]),
-    ("checksum, 11 kB", &["view", "tables"]),
-    ("legacy checksum, 11 kB", &["view"]),
+    ("checksum, 300 B", &["hardware", "tables"]),
+    ("checksum, 11 kB", &["hardware", "tables"]),
+    ("legacy checksum, 11 kB", &["crc32"]),
 ];
 
 fn selected() -> Vec<Workload> {
-    let mut workloads = workloads::with_codecs();
+    let mut workloads = workloads::enabled();
     if !cfg!(feature = "all") {
-        workloads.retain(|w| HEADLINE.iter().any(|(name, ways)| *name == w.name && ways.contains(&w.way)));
-        let expected: usize = HEADLINE.iter().map(|(_, ways)| ways.len()).sum();
-        assert_eq!(workloads.len(), expected, "a headline workload is missing");
+        workloads.retain(|w| DEFAULT_WORKLOADS.iter().any(|(name, ways)| *name == w.name && ways.contains(&w.way)));
+        let expected: usize = DEFAULT_WORKLOADS.iter().map(|(_, ways)| ways.len()).sum();
+        assert_eq!(workloads.len(), expected, "a default workload is missing");
     }
     workloads
 }

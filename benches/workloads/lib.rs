@@ -34,7 +34,7 @@ pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
 }
 
 /// Same as [`all`], with the codecs' workloads if the feature `all` is on.
-pub fn with_codecs() -> Vec<Workload> {
+pub fn enabled() -> Vec<Workload> {
     #[cfg(feature = "all")]
     return all(codecs::workloads());
     #[cfg(not(feature = "all"))]

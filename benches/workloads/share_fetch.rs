@@ -6,7 +6,7 @@ use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::records::{BatchEvent, RecordBatch};
-use kafka_view::share::Acknowledgements;
+use kafka_view::share::{Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{Decode, Encode, Events, Records, Uuid, Window};
 
 pub fn workloads() -> Vec<Workload> {
@@ -20,9 +20,10 @@ pub fn workloads() -> Vec<Workload> {
             Workload::read(name, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floor::verify_crc)),
         ]);
     }
-    for (name, bytes) in headline_responses() {
+    for (name, bytes) in plain_responses() {
         let no_crc = format!("{name}, no CRC");
         all.extend([
+            Workload::read(name, "ChunkedAcquiredReader", &bytes, by_acquired_chunks),
             Workload::read(name, "tables", &bytes, |bytes| by_view(bytes, records::verify_crc_by_tables)),
             Workload::read(&*no_crc, "view", &bytes, |bytes| by_view(bytes, records::ignore_crc)),
             Workload::read(&*no_crc, "Events", &bytes, |bytes| by_events(bytes, records::ignore_crc)),
@@ -42,7 +43,7 @@ pub fn workloads() -> Vec<Workload> {
 pub fn responses() -> Vec<(&'static str, Vec<u8>)> {
     let hourly = leak(records::batch_of(0..100, 0, |offset| offset * 3_600_000));
     let single = |offset| records::batch_of(offset..offset + 1, 0, |offset| offset);
-    let mut all = Vec::from(headline_responses());
+    let mut all = Vec::from(plain_responses());
     all.extend([
         ("read ShareFetch, hourly records", response(hourly, 1, 1, 1)),
         ("read ShareFetch, 100 batches of 1 record", response(leak((0..100).flat_map(single)), 1, 1, 1)),
@@ -52,7 +53,7 @@ pub fn responses() -> Vec<(&'static str, Vec<u8>)> {
     all
 }
 
-fn headline_responses() -> [(&'static str, Vec<u8>); 2] {
+fn plain_responses() -> [(&'static str, Vec<u8>); 2] {
     let batch = records::batch(100, 0).leak();
     [
         ("read ShareFetch, 1 partition", response(batch, 1, 1, 1)),
@@ -155,11 +156,37 @@ pub fn by_events(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
 
 /// Reads through a window of 4 KiB, which is refilled whenever more bytes are needed. This always checks the CRC.
 pub fn by_chunks(bytes: &[u8]) -> u64 {
+    by_chunks_with(bytes, |_, _| ())
+}
+
+/// Same as [`by_chunks`], and accepts the acquired records.
+fn by_acquired_chunks(bytes: &[u8]) -> u64 {
+    let mut acquired = ChunkedAcquiredReader::<16>::new();
+    let mut acks = Acknowledgements::<16>::new();
+    by_chunks_with(bytes, |events, next| {
+        std::hint::black_box(acquired.observe(events, next).unwrap().is_some());
+        while let Some(range) = acquired.next_range(&mut acks) {
+            acks.add(range.offsets(), AcknowledgeType::ACCEPT).unwrap();
+        }
+        if matches!(next, Next::Event(ShareFetchResponseEvent::PartitionData(partition)) if partition.is_end()) {
+            assert_eq!(acks.len(), 1);
+            acks.clear();
+        }
+    })
+}
+
+#[inline(always)]
+fn by_chunks_with(
+    bytes: &[u8],
+    mut observe: impl for<'x> FnMut(&ChunkedEvents<ShareFetchResponseView<'_>>, &Next<'x, ShareFetchResponseEvent<'x>>),
+) -> u64 {
     let (mut memory, mut socket, mut sum) = ([0; 4096], bytes, 0u64);
     let mut window = Window::new(&mut memory);
     let mut events = ChunkedEvents::<ShareFetchResponseView>::new(bytes.len(), 1).unwrap();
     loop {
-        match events.next(&mut window).unwrap() {
+        let next = events.next(&mut window).unwrap();
+        observe(&events, &next);
+        match next {
             Next::More => {
                 let space = window.space();
                 let (chunk, rest) = socket.split_at(space.len().min(socket.len()));

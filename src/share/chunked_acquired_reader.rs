@@ -149,6 +149,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// Any [`ShareError`] but `Full`. You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(kafka_view_small, inline(never))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn observe<'x>(
         &mut self,
         events: &ChunkedEvents<ShareFetchResponseView<'_>>,
@@ -188,6 +189,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     ///
     /// It adds the [offsets without a record](crate::share#offsets-without-a-record) that it passes to `acks`, which
     /// must belong to the current partition. The range itself stays locked until you acknowledge it.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn next_range<const M: usize>(&mut self, acks: &mut Acknowledgements<M>) -> Option<AcquiredRange> {
         loop {
             let wanted = self.range.peek()?;
@@ -205,6 +207,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         }
     }
 
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         if let BatchEvent::Whole(batch) = event {
             // Unless it is compressed, this is a single message of magic 0 or 1.
@@ -239,6 +242,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         Ok(())
     }
 
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn begin_record(&mut self, offset: i64) {
         self.complete = self.seen;
         // The checksum is not verified yet. A corrupt offset must not pass for one of another batch.
