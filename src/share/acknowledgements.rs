@@ -5,9 +5,8 @@
 use super::share_error::ShareError;
 use crate::messages::share_fetch::{AcknowledgeType, AcknowledgementBatch, AcknowledgementBatchView};
 use crate::wire::{Items, SMALL};
-use core::mem::{self, ManuallyDrop};
+use core::mem;
 use core::ops::RangeInclusive;
-use heapless::Vec;
 use zerocopy::big_endian::I64;
 use zerocopy::{Immutable, IntoBytes};
 
@@ -47,7 +46,11 @@ pub struct Acknowledgements<const N: usize> {
     len: usize,
     /// The slots that have ever been used; the others cost no time to initialize. A destructor would keep this type out of
     /// constant expressions, and entries need none.
-    entries: ManuallyDrop<Vec<Entry, N>>,
+    #[cfg(not(kafka_view_small))]
+    entries: mem::ManuallyDrop<heapless::Vec<Entry, N>>,
+    /// Microcontrollers have few slots, and a plain array takes less stack to construct.
+    #[cfg(kafka_view_small)]
+    entries: [Entry; N],
 }
 
 impl<const N: usize> Acknowledgements<N> {
@@ -55,7 +58,13 @@ impl<const N: usize> Acknowledgements<N> {
     #[must_use]
     #[cfg_attr(not(kafka_view_small), inline)]
     pub const fn new() -> Self {
-        Acknowledgements { entries: ManuallyDrop::new(Vec::new()), len: 0 }
+        Acknowledgements {
+            #[cfg(not(kafka_view_small))]
+            entries: mem::ManuallyDrop::new(heapless::Vec::new()),
+            #[cfg(kafka_view_small)]
+            entries: [Entry::new(0, 0, AcknowledgeType::GAP); N],
+            len: 0,
+        }
     }
 
     /// Marks a record as processed.
@@ -199,6 +208,7 @@ impl<const N: usize> Acknowledgements<N> {
         }
         self.remove(start, end);
         for entry in [after, Some(new), before].iter().flatten() {
+            #[cfg(not(kafka_view_small))]
             if self.len == self.entries.len() {
                 let _ = self.entries.push(*entry); // the room was checked above
             }
