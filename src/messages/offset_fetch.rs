@@ -304,20 +304,20 @@ impl<'a> Iterator for CommittedOffsets<'a> {
     #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            if let Some(partition) = self.partitions.next() {
+            if let Some(partition) = self.partitions.next_inlined() {
                 return Some(Ok(CommittedOffset::new(self.group_id, self.topic_name, self.topic_id, &partition)));
-            } else if let Some(topic) = self.batched_topics.next() {
+            } else if let Some(topic) = self.batched_topics.next_inlined() {
                 self.topic_name = topic.name;
                 self.topic_id = topic.topic_id;
                 self.partitions = topic.partitions.cast().iter();
-            } else if let Some(topic) = self.single_topics.next() {
+            } else if let Some(topic) = self.single_topics.next_inlined() {
                 self.topic_name = topic.name;
                 self.partitions = topic.partitions.iter();
             } else if let Some(error) = self.failure.take() {
                 return Some(Err(error));
             } else {
                 let position = self.group_count.wrapping_sub(self.groups.size_hint().0);
-                let group = self.groups.next()?;
+                let group = self.groups.next_inlined()?;
                 if let Err(error) = (ErrorScope::Group { position }).check(group.error_code) {
                     return Some(Err(error));
                 }

@@ -237,10 +237,10 @@ impl<'a> Iterator for Partitions<'a> {
     #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            if let Some(partition) = self.partitions.next() {
+            if let Some(partition) = self.partitions.next_inlined() {
                 return Some((self.topic_id, partition));
             }
-            let topic = self.topics.next()?;
+            let topic = self.topics.next_inlined()?;
             self.topic_id = topic.topic_id;
             self.partitions = topic.partitions.iter();
         }

@@ -310,14 +310,21 @@ impl<T> Clone for ArrayIter<'_, T> {
     }
 }
 
+impl<'a, T: Read<'a>> ArrayIter<'a, T> {
+    /// Same as `next`, for iterators that are built on this one. Inlining every `next` would repeat an element's code in each loop.
+    #[inline(always)]
+    pub(crate) fn next_inlined(&mut self) -> Option<T> {
+        self.left = self.left.checked_sub(1)?;
+        Some(T::read(&mut self.r))
+    }
+}
+
 impl<'a, T: Read<'a>> Iterator for ArrayIter<'a, T> {
     type Item = T;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
-    #[cfg_attr(kafka_view_small, inline)]
+    #[inline]
     fn next(&mut self) -> Option<T> {
-        self.left = self.left.checked_sub(1)?;
-        Some(T::read(&mut self.r))
+        self.next_inlined()
     }
 
     #[cfg_attr(not(kafka_view_small), inline)]
