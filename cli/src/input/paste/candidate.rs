@@ -1,7 +1,9 @@
 //! One reading of a text.
 
-use super::runs::LONG;
 use crate::input::reading::{Form, Reading};
+
+/// The number of bytes from which a value is rarely an ordinary number.
+pub(super) const LONG: usize = 8;
 
 /// The result of a parser: no readings if the text has another form, and an error if it has this form but is damaged.
 pub(super) type Parsed = Result<Vec<Candidate>, String>;

@@ -1,8 +1,8 @@
 //! Collects the bytes in a log, a shell command or prose. Each entry contributes its likeliest value.
 
-use super::candidate::{Candidate, TRUNCATED};
+use super::candidate::{Candidate, LONG, TRUNCATED};
 use super::pieces::{self, Piece};
-use super::runs::{self, LONG, Run};
+use super::runs::{self, Run};
 use super::sides::Side;
 use super::{unquoted, whole};
 use crate::input::reading::Reading;

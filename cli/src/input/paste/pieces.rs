@@ -1,7 +1,6 @@
 //! Combines the byte sequences in several places of a text, such as the entries of a log.
 
-use super::candidate::{Candidate, TRUNCATED};
-use super::runs::LONG;
+use super::candidate::{Candidate, LONG, TRUNCATED};
 use crate::input::reading::Reading;
 use std::collections::HashSet;
 

@@ -1,10 +1,8 @@
 //! Finds hex, numbers and base64 among words, where no quotes or brackets say how far they reach.
 
+use super::candidate::LONG;
 use super::digits::is_hex;
 use std::iter::Peekable;
-
-/// The number of bytes from which a value is rarely an ordinary number.
-pub(super) const LONG: usize = 8;
 
 /// Consecutive words that may be bytes.
 #[derive(Clone, Copy)]

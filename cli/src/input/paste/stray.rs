@@ -1,8 +1,7 @@
 //! Finds a stray word in the middle of the bytes. Taking it for a label would drop the bytes on one side of it.
 
-use super::candidate::Candidate;
+use super::candidate::{Candidate, LONG};
 use super::digits::is_hex;
-use super::runs::LONG;
 use super::{log, whole};
 use crate::input::reading::{Form, Reading};
 use std::ops::Range;
