@@ -120,12 +120,40 @@ impl<'a> Record<'a> {
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers
-        let numbers = RecordNumbers::read_short(r, base)?;
+        let deltas = RecordDeltas::read_short(r)?;
         let key = r.sized()?;
         let value = r.sized()?;
         let headers = RecordHeaders::read_short(r)?;
         reader.at = r.bytes.len();
-        Some(numbers.with(key, value, headers))
+        Some(deltas.resolve(base).with(key, value, headers))
+    }
+}
+
+/// The numbers of a record as they are on the wire.
+///
+/// Adding the batch's bases only after the rest of the record has been read keeps 32-bit processors from spilling registers.
+pub(super) struct RecordDeltas {
+    attributes: u8,
+    timestamp: i64,
+    offset: i32,
+}
+
+impl RecordDeltas {
+    /// Reads the length and the numbers, if they are short, and limits `r` to the record.
+    #[inline(always)]
+    pub(super) fn read_short(r: &mut Short<'_>) -> Option<Self> {
+        let length = r.length()?;
+        r.bytes = r.bytes.get(..r.at.wrapping_add(length))?;
+        let attributes = *r.bytes.get(r.at)?;
+        r.at = r.at.wrapping_add(1);
+        let timestamp = r.timestamp_delta()?;
+        let offset = r.number()?;
+        Some(RecordDeltas { attributes, timestamp, offset })
+    }
+
+    #[inline(always)]
+    pub(super) fn resolve(self, base: &Base) -> RecordNumbers {
+        RecordNumbers::new(self.attributes, self.timestamp, self.offset, base)
     }
 }
 
@@ -169,18 +197,6 @@ impl RecordNumbers {
         let (&attributes, tail) = rest.split_first().ok_or(Kind::Incomplete)?;
         *rest = tail;
         Ok(Self::new(attributes, varlong(rest)?, varint(rest)?, base))
-    }
-
-    /// Reads the length and the numbers, if they are short, and limits `r` to the record.
-    #[inline(always)]
-    pub(super) fn read_short(r: &mut Short<'_>, base: &Base) -> Option<Self> {
-        let length = r.length()?;
-        r.bytes = r.bytes.get(..r.at.wrapping_add(length))?;
-        let attributes = *r.bytes.get(r.at)?;
-        r.at = r.at.wrapping_add(1);
-        let timestamp_delta = r.timestamp_delta()?;
-        let offset_delta = r.number()?;
-        Some(Self::new(attributes, timestamp_delta, offset_delta, base))
     }
 
     #[inline(always)]

@@ -1,7 +1,7 @@
 //! A parsed record that does not borrow its bytes.
 
 use super::batch_header::Base;
-use super::record::{Record, RecordNumbers};
+use super::record::{Record, RecordDeltas, RecordNumbers};
 use super::record_fields::Short;
 use super::record_headers::RecordHeaders;
 use core::ops::Range;
@@ -23,7 +23,7 @@ impl RecordLayout {
     #[inline(always)]
     pub(super) fn read(bytes: &[u8], base: &Base) -> Option<Self> {
         let mut r = Short { bytes, at: 0 };
-        let numbers = RecordNumbers::read_short(&mut r, base)?;
+        let numbers = RecordDeltas::read_short(&mut r)?.resolve(base);
         let key = r.sized()?.map(|key| ending_at(r.at, key));
         let value = r.sized()?.map(|value| ending_at(r.at, value));
         let headers = RecordHeaders::read_short(&r)?;
