@@ -232,6 +232,8 @@ pub enum EncodeErrorKind {
     NullNotInVersion,
     /// A string above 32767 bytes in a version with 16-bit lengths, or any length above 2^31 - 1.
     TooLong,
+    /// The changes to a frame do not fit into the length that a [`PaddedRewrite`](crate::rewrite::PaddedRewrite) has announced.
+    AnnouncedLength,
     /// An unknown tagged field with the tag of a known one. Readers would take it for the known one.
     TagCollision,
     /// Unknown tagged fields that are not in ascending order of their tags (KIP-482).
@@ -259,7 +261,9 @@ impl EncodeError {
 impl fmt::Display for EncodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         padded(f, &|f| match self.kind {
-            EncodeErrorKind::BufferTooSmall { .. } | EncodeErrorKind::UnsupportedVersion => write!(f, "{}", self.kind),
+            EncodeErrorKind::BufferTooSmall { .. }
+            | EncodeErrorKind::UnsupportedVersion
+            | EncodeErrorKind::AnnouncedLength => write!(f, "{}", self.kind),
             kind => {
                 write!(f, "{kind} (struct {}, field {}, byte {})", self.field.struct_id, self.field.field, self.offset)
             }
@@ -277,6 +281,7 @@ impl fmt::Display for EncodeErrorKind {
                 }
                 EncodeErrorKind::NullNotInVersion => "null is not allowed in this version",
                 EncodeErrorKind::TooLong => "too long for its length field",
+                EncodeErrorKind::AnnouncedLength => "the changes exceed the announced length of the frame",
                 EncodeErrorKind::TagCollision => "an unknown tagged field has the tag of a known one",
                 EncodeErrorKind::TagOrder => "unknown tagged fields are not in ascending order",
                 EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",

@@ -33,7 +33,9 @@
 mod address;
 mod draft;
 mod editor;
+mod frame_head;
 mod in_chunks;
+mod padded;
 mod padding;
 mod pass;
 mod versions;
@@ -41,6 +43,7 @@ mod versions;
 pub use address::Address;
 pub use editor::{Array, Editor, Field};
 pub use in_chunks::{ChunkedRewrite, Piece};
+pub use padded::PaddedRewrite;
 pub use versions::{mask_api_versions, narrow_api_versions, refuse_api_versions};
 
 use crate::ApiKey;
@@ -143,7 +146,7 @@ impl<E: Editor> Rewriter<E> {
         out: Buffer<'_>,
     ) -> Result<Option<usize>, RewriteError> {
         let mut draft = Draft::new(body, out, 0);
-        Pass::new(&mut self.editor, &mut draft, schema, version, 0).run(body, self.entities)?;
+        Pass::new(&mut self.editor, &mut draft, schema, version, self.entities).run(0, body)?;
         Ok(draft.finish()?)
     }
 
@@ -179,8 +182,8 @@ impl<E: Editor> Rewriter<E> {
         }
         let mut draft = Draft::new(frame, out, PREFIX);
         let body_start = frame.len() - body.len();
-        let pass = Pass::new(&mut self.editor, &mut draft, schema, version, body_start);
-        pass.run(body, self.entities).map_err(|error| error.closed().shifted(body_start))?;
+        let pass = Pass::new(&mut self.editor, &mut draft, schema, version, self.entities);
+        pass.run(body_start, body).map_err(|error| error.closed().shifted(body_start))?;
         Ok(draft.finish_start(frame.len(), 0)?)
     }
 
@@ -253,7 +256,7 @@ pub enum RewriteError {
     Decode(DecodeError),
     /// A change does not fit the message, or the changed message does not fit the buffer.
     Encode(EncodeError),
-    /// The [`Window`](crate::Window) of a [`ChunkedRewrite`] is full, and the new length of the frame is still unknown.
+    /// The [`Window`](crate::Window) is full, but a [`ChunkedRewrite`] or a [`PaddedRewrite`] has to see more of the frame at once.
     WindowTooSmall {
         /// The capacity that is always sufficient.
         needed: usize,

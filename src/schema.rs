@@ -9,6 +9,7 @@
 //! | decode a message value by value | [`Walk`] |
 //! | find the length of a message | [`skip`] |
 //! | find names, IDs and addresses in any message | [`Select`] |
+//! | validate a message and find its fields while it arrives | [`ChunkedSelect`] |
 //! | find the first error code in a response | [`first_error`] |
 //! | write a message from a tree of values | [`Tree`] with [`Message::encode`](crate::messages::Message::encode) |
 //! | find the field that a byte belongs to | [`locate`] |
@@ -16,24 +17,29 @@
 //!
 //! Decoding all of a message this way is slower than through the views, which come from the same declaration.
 
-mod chunked_skip;
+mod chunked_select;
 mod encode;
 mod entity;
 mod field;
 mod first_error;
+mod layout;
+mod level;
 mod limits;
 mod locate;
 mod names;
 mod notes;
+mod remaining;
 mod select;
 mod selection;
+mod selector;
 mod skip;
+mod source;
 mod strict;
 mod tag;
 mod value;
 mod walk;
 
-pub(crate) use chunked_skip::ChunkedSkip;
+pub use chunked_select::ChunkedSelect;
 pub use encode::Tree;
 pub(crate) use encode::{encode, write_value};
 pub(crate) use entity::Entities;
@@ -46,10 +52,12 @@ pub use locate::{Path, Segment, locate};
 pub use names::{DefaultValue, FieldInfo, Names, StructInfo};
 pub(crate) use notes::api_notes;
 pub use notes::{ApiNotes, ErrorLevel, ErrorNote, VersionNote};
-pub(crate) use select::{Found, Rest};
+pub use remaining::Remaining;
 pub use select::{Select, Selected};
+pub(crate) use selector::{Found, Selector};
+pub(crate) use skip::element_len;
 pub use skip::skip;
-pub(crate) use skip::{element_len, tag_section};
+pub(crate) use source::Source;
 pub use strict::{Finding, FindingKind, Strict};
 pub use value::Value;
 pub use walk::{Event, Step, Walk};

@@ -1,16 +1,20 @@
 //! Fuzzes changes of any message in flight. A body that decodes changes as its tree does: names get a prefix and lose it again,
 //! values are replaced by themselves, elements are left out. Any other body is an error, unless the
-//! part at fault is passed on unread.
+//! part at fault is passed on unread. A body that arrives in chunks gives the same results as a whole one.
 #![no_main]
 
 use kafka_view::rewrite::Rewriter;
 use kafka_view::schema::{self, Entity};
 use kafka_view_fuzz::{choose_message, with_buffers};
 use libfuzzer_sys::{Corpus, fuzz_target};
-use test_support::changes;
+use test_support::rng::Rng;
+use test_support::{changes, streaming};
 
 fuzz_target!(|data: &[u8]| -> Corpus {
     let Some((message, version, body)) = choose_message(data) else { return Corpus::Reject };
+    let mut rng = Rng::new(data.iter().copied().map(u64::from).sum());
+    streaming::check_select(message, version, body, &mut rng);
+    streaming::check_rewrite(message, version, body, &mut rng);
     if schema::skip(message.schema(), body, version).is_ok() {
         changes::check(message, version, body);
         return Corpus::Keep;

@@ -49,6 +49,13 @@ pub(super) enum Encoding {
     TagSize,
 }
 
+/// A state of the copy that later changes do not affect.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Checkpoint {
+    len: usize,
+    done: usize,
+}
+
 /// How a field is written.
 #[derive(Clone, Copy)]
 pub(super) struct FieldContext {
@@ -112,6 +119,32 @@ impl<'b> Draft<'b> {
     /// The bytes from `place` on. `None` if they did not fit.
     pub(super) fn written_from(&mut self, place: usize) -> Option<&[u8]> {
         self.buf.bytes().get(place..self.len)
+    }
+
+    pub(super) fn original_from(&self, at: usize) -> &'b [u8] {
+        self.input.get(at..).unwrap_or_default()
+    }
+
+    /// The size of the buffer that the changes so far need.
+    pub(super) fn needed(&self) -> usize {
+        self.len.max(self.peak)
+    }
+
+    pub(super) fn checkpoint(&self) -> Checkpoint {
+        Checkpoint { len: self.len, done: self.done }
+    }
+
+    /// Drops the changes after a checkpoint, and copies the original as far towards `end` as it fits. Returns the position that
+    /// it has reached in the original, and the length of the copy.
+    pub(super) fn finish_at(mut self, checkpoint: Checkpoint, end: usize) -> Result<(usize, usize), EncodeError> {
+        if let Some(error) = self.error {
+            return Err(error);
+        }
+        self.len = checkpoint.len;
+        self.done = checkpoint.done;
+        let free = self.buf.bytes().len().saturating_sub(self.len);
+        self.copy_to(end.min(self.input.len()).min(self.done + free));
+        Ok((self.done, self.len))
     }
 
     /// Whether the original was not changed from its byte `at` on.
@@ -192,7 +225,7 @@ impl<'b> Draft<'b> {
             return Ok(None);
         }
         self.copy_to(self.input.len());
-        let needed = self.len.max(self.peak);
+        let needed = self.needed();
         if needed > self.buf.bytes().len() {
             return Err(buffer_too_small(needed, self.buf.bytes().len()));
         }

@@ -3,16 +3,15 @@
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the frame, whose length fits into a usize")]
 
 use super::draft::{Draft, buffer_too_small};
-use super::editor::Field;
+use super::editor::{Editor, Field};
+use super::frame_head::FrameHead;
 use super::padding::pad;
 use super::pass::Pass;
 use super::{RewriteError, Rewriter};
 use crate::ApiKey;
 use crate::error::DecodeError;
-use crate::frame::{self, FrameKind, PREFIX};
-use crate::messages::Message;
-use crate::messages::header::RequestHeaderView;
-use crate::schema::{ChunkedSkip, MessageKind, Rest, Schema};
+use crate::frame::PREFIX;
+use crate::schema::{ChunkedSelect, Entity, Found, Schema};
 use crate::show::DebugBytes;
 use crate::window::Window;
 use crate::wire::Buffer;
@@ -22,7 +21,7 @@ use core::fmt;
 ///
 /// The length of a frame comes first, so it must be known before the first byte leaves. That is the case as soon as no selected
 /// field follows: for a Produce request with one topic, after the name of the topic. Until then, the window holds the frame. The
-/// rest passes through as it arrives.
+/// rest passes through as it arrives. If selected fields come later than the window reaches, use [`PaddedRewrite`](super::PaddedRewrite).
 ///
 /// Produce, Fetch, ShareFetch and ShareAcknowledge responses may end with the addresses of new leaders. If such a frame is larger
 /// than the window, the changed addresses have to fit into the announced length. Shorter ones are followed by an unknown tagged
@@ -78,14 +77,9 @@ use core::fmt;
 /// # Ok::<(), kafka_view::rewrite::RewriteError>(())
 /// ```
 pub struct ChunkedRewrite {
-    /// `None` for a message that has nothing to change.
-    schema: Option<&'static Schema>,
-    version: i16,
-    header_len: usize,
-    /// The number of bytes of the original frame that have left the window.
-    at: usize,
-    /// The length of the original frame, with the length in front.
-    len: usize,
+    head: FrameHead,
+    /// The number of bytes of the original frame that have not left the window.
+    left: usize,
     phase: Phase,
 }
 
@@ -94,15 +88,13 @@ pub struct ChunkedRewrite {
 enum Phase {
     /// They are held until the length is known. The next attempt is made when the window has this many bytes.
     Start { wanted: usize },
-    /// They pass, up to the field of the message itself that is selected next.
-    Before { field: u8, skip: ChunkedSkip, skipped: usize, has_ended: bool },
-    /// They are held until the end of the frame. They start with this field.
-    End { field: u8 },
+    /// They pass, up to the addresses of new leaders. Those are held until the end of the frame.
+    BeforeAddresses(ChunkedSelect),
     /// They pass, up to the end of the frame.
     Rest,
 }
 
-/// The result of [`ChunkedRewrite::next`].
+/// The result of [`ChunkedRewrite::next`] and [`PaddedRewrite::next`](super::PaddedRewrite::next).
 #[derive(PartialEq, Eq)]
 pub enum Piece<'w> {
     /// More bytes are needed: receive at least one into the window.
@@ -140,38 +132,32 @@ impl ChunkedRewrite {
     /// The bytes are only peeked. The window has to receive the frame from its first byte, before or after this call.
     ///
     /// # Errors
-    /// The errors of [`frame::length`] and [`RequestHeaderView::split`]. [`Incomplete`](crate::DecodeErrorKind::Incomplete) if the header has
+    /// The errors of [`frame::length`](crate::frame::length) and
+    /// [`RequestHeaderView::split`](crate::messages::header::RequestHeaderView::split).
+    /// [`Incomplete`](crate::DecodeErrorKind::Incomplete) if the header has
     /// not arrived: try again with more bytes.
     pub fn request(start: &[u8], limit: usize) -> Result<Self, DecodeError> {
-        let len = frame::length(start, FrameKind::Request, limit)? + PREFIX;
-        let start = start.get(..len).unwrap_or(start);
-        let content = start.get(PREFIX..).unwrap_or_default();
-        let (header, body) = RequestHeaderView::split(content).map_err(|error| in_frame(error, start, len, PREFIX))?;
-        let message = Message::of(header.request_api_key, MessageKind::Request);
-        Ok(Self::new(message, header.request_api_version, content.len() - body.len(), len))
+        FrameHead::request(start, limit).map(Self::new)
     }
 
     /// A response whose frame starts with these bytes, its length included. The other arguments are those of
     /// [`Rewriter::response`], and of [`request`](Self::request).
     ///
     /// # Errors
-    /// The errors of [`frame::response_preamble`].
+    /// The errors of [`frame::response_preamble`](crate::frame::response_preamble).
     pub fn response(api_key: ApiKey, version: i16, start: &[u8], limit: usize) -> Result<Self, DecodeError> {
-        let preamble = frame::response_preamble(start, api_key, version, limit)?;
-        let len = preamble.size + preamble.body_len;
-        Ok(Self::new(Message::of(api_key, MessageKind::Response), version, preamble.size - PREFIX, len))
+        FrameHead::response(api_key, version, start, limit).map(Self::new)
     }
 
-    fn new(message: Option<Message>, version: i16, header_len: usize, len: usize) -> Self {
-        let schema = message.map(Message::schema).filter(|schema| schema.has_version(version));
-        let phase = if schema.is_some() { Phase::Start { wanted: PREFIX + header_len } } else { Phase::Rest };
-        ChunkedRewrite { schema, version, header_len, at: 0, len, phase }
+    fn new(head: FrameHead) -> Self {
+        let phase = if head.schema.is_some() { Phase::Start { wanted: head.body_start } } else { Phase::Rest };
+        ChunkedRewrite { head, left: head.len, phase }
     }
 
     /// The number of bytes of the frame that have not left the window.
     #[must_use]
     pub const fn left(&self) -> usize {
-        self.len - self.at
+        self.left
     }
 
     /// The number of bytes that come next and pass unchanged.
@@ -180,20 +166,16 @@ impl ChunkedRewrite {
     /// them with [`passed`](Self::passed).
     #[must_use]
     pub const fn passing(&self) -> usize {
-        match self.phase {
-            Phase::Before { skipped, .. } => skipped,
-            Phase::Rest => self.left(),
-            Phase::Start { .. } | Phase::End { .. } => 0,
+        match &self.phase {
+            Phase::Start { .. } => 0,
+            Phase::BeforeAddresses(select) => self.left - select.unread(),
+            Phase::Rest => self.left,
         }
     }
 
     /// Reports that `n` of the [passing](Self::passing) bytes went without the window.
     pub fn passed(&mut self, n: usize) {
-        let n = n.min(self.passing());
-        if let Phase::Before { skipped, .. } = &mut self.phase {
-            *skipped -= n;
-        }
-        self.at += n;
+        self.left -= n.min(self.passing());
     }
 
     /// Takes the next bytes from the window, or asks for more. Changed bytes come from `out`, which should have room for the window's
@@ -201,7 +183,7 @@ impl ChunkedRewrite {
     ///
     /// The rewriter sees the selected fields again if it needs more bytes than there were. All attempts together take at most three
     /// times as long as the last one. Elements cannot be added in chunks, so only rewriters made from a closure are accepted, not those
-    /// with an [`Editor`](super::Editor).
+    /// with an [`Editor`].
     ///
     /// # Errors
     /// The errors of [`Rewriter::request`], with positions in the original frame. [`WindowTooSmall`](RewriteError::WindowTooSmall) if
@@ -213,34 +195,35 @@ impl ChunkedRewrite {
         window: &'w mut Window<'_>,
         out: &'w mut [u8],
     ) -> Result<Piece<'w>, RewriteError> {
-        let Some(schema) = self.schema else { return Ok(self.pass(window)) };
-        if let Phase::Start { wanted } = self.phase {
-            return self.start(schema, wanted, rewriter, window, out);
-        }
-        if let Phase::Before { field, skip, skipped, has_ended } = &mut self.phase {
-            if *skipped == 0 && !*has_ended {
-                let (input, _) = window.input(self.at, self.len);
-                let progress = skip.skip(input.bytes(), input.left()).map_err(|error| error.shifted(self.at))?;
-                if progress.skipped == 0 && !progress.has_ended {
-                    return self.wait(window);
-                }
-                (*skipped, *has_ended) = (progress.skipped, progress.has_ended);
+        let Some(schema) = self.head.schema else { return Ok(self.pass(window)) };
+        let select = match &mut self.phase {
+            Phase::Start { wanted } if window.unread().len() < self.left.min(*wanted).min(window.capacity()) => {
+                return Ok(Piece::More);
             }
-            if *skipped > 0 {
-                return Ok(self.pass(window));
-            }
-            self.phase = Phase::End { field: *field };
+            Phase::Start { .. } => return self.start(schema, rewriter, window, out),
+            Phase::BeforeAddresses(select) => select,
+            Phase::Rest => return Ok(self.pass(window)),
+        };
+        if select.unread() == self.left {
+            skip_to_selected_field(select, window.unread(), self.left).map_err(|error| self.head.in_frame(error))?;
         }
-        match self.phase {
-            Phase::End { field } => self.end(schema, field, rewriter, window, out),
-            _ => Ok(self.pass(window)),
+        if select.unread() < self.left {
+            return Ok(self.pass(window));
         }
+        let Some(bytes) = window.unread().get(..self.left) else { return self.wait(window) };
+        let available = out.len();
+        let out = out.get_mut(..self.left).ok_or(buffer_too_small(self.left, available))?;
+        let is_changed = change_addresses(&self.head, schema, select, rewriter, bytes, out)?;
+        let bytes = window.take(self.left);
+        self.left = 0;
+        self.phase = Phase::Rest;
+        Ok(Piece::Send(if is_changed { out } else { bytes }))
     }
 
     /// Takes passing bytes from the window.
     fn pass<'w>(&mut self, window: &'w mut Window<'_>) -> Piece<'w> {
         let n = window.unread().len().min(self.passing());
-        if self.at == self.len {
+        if self.left == 0 {
             return Piece::End;
         }
         if n == 0 {
@@ -262,98 +245,82 @@ impl ChunkedRewrite {
     fn start<'w, F: FnMut(&mut Field<'_, '_>)>(
         &mut self,
         schema: &'static Schema,
-        wanted: usize,
         rewriter: &mut Rewriter<F>,
         window: &'w mut Window<'_>,
         out: &'w mut [u8],
     ) -> Result<Piece<'w>, RewriteError> {
-        let (input, _) = window.input(self.at, self.len);
-        let (bytes, left, capacity) = (input.bytes(), input.left(), input.capacity());
-        if bytes.len() < wanted.min(left).min(capacity) {
-            return Ok(Piece::More);
-        }
-        let content = bytes.get(PREFIX..).unwrap_or_default();
-        let body = content.get(self.header_len..).unwrap_or_default();
+        let bytes = window.unread().get(..self.left).unwrap_or(window.unread());
+        // If the header was only peeked, the window may be too small for it.
+        let Some(content) = bytes.get(PREFIX..) else { return self.wait(window) };
+        let mut select = self.head.select(rewriter.entities)?;
         let mut draft = Draft::new(content, Buffer::Fixed(out), PREFIX);
-        let pass = Pass::new(&mut rewriter.editor, &mut draft, schema, self.version, self.header_len);
-        let rest = match bytes.len() == left {
-            true => pass.run(body, rewriter.entities).map(|()| Rest::Others),
-            false => pass.run_start(body, rewriter.entities),
-        };
-        let body_start = PREFIX + self.header_len;
-        let mut next = Phase::Rest;
-        let end = match rest.map_err(|error| in_frame(error, bytes, left, body_start))? {
-            // If the header was only peeked, the window may be too small for it.
-            Rest::Others if bytes.len() >= PREFIX => content.len(),
-            Rest::Addresses { at, from, field }
-                if body_start.saturating_add(at) <= bytes.len() && left > capacity && self.ends_with_hints(schema) =>
-            {
-                let skip = ChunkedSkip::new(schema, self.version, from, field);
-                next = Phase::Before { field, skip, skipped: 0, has_ended: false };
-                self.header_len + at
-            }
-            _ => {
-                self.phase = Phase::Start { wanted: bytes.len() * 2 };
-                return self.wait(window);
-            }
-        };
-        let taken = PREFIX + end;
-        let len = draft.finish_start(end, left - taken)?;
-        self.at = taken;
-        self.phase = next;
-        Ok(match len {
-            None => Piece::Send(window.take(taken)),
-            Some(len) => {
-                window.consume(taken);
-                Piece::Send(out.get(..len).unwrap_or_default())
-            }
-        })
-    }
+        let mut pass = Pass::new(&mut rewriter.editor, &mut draft, schema, self.head.version, rewriter.entities);
+        let result =
+            select.resume(content, self.left - PREFIX, &mut |selector, source| pass.show_all(selector, source));
+        result.map_err(|error| self.head.in_frame(error))?;
 
-    /// Whether the addresses at the end of the message only save clients a request, and there is a tag section for padding.
-    fn ends_with_hints(&self, schema: &Schema) -> bool {
-        const APIS: [ApiKey; 4] = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::SHARE_FETCH, ApiKey::SHARE_ACKNOWLEDGE];
-        schema.is_flexible(self.version) && schema.api_key.is_some_and(|api_key| APIS.contains(&api_key))
-    }
+        let is_finished = !select.selector().is_possible() || select.remaining_of(rewriter.entities).is_none();
+        let others = rewriter.entities.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
+        let defers_addresses = !is_finished
+            && self.left > window.capacity()
+            && ends_with_hints(schema, self.head.version)
+            && select.selector().is_between_selected_fields()
+            && select.remaining_of(others).is_none();
+        if !((is_finished || defers_addresses) && pass.end_arrays()) {
+            self.phase = Phase::Start { wanted: bytes.len() * 2 };
+            return self.wait(window);
+        }
 
-    /// Changes the end of the frame without changing its length.
-    fn end<'w, F: FnMut(&mut Field<'_, '_>)>(
-        &mut self,
-        schema: &'static Schema,
-        field: u8,
-        rewriter: &mut Rewriter<F>,
-        window: &'w mut Window<'_>,
-        out: &'w mut [u8],
-    ) -> Result<Piece<'w>, RewriteError> {
-        let Some(bytes) = window.unread().get(..self.left()) else { return self.wait(window) };
-        let Some(buf) = out.get_mut(..bytes.len()) else { return Err(buffer_too_small(bytes.len(), out.len()).into()) };
-        let at = self.at;
-        let mut change = |editor: &mut dyn super::Editor| -> Result<bool, RewriteError> {
-            let mut draft = Draft::new(bytes, Buffer::Fixed(buf), 0);
-            let pass = Pass::new(editor, &mut draft, schema, self.version, 0);
-            pass.run_end(field, bytes, rewriter.entities).map_err(|error| error.closed().shifted(at))?;
-            let Some(len) = draft.finish()? else { return Ok(false) };
-            if len < buf.len() {
-                pad(schema, self.version, field, buf, len).map_err(|error| error.shifted(at))?;
-            }
-            Ok(true)
-        };
-        let is_changed = match change(&mut rewriter.editor) {
-            // The addresses are too long.
-            Err(error) if error.needed().is_some() => change(&mut |field: &mut Field<'_, '_>| field.remove_element())?,
-            result => result?,
-        };
-        let taken = bytes.len();
-        (self.at, self.phase) = (self.len, Phase::Rest);
-        let bytes = window.take(taken);
-        Ok(Piece::Send(if is_changed { out.get(..taken).unwrap_or_default() } else { bytes }))
+        let taken = if is_finished { bytes.len() } else { bytes.len().min(self.left - select.unread()) };
+        let changed_len = draft.finish_start(taken - PREFIX, self.left - taken)?;
+        self.left -= taken;
+        self.phase = if is_finished { Phase::Rest } else { Phase::BeforeAddresses(select) };
+        let original = window.take(taken);
+        Ok(Piece::Send(changed_len.map_or(original, |len| out.get(..len).unwrap_or_default())))
     }
 }
 
-/// The error at a position in the bytes of a frame that arrived so far. If these are all, more bytes cannot help.
-fn in_frame(error: DecodeError, arrived: &[u8], len: usize, start: usize) -> DecodeError {
-    let error = if arrived.len() == len { error.closed() } else { error };
-    error.shifted(start)
+/// Whether the addresses at the end of the message only save clients a request, and there is a tag section for padding.
+fn ends_with_hints(schema: &Schema, version: i16) -> bool {
+    const APIS: [ApiKey; 4] = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::SHARE_FETCH, ApiKey::SHARE_ACKNOWLEDGE];
+    schema.is_flexible(version) && schema.api_key.is_some_and(|api_key| APIS.contains(&api_key))
 }
 
-show!(ChunkedRewrite, |rewrite| { left: rewrite.left(), version: rewrite.version });
+fn skip_to_selected_field(select: &mut ChunkedSelect, received: &[u8], left: usize) -> Result<(), DecodeError> {
+    let mut found = Found::NOTHING;
+    select.resume(received, left, &mut |selector, source| {
+        while selector.seek(source) && !selector.is_at_selected_field() {
+            selector.read(source, &mut found);
+        }
+    })
+}
+
+/// Changes the last `bytes` of a frame so that they fill `out`, which has the same length. Returns whether anything has changed.
+fn change_addresses(
+    head: &FrameHead,
+    schema: &'static Schema,
+    select: &ChunkedSelect,
+    rewriter: &mut Rewriter<impl Editor>,
+    bytes: &[u8],
+    out: &mut [u8],
+) -> Result<bool, RewriteError> {
+    let mut change = |editor: &mut dyn Editor| -> Result<bool, RewriteError> {
+        let mut select = select.clone();
+        let mut draft = Draft::new(bytes, Buffer::Fixed(out), 0);
+        let mut pass = Pass::new(editor, &mut draft, schema, head.version, rewriter.entities);
+        let result = select.resume(bytes, bytes.len(), &mut |selector, source| pass.show_all(selector, source));
+        result.map_err(|error| head.in_frame(error))?;
+        debug_assert!(pass.tag_section().is_some(), "the end of the message has no tag section");
+        let tag_section = pass.tag_section().unwrap_or_default();
+        let Some(len) = draft.finish()? else { return Ok(false) };
+        pad(out, tag_section..len - select.unread(), len).map_err(|error| error.shifted(head.len - bytes.len()))?;
+        Ok(true)
+    };
+    match change(&mut rewriter.editor) {
+        // The addresses are too long.
+        Err(error) if error.needed().is_some() => change(&mut |field: &mut Field<'_, '_>| field.remove_element()),
+        result => result,
+    }
+}
+
+show!(ChunkedRewrite, |rewrite| { left, version: rewrite.head.version });

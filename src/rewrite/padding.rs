@@ -3,55 +3,54 @@
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the buffer, and so do the counted fields")]
 
 use crate::error::{DecodeError, DecodeErrorKind, clamp};
-use crate::schema::{self, Schema};
 use crate::varint;
 use crate::window::shift;
+use core::ops::Range;
 
 /// The tag of the padding. Kafka ignores tagged fields that it does not know; its own tags are small and ascending.
-const TAG: u8 = 0x7f;
+const TAG: u32 = 0x7f;
 
 /// Maximum number of bytes of a varint.
 const MAX_VARINT: usize = 5;
 
-/// Stretches the end of a message in `buf` from `len` bytes to all of `buf`. The end starts with this field of the message itself.
+/// The most bytes that [`begin_padding`] adds: one for a longer count, the tag, and its size.
+pub(super) const MAX_PADDING_START: usize = 2 + MAX_VARINT;
+
+/// Makes the tag section in `buf[tags]` longer by `gap` bytes. Returns the end of what it wrote; the rest of the gap must be zeros.
 ///
 /// A few bytes go into a longer varint, and more into an unknown tagged field. Both are valid, and both are ignored.
-pub(super) fn pad(
-    schema: &'static Schema,
-    version: i16,
-    field: u8,
-    buf: &mut [u8],
-    len: usize,
-) -> Result<(), DecodeError> {
-    let gap = buf.len() - len;
-    let tags = schema::tag_section(schema, version, field, buf.get(..len).unwrap_or_default())?;
-    let (count, size) = varint::unsigned(buf.get(tags.start..).unwrap_or_default())?;
-    // Bytes after the message move to the end of the buffer.
-    let after = tags.end + gap;
-    shift(buf, tags.end, after, len - tags.end);
-    let in_count = gap + size <= MAX_VARINT;
-    let (count, new_size) = match in_count {
-        true => (count, size + gap),
-        false => (count + 1, size.max(varint_len(count + 1))),
-    };
-    let fields = tags.start + size;
-    let moved = tags.start + new_size;
-    let fields_len = tags.end - fields;
-    shift(buf, fields, moved, fields_len);
-    write_varint(buf.get_mut(tags.start..moved).unwrap_or_default(), count);
-    if !in_count {
-        let [tag, rest @ ..] = buf.get_mut(moved + fields_len..after).unwrap_or_default() else {
-            return Ok(());
-        };
-        *tag = TAG;
-        // A size of one byte reaches up to 127.
-        let size_len = if rest.len() <= 0x80 { 1 } else { MAX_VARINT };
-        // There is no room if the count was already five bytes long, which no Kafka broker writes.
-        let no_room = DecodeError::new(DecodeErrorKind::InvalidVarint, tags.start);
-        let (size, content) = rest.split_at_mut_checked(size_len).ok_or(no_room)?;
-        write_varint(size, clamp(content.len()));
-        content.fill(0);
+pub(super) fn begin_padding(buf: &mut [u8], tags: Range<usize>, gap: usize) -> Result<usize, DecodeError> {
+    let (count, count_len) = varint::unsigned(buf.get(tags.start..).unwrap_or_default())?;
+    let fits_into_count = gap + count_len <= MAX_VARINT;
+    let new_count = if fits_into_count { count } else { count + 1 };
+    let new_count_len = if fits_into_count { count_len + gap } else { varint_len(new_count) };
+    let fields = tags.start + count_len..tags.end;
+    let moved = tags.start + new_count_len;
+    let fields_end = moved + fields.len();
+    shift(buf, fields.start, moved, fields.len());
+    write_varint(buf.get_mut(tags.start..moved).unwrap_or_default(), new_count);
+    if fits_into_count {
+        return Ok(fields_end);
     }
+    let size_start = fields_end + 1;
+    let end = tags.end + gap;
+    // A size of one byte reaches up to 127.
+    let size_end = size_start + if end <= size_start + 0x80 { 1 } else { MAX_VARINT };
+    // There is no room only in a section with more than 2^28 tagged fields.
+    let zeros = end.checked_sub(size_end).ok_or(DecodeError::new(DecodeErrorKind::InvalidVarint, tags.start))?;
+    write_varint(buf.get_mut(fields_end..size_start).unwrap_or_default(), TAG);
+    write_varint(buf.get_mut(size_start..size_end).unwrap_or_default(), clamp(zeros));
+    Ok(size_end)
+}
+
+/// Stretches the end of a frame from `buf[..len]` to all of `buf`. The message ends with the tag section `tags`.
+pub(super) fn pad(buf: &mut [u8], tags: Range<usize>, len: usize) -> Result<(), DecodeError> {
+    let gap = buf.len() - len;
+    let end = tags.end + gap;
+    // Bytes after the message move to the end of the buffer.
+    shift(buf, tags.end, end, len - tags.end);
+    let zeros_start = begin_padding(buf, tags, gap)?;
+    buf.get_mut(zeros_start..end).unwrap_or_default().fill(0);
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use crate::Decode;
 use crate::error::{DecodeError, EncodeErrorKind, FieldId};
 use crate::messages::consumer_protocol_assignment::ConsumerProtocolAssignmentView;
 use crate::messages::consumer_protocol_subscription::ConsumerProtocolSubscriptionView;
-use crate::schema::{self, Entities, Entity, Event, Found, MAX_CONTAINERS, Rest, Schema, Select, Value};
+use crate::schema::{self, Entities, Entity, Event, Found, MAX_CONTAINERS, Schema, Selector, Source, Value};
 use crate::varint;
 use heapless::Vec;
 
@@ -19,13 +19,16 @@ pub(super) struct Pass<'p, 'b> {
     draft: &'p mut Draft<'b>,
     schema: &'static Schema,
     version: i16,
-    /// Where the message starts in the original.
+    entities: Entities,
+    /// Where the source starts in the original.
     start: usize,
     /// The open arrays and tagged fields, outermost first. There is room for every schema: a test checks it.
     containers: Vec<Container, MAX_CONTAINERS>,
     left_out: LeftOut,
-    /// The latest host or port.
+    /// The latest host or port, unless it has completed an address.
     first_half: Option<FirstHalf<'b>>,
+    /// The place of the message's own tag section in the copy, once the pass has reached it.
+    tag_section: Option<usize>,
 }
 
 /// The array element that was left out last.
@@ -58,83 +61,90 @@ enum Container {
 }
 
 impl<'p, 'b> Pass<'p, 'b> {
-    /// The message starts at the original's byte `start`.
     pub(super) fn new(
         editor: &'p mut dyn Editor,
         draft: &'p mut Draft<'b>,
         schema: &'static Schema,
         version: i16,
-        start: usize,
+        entities: Entities,
     ) -> Self {
         Pass {
             editor,
             draft,
             schema,
             version,
-            start,
+            entities,
+            start: 0,
             containers: Vec::new(),
             left_out: LeftOut::default(),
             first_half: None,
+            tag_section: None,
         }
     }
 
-    /// Shows the selected fields of the body to the editor.
-    pub(super) fn run(mut self, body: &'b [u8], entities: Entities) -> Result<(), DecodeError> {
-        let mut select = Select::of(self.schema, body, self.version, entities)?;
-        self.show(&mut select, body, entities)
+    /// Shows the selected fields of a whole body to the editor. The body starts at the original's byte `start`.
+    pub(super) fn run(mut self, start: usize, body: &'b [u8]) -> Result<(), DecodeError> {
+        let r = self.schema.reader(body, self.version)?;
+        let mut source = Source::whole(r);
+        let mut selector = Selector::new(self.schema, &r, self.entities, self.entities.candidates());
+        self.start = start;
+        self.show_all(&mut selector, &mut source);
+        selector.check(&source)
     }
 
-    /// The same for a body that may go on after these bytes. Returns what comes after them.
-    pub(super) fn run_start(mut self, body: &'b [u8], entities: Entities) -> Result<Rest, DecodeError> {
-        let mut select = Select::of(self.schema, body, self.version, entities)?;
-        match self.show(&mut select, body, entities) {
-            Ok(()) => Ok(Rest::Others),
-            Err(error) if !error.is_incomplete() => Err(error),
-            Err(_) if select.rest() == Rest::Selected || !self.end_arrays() => Ok(Rest::Selected),
-            Err(_) => Ok(select.rest()),
+    /// Shows the editor all selected fields that the source has.
+    pub(super) fn show_all(&mut self, selector: &mut Selector, source: &mut Source<'b>) {
+        if !selector.is_possible() {
+            return;
         }
-    }
-
-    /// The same for the end of a body, which starts with this field of the message itself.
-    pub(super) fn run_end(mut self, field: u8, body: &'b [u8], entities: Entities) -> Result<(), DecodeError> {
-        let mut select = Select::of(self.schema, body, self.version, entities)?;
-        select.start_with(field);
-        self.show(&mut select, body, entities)
-    }
-
-    fn show(&mut self, select: &mut Select<'b>, body: &'b [u8], entities: Entities) -> Result<(), DecodeError> {
-        if !select.is_possible() {
-            return Ok(());
+        let mut found = Found::NOTHING;
+        while selector.find_next(source, &mut found) {
+            self.show(&found);
         }
-        while let Some(found) = select.find_next() {
-            let start = self.position(found.start);
-            if self.left_out.contains(&found.event, start) {
-                continue;
-            }
-            if let Some(Container::Tag { .. }) = self.containers.last() {
-                self.end_tags(start);
-            }
-            self.begin_element(self.position(found.element));
-            match &found.event {
-                Event::BeginArray { len } => self.begin_array(found, *len),
-                Event::EndArray => self.end_array(start),
-                Event::KnownTag { size, .. } => self.begin_tag(body, found, *size as usize),
-                Event::Value(value) => {
-                    let is_kept = found.entity.is_none_or(|entity| self.edit(found, entity, value, body));
-                    if let (Value::Bytes(bytes), true) = (value, is_kept) {
-                        self.embedded(found, bytes, entities)?;
-                    }
-                }
-                _ => {}
-            }
-        }
-        select.check()?;
         self.end_tags(usize::MAX);
-        Ok(())
+    }
+
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    pub(super) fn show(&mut self, found: &Found<'b>) {
+        let start = self.position(found.start);
+        if self.left_out.contains(&found.event, start) {
+            return;
+        }
+        if let Some(Container::Tag { .. }) = self.containers.last() {
+            self.end_tags(start);
+        }
+        self.begin_element(self.position(found.element));
+        match &found.event {
+            Event::BeginArray { len } => self.begin_array(found, *len),
+            Event::EndArray => self.end_array(start),
+            Event::BeginTags { .. } => self.tag_section = Some(self.draft.place_of(start)),
+            Event::KnownTag { size, .. } => self.begin_tag(found, *size as usize),
+            Event::Value(value) => {
+                let is_kept = found.entity.is_none_or(|entity| self.edit(found, entity, value));
+                if let (Value::Bytes(bytes), true) = (value, is_kept) {
+                    self.embedded(found, bytes);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn draft(&self) -> &Draft<'b> {
+        self.draft
+    }
+
+    pub(super) fn tag_section(&self) -> Option<usize> {
+        self.tag_section
+    }
+
+    /// Whether this position lies between the host and the port of an address.
+    pub(super) fn splits_address(&self, at: usize) -> bool {
+        self.first_half.as_ref().is_some_and(|half| half.at.end == at)
     }
 
     /// Shows a field to the editor. Returns whether it keeps its value.
-    fn edit(&mut self, found: &Found<'b>, entity: Entity, value: &Value<'b>, body: &[u8]) -> bool {
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    fn edit(&mut self, found: &Found<'b>, entity: Entity, value: &Value<'b>) -> bool {
         let Some(field) = self.schema.field(found.field) else { return true };
         let context = self.context(found.field);
         let (start, end) = (self.position(found.start), self.position(found.end));
@@ -155,16 +165,18 @@ impl<'p, 'b> Pass<'p, 'b> {
         self.editor.field(&mut field);
         let Field { field, at, is_removed, .. } = field;
         if entity.is_address() {
-            self.first_half =
-                Some(FirstHalf { value: *value, field: found.field, field_type: field.field_type(), at, place });
+            self.first_half = match &self.first_half {
+                Some(half) if half.precedes(found.field, start) => None,
+                _ => Some(FirstHalf { value: *value, field: found.field, field_type: field.field_type(), at, place }),
+            };
         }
         if is_removed {
-            self.remove_element(context, body);
+            self.remove_element(context);
         }
         self.draft.is_original_from(start)
     }
 
-    /// A position in the message as one in the original.
+    /// A position in the source as one in the original.
     fn position(&self, at: usize) -> usize {
         self.start + at
     }
@@ -200,7 +212,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     }
 
     /// Leaves out the current element of the innermost array.
-    fn remove_element(&mut self, context: FieldContext, body: &[u8]) {
+    fn remove_element(&mut self, context: FieldContext) {
         while let Some(Container::Tag { .. }) = self.containers.last() {
             self.containers.pop();
         }
@@ -208,7 +220,7 @@ impl<'p, 'b> Pass<'p, 'b> {
         else {
             return self.draft.fail(EncodeErrorKind::WrongType, context.field);
         };
-        let bytes = body.get(*start - self.start..).unwrap_or_default();
+        let bytes = self.draft.original_from(*start);
         let len = schema::element_len(self.schema, *field, self.version, bytes);
         self.left_out.end = len.map_or(usize::MAX, |len| *start + len);
         if len.is_some() {
@@ -234,7 +246,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     }
 
     /// Corrects the counts of all arrays, whose current elements are the last ones. Returns `false` if that is impossible.
-    fn end_arrays(&mut self) -> bool {
+    pub(super) fn end_arrays(&mut self) -> bool {
         if self.left_out.end == usize::MAX {
             return false;
         }
@@ -247,9 +259,9 @@ impl<'p, 'b> Pass<'p, 'b> {
         true
     }
 
-    fn begin_tag(&mut self, body: &[u8], found: &Found<'_>, size: usize) {
+    fn begin_tag(&mut self, found: &Found<'_>, size: usize) {
         // The tag comes before the size.
-        let bytes = body.get(found.start..).unwrap_or_default();
+        let bytes = self.draft.original_from(self.position(found.start));
         let tag_len = varint::uvarint(bytes).map_or(0, |(_, len)| len);
         let (start, value) = (self.position(found.start) + tag_len, self.position(found.end));
         let _ = self.containers.push(Container::Tag {
@@ -261,7 +273,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     }
 
     /// Ends the tagged fields that end at or before this position.
-    fn end_tags(&mut self, at: usize) {
+    pub(super) fn end_tags(&mut self, at: usize) {
         while let Some(&Container::Tag { size, old_size, place, end }) =
             self.containers.last().filter(|container| container.ends_before(at))
         {
@@ -281,26 +293,26 @@ impl<'p, 'b> Pass<'p, 'b> {
     /// Changes the message inside bytes: a consumer's subscription or assignment, after its version.
     ///
     /// Other kinds of groups have other bytes there, which stay as they are.
-    fn embedded(&mut self, found: &Found<'_>, bytes: &'b [u8], entities: Entities) -> Result<(), DecodeError> {
+    fn embedded(&mut self, found: &Found<'_>, bytes: &'b [u8]) {
         let (start, end) = (self.position(found.start), self.position(found.end));
         let (schema, fallback) = match self.schema.field(found.field).and_then(schema::Field::entity) {
             // The coordinator reads a subscription as version 0, whichever version it declares.
             Some(Entity::ConsumerSubscription) => (ConsumerProtocolSubscriptionView::SCHEMA, Some(0)),
             Some(Entity::ConsumerAssignment) => (ConsumerProtocolAssignmentView::SCHEMA, None),
-            _ => return Ok(()),
+            _ => return,
         };
         let declared = schema.split_version(bytes).ok().map(|(version, _)| version);
         let body = bytes.get(size_of::<i16>()..).unwrap_or_default();
         let decodes = |&version: &i16| schema::skip(schema, body, version).is_ok();
-        let Some(version) = declared.filter(decodes).or_else(|| fallback.filter(decodes)) else { return Ok(()) };
+        let Some(version) = declared.filter(decodes).or_else(|| fallback.filter(decodes)) else { return };
         let content = end - bytes.len();
         let length = self.length(start, content);
         let place = self.draft.place_of(content);
         let body_start = end - body.len();
         // This is as deep as it gets: the inner messages contain no others.
-        Pass::new(self.editor, self.draft, schema, version, body_start).run(body, entities)?;
+        let result = Pass::new(self.editor, self.draft, schema, version, self.entities).run(body_start, body);
+        debug_assert!(result.is_ok(), "the embedded message was valid a moment ago");
         self.end_sized(length, bytes.len(), place, end);
-        Ok(())
     }
 }
 

@@ -91,6 +91,11 @@ entities! {
 
     /// The record batches of a partition, in a Produce request or a Fetch or ShareFetch response.
     Records records;
+
+    /// A string that has no other entity. It can be selected, but [`Field::entity`](super::Field::entity) never returns it.
+    OtherString otherString;
+    /// A bool. It can be selected, but [`Field::entity`](super::Field::entity) never returns it.
+    Bool bool;
 }
 
 impl Entity {
@@ -142,17 +147,6 @@ impl Entity {
     pub(super) fn is_type(self) -> bool {
         matches!(self, Entity::AclResourceType | Entity::ConfigResourceType | Entity::CoordinatorType)
     }
-
-    /// The entities that a field with this one may turn out to identify, or may contain.
-    fn possible(self) -> &'static [Entity] {
-        match self {
-            Entity::AclResource => &[Entity::TopicName, Entity::GroupId, Entity::TransactionalId],
-            Entity::ConfigResource => &[Entity::TopicName, Entity::GroupId, Entity::BrokerId],
-            Entity::CoordinatorKey => &[Entity::GroupId, Entity::TransactionalId],
-            Entity::ConsumerSubscription | Entity::ConsumerAssignment => &[Entity::TopicName],
-            _ => &[],
-        }
-    }
 }
 
 /// A set of entities.
@@ -168,14 +162,28 @@ impl Entities {
         self.0 & entity.bit() != 0
     }
 
-    pub(super) fn without(self, others: &[Entity]) -> Self {
+    pub(crate) fn without(self, others: &[Entity]) -> Self {
         Entities(self.0 & !Entities::of(others).0)
     }
 
+    /// These entities, and the names whose [type](Entity::of_type) may make them one of these.
+    pub(super) fn with_typed_names(self) -> Self {
+        use Entity::{AclResource, BrokerId, ConfigResource, CoordinatorKey, GroupId, TopicName, TransactionalId};
+        self.implying(TopicName, AclResource.bit() | ConfigResource.bit())
+            .implying(GroupId, AclResource.bit() | ConfigResource.bit() | CoordinatorKey.bit())
+            .implying(TransactionalId, AclResource.bit() | CoordinatorKey.bit())
+            .implying(BrokerId, ConfigResource.bit())
+    }
+
     /// These entities, and those that may turn out to be one of them or contain one.
-    pub(super) fn candidates(self) -> Self {
-        let others = Entity::ALL.iter().filter(|entity| entity.possible().iter().any(|&entity| self.contains(entity)));
-        Entities(others.fold(self.0, |bits, entity| bits | entity.bit()))
+    pub(crate) fn candidates(self) -> Self {
+        let embedded = Entity::ConsumerSubscription.bit() | Entity::ConsumerAssignment.bit();
+        self.with_typed_names().implying(Entity::TopicName, embedded)
+    }
+
+    /// Adds the bits of other entities if the set contains `entity`.
+    fn implying(self, entity: Entity, others: u32) -> Self {
+        if self.contains(entity) { Entities(self.0 | others) } else { self }
     }
 
     fn iter(self) -> impl Iterator<Item = Entity> {

@@ -163,6 +163,8 @@ impl Field {
                 (FieldType::ErrorCode, _) => Entity::ErrorCode as u8,
                 (FieldType::Records, _) => Entity::Records as u8,
                 (_, Some(entity)) => entity as u8,
+                (FieldType::String | FieldType::ClassicString, None) => Entity::OtherString as u8,
+                (FieldType::Bool, None) => Entity::Bool as u8,
                 (_, None) => struct_id,
             },
             versions: Versions::new(versions),
@@ -201,6 +203,11 @@ impl Field {
     /// What the value identifies, or the values of an array.
     #[must_use]
     pub fn entity(&self) -> Option<Entity> {
+        self.selectable_as().filter(|entity| !matches!(entity, Entity::OtherString | Entity::Bool))
+    }
+
+    /// The entity that selects the field.
+    pub(super) fn selectable_as(&self) -> Option<Entity> {
         if self.struct_id().is_some() { None } else { Entity::from_number(self.detail) }
     }
 

@@ -9,8 +9,8 @@ pub(super) const MAX_LEVELS: usize = 11;
 /// Arrays and tagged fields inside each other.
 pub(crate) const MAX_CONTAINERS: usize = 4;
 
-/// Fields of a struct that vary in size or may be selected, without the tagged ones.
-pub(super) const MAX_STEPS: usize = 13;
+/// Fields of a struct that vary in size or may be selected, without the tagged ones, and the tag section of a message.
+pub(super) const MAX_STEPS: usize = 15;
 
 // Unit tests have few messages, so these come from the library as others see it. With defmt, a program that contains a crate twice
 // cannot be linked.
@@ -19,7 +19,7 @@ mod tests {
     use super::{MAX_CONTAINERS, MAX_DEPTH, MAX_LEVELS, MAX_STEPS};
     use crate::schema::{Entity, selection::struct_bit};
     use test_support::kafka_view::messages::Message;
-    use test_support::kafka_view::schema::{Field, Schema};
+    use test_support::kafka_view::schema::{Field, FieldType, Schema};
 
     /// The largest result for a message.
     fn largest(of: fn(&Schema, u8) -> usize) -> usize {
@@ -67,12 +67,26 @@ mod tests {
     #[test]
     fn steps_of_a_struct() {
         let is_fixed = |field: &Field| !field.is_array() && field.field_type().width() > 0;
-        let is_step = |field: &&Field| field.tag().is_none() && (!is_fixed(field) || field.entity().is_some());
+        let is_selectable = |field: &Field| field.entity().is_some() || field.field_type() == FieldType::Bool;
+        let is_step = |field: &&Field| field.tag().is_none() && (!is_fixed(field) || is_selectable(field));
         let structs = Message::all().flat_map(|message| {
             let schema = message.schema();
-            schema.struct_ids().map(|id| schema.fields(id).iter().filter(is_step).count())
+            schema.struct_ids().map(|id| schema.fields(id).iter().filter(is_step).count() + usize::from(id == 0))
         });
         assert_eq!(structs.max(), Some(MAX_STEPS));
+    }
+
+    #[test]
+    fn every_struct_fits_a_layout() {
+        for message in Message::all() {
+            for fields in message.schema().struct_ids().map(|id| message.schema().fields(id)) {
+                let fixed_len: usize = fields.iter().map(|field| field.field_type().width()).sum();
+                assert!(u8::try_from(fixed_len).is_ok(), "{message:?}");
+                for array in fields.iter().filter(|field| field.is_array() && field.field_type().width() == 0) {
+                    assert!(matches!(array.field_type(), FieldType::String | FieldType::Struct), "{message:?}");
+                }
+            }
+        }
     }
 
     #[test]
@@ -95,6 +109,7 @@ mod tests {
                     let Some(type_at) = entity(field).and_then(Entity::type_entity).and_then(position) else {
                         continue;
                     };
+                    assert!(type_at <= at + 1, "{message:?} {id}: a later type does not follow its name directly");
                     let mut between = fields.iter().take(at.max(type_at)).skip(at.min(type_at));
                     assert!(between.all(|field| field.struct_id().is_none()), "{message:?} {id}");
                 }

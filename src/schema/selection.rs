@@ -13,8 +13,7 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    pub(super) fn new(schema: &'static Schema, version: i16, entities: Entities) -> Self {
-        let candidates = entities.candidates();
+    pub(super) fn new(schema: &'static Schema, version: i16, candidates: Entities) -> Self {
         let mut structs = 0;
         mark_structs(schema, 0, version, candidates, &mut structs);
         Selection { candidates, structs }
@@ -27,31 +26,19 @@ impl Selection {
     pub(super) fn contains(self, field: &Field) -> bool {
         match field.struct_id() {
             Some(struct_id) => self.structs & struct_bit(struct_id) != 0,
-            None => field.entity().is_some_and(|entity| self.selects(entity)),
+            None => field.selectable_as().is_some_and(|entity| self.candidates.contains(entity)),
         }
     }
 
-    /// Whether a field with this entity may be a selected one.
-    pub(super) fn selects(self, entity: Entity) -> bool {
-        self.candidates.contains(entity)
-    }
-
-    /// Whether a field of a struct has to be read: it is selected, or says more about a selected one.
-    pub(super) fn needs(self, field: &Field, of: &[Field]) -> bool {
-        match field.entity() {
+    /// Tells which of a struct's fields have to be read: those that are selected, or say more about a selected one.
+    pub(super) fn needed_in(self, fields: &'static [Field]) -> impl Fn(&Field) -> bool {
+        move |field| match field.entity() {
             _ if self.contains(field) => true,
             Some(Entity::BrokerId) => {
-                of.iter().any(|field| self.contains(field) && field.entity().is_some_and(Entity::is_address))
+                fields.iter().any(|field| self.contains(field) && field.entity().is_some_and(Entity::is_address))
             }
             entity => entity.is_some_and(Entity::is_type),
         }
-    }
-
-    /// Whether fields from this one on may hold anything other than addresses.
-    pub(super) fn has_others_than_addresses(self, schema: &'static Schema, version: i16, next: u8) -> bool {
-        let others = self.candidates.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
-        let mut fields = schema.fields(0).iter().skip(next.into()).filter(|field| field.is_in(version));
-        fields.any(|field| may_hold(schema, field, version, others, &mut 0))
     }
 }
 
@@ -59,7 +46,7 @@ impl Schema {
     /// Whether this version of the message has a field that may identify the entity, at any depth.
     #[must_use]
     pub fn has_entity(&'static self, entity: Entity, version: i16) -> bool {
-        !Selection::new(self, version, Entities::of(&[entity])).is_empty()
+        !Selection::new(self, version, Entities::of(&[entity]).candidates()).is_empty()
     }
 }
 
@@ -81,7 +68,7 @@ fn mark_structs(schema: &'static Schema, struct_id: u8, version: i16, entities: 
 fn may_hold(schema: &'static Schema, field: &Field, version: i16, entities: Entities, structs: &mut u32) -> bool {
     match field.struct_id() {
         Some(inner) => mark_structs(schema, inner, version, entities, structs),
-        None => field.entity().is_some_and(|entity| entities.contains(entity)),
+        None => field.selectable_as().is_some_and(|entity| entities.contains(entity)),
     }
 }
 

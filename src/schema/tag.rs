@@ -1,12 +1,12 @@
 //! Reading tagged fields. The value of one that the schema has is read in place, and has to fill its declared size.
 
 use crate::error::DecodeErrorKind;
-use crate::wire::{Reader, TaggedField};
+use crate::wire::Reader;
 
 /// Goes back to the value of the tagged field that was just read, and ends the reader there. Returns where it ended before.
-pub(super) fn enter<'a>(field: TaggedField<'a>, r: &mut Reader<'a>, message: &'a [u8]) -> usize {
+pub(super) fn enter<'a>(value: &[u8], r: &mut Reader<'a>, message: &'a [u8]) -> usize {
     let value_end = r.position();
-    r.set_position(value_end.wrapping_sub(field.bytes.len()));
+    r.set_position(value_end.wrapping_sub(value.len()));
     r.set_end(message, value_end)
 }
 

@@ -244,7 +244,7 @@ impl<'a> Walk<'a> {
         };
         self.at = Some((field, None));
         if !self.r.failed() {
-            let outer_end = tag::enter(tagged, &mut self.r, self.bytes);
+            let outer_end = tag::enter(tagged.bytes, &mut self.r, self.bytes);
             self.enter(Level::Tag { field, is_read: false, outer_end });
         }
         Event::KnownTag { tag: tagged.tag, size: clamp(tagged.bytes.len()) }

@@ -133,6 +133,24 @@ impl<'a> Reader<'a> {
         self.ran_out();
     }
 
+    /// Reports a read past the end now, instead of late.
+    #[inline]
+    pub fn fail_if_past_end(&mut self) {
+        if self.failed() {
+            self.ran_out();
+        }
+    }
+
+    /// Checks that `n` bytes, whose length was just read, come before the position `end`, which may lie after the reader's bytes.
+    #[inline]
+    pub fn fits(&mut self, n: usize, end: usize) -> bool {
+        let fits = n <= end.wrapping_sub(self.pos);
+        if !fits {
+            self.overrun(n);
+        }
+        fits
+    }
+
     #[cfg_attr(not(kafka_view_small), inline)]
     fn end_error(&self) -> DecodeError {
         DecodeError::incomplete(self.buf.len(), self.pos.wrapping_sub(self.buf.len()))
@@ -460,14 +478,14 @@ impl<'a> Reader<'a> {
     }
 
     inline_on_hosts! {
-        /// Moves over an array of elements of `width` bytes each.
-        pub fn skip_numbers(&mut self, width: usize, nullable: impl FnOnce() -> bool) {
+        /// Reads the length of bytes or the count of an array, and returns 0 for null. `nullable` is only asked about null.
+        pub fn length_or_zero(&mut self, nullable: impl FnOnce() -> bool) -> usize {
             let at = self.pos;
-            match self.long_length(true) {
-                Some(n) => self.advance(n, width),
-                None if nullable() => {}
-                None => self.fail(Kind::UnexpectedNull, at),
+            let length = self.records_length(true);
+            if length.is_none() && !nullable() {
+                self.fail(Kind::UnexpectedNull, at);
             }
+            length.unwrap_or(0)
         }
     }
 
@@ -475,7 +493,7 @@ impl<'a> Reader<'a> {
     ///
     /// `arrays` has the number of fixed-size bytes before each array and the size of its elements. `rest` bytes follow the last one.
     ///
-    /// Most structs are like that, and this takes a third of the instructions. Small machines do without it.
+    /// Most structs are like that, and this takes a third of the instructions.
     #[inline]
     pub fn skip_short_structs(
         &mut self,
@@ -493,9 +511,7 @@ impl<'a> Reader<'a> {
         ) -> (usize, u32) {
             after_short_structs(bytes, start, count, arrays, rest)
         }
-        if !SMALL {
-            (self.pos, count) = after(self.buf, self.pos, count, arrays, rest);
-        }
+        (self.pos, count) = after(self.buf, self.pos, count, arrays, rest);
         count
     }
 

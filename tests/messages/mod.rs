@@ -12,6 +12,7 @@ mod padding;
 mod pieces;
 mod rewrite;
 mod storage;
+mod streaming;
 mod texts;
 mod vectors;
 mod versions;

@@ -70,6 +70,7 @@ fn errors_have_texts() {
         E::FieldNotInVersion,
         E::NullNotInVersion,
         E::TooLong,
+        E::AnnouncedLength,
         E::TagCollision,
         E::TagOrder,
         E::TagsNotInVersion,

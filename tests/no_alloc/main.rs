@@ -825,6 +825,34 @@ fn rewriting_does_not_allocate() {
 }
 
 #[test]
+fn validating_and_padding_in_chunks_do_not_allocate() {
+    let heartbeat = b"\0\0\0\x13\0\x0c\0\0\0\0\0\x07\xff\xff\0\x01g\0\0\0\0\0\0";
+    let body = &heartbeat[14..];
+    let schema = Message::from_name("HeartbeatRequest").unwrap().schema();
+    armed(|| {
+        let mut select = schema::ChunkedSelect::new(schema, body.len(), 0, Entity::NAMES).unwrap();
+        assert_eq!(select.read(&body[..4], body.len(), |field| assert_eq!(field.entity, Entity::GroupId)), Ok(3));
+        assert!(select.remaining(Entity::NAMES).is_none() && !select.has_ended());
+
+        assert!(rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, heartbeat, 100, &[], |_| 0).is_ok());
+        let mut request = rewrite::PaddedRewrite::request(heartbeat, 100, Entity::NAMES, |_| 10).unwrap();
+        let mut sent = 0;
+        while !request.is_complete() {
+            sent += request.passing();
+            request.passed(request.passing());
+            let mut memory = *heartbeat;
+            let mut window = Window::new(&mut memory[heartbeat.len() - request.left()..]);
+            window.filled(request.left());
+            if let Piece::Send(bytes) = request.next(&mut window, &mut [0; 8], |field| field.replace("group")).unwrap()
+            {
+                sent += bytes.len();
+            }
+        }
+        assert_eq!(sent, heartbeat.len() + 10);
+    });
+}
+
+#[test]
 fn addresses_and_versions_do_not_allocate() {
     let mut out = [0; 64];
     let mut rewriter = Rewriter::new(Entity::ADDRESSES, |field| {

@@ -171,6 +171,8 @@ fn debug_of_all_other_types() {
     let mut groups = schema::Select::new(join.schema(), &join_body, 5, &[schema::Entity::GroupId]).unwrap();
     let group = groups.next().unwrap().unwrap();
     let chunked = rewrite::ChunkedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99).unwrap();
+    let padded = rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99, &[], |_| 0);
+    let chunked_select = schema::ChunkedSelect::new(join.schema(), join_body.len(), 5, &[]).unwrap();
 
     let stored = storage::Topic::ConsumerOffsets.key(&payload).unwrap();
     let unknown_key = storage::consumer_offsets::GroupKey::decode(&payload).unwrap();
@@ -317,6 +319,9 @@ fn debug_of_all_other_types() {
         Selected: group;
         RewriteError: too_small;
         ChunkedRewrite: chunked;
+        PaddedRewrite: padded.unwrap();
+        Remaining: chunked_select.remaining(schema::Entity::NAMES);
+        ChunkedSelect: chunked_select;
         Piece: rewrite::Piece::Send(&payload);
         ClientIds: client_ids;
         ResponsePreamble: frame::response_preamble(&[0, 0, 0, 9, 0, 0, 0, 7], ApiKey::API_VERSIONS, 0, 99).unwrap();

@@ -7,7 +7,8 @@ use kafka_view::{DecodeError, DecodeErrorKind, EncodeError};
 use kafka_view_cli::json::{self, Decoded, Unknown};
 use serde_json::{Map, Value};
 use test_support::any_message::AnyMessage;
-use test_support::by_view;
+use test_support::rng::Rng;
+use test_support::{by_view, streaming};
 
 /// The result for one input.
 #[derive(Debug)]
@@ -69,12 +70,13 @@ fn compare(id: usize, input: &Input, answer: &str, has_limits: bool) -> Result<O
     }
 }
 
-/// Decodes by view, table and cursor, which must agree.
+/// Decodes by view, table and cursor, and in chunks, which must agree.
 fn by_all_ways(input: &Input) -> Result<Result<Decoded, DecodeError>, String> {
     let Input { message, version, bytes } = input;
     let by_view = by_view::decode(*message, *version, bytes);
     let by_table = json::decode(*message, *version, bytes);
     let by_cursor = AnyMessage::from(*message).check_events(bytes, *version);
+    streaming::check_select(*message, *version, bytes, &mut Rng::new(bytes.len() as u64));
     let where_ = |error: &DecodeError| (error.kind, error.offset);
     let same = match (&by_view, &by_table, &by_cursor) {
         (Ok(a), Ok(b), c) => {

@@ -597,6 +597,27 @@ fn rewrite() {
         }
         show((frame.left(), frame.passing(), &frame));
     }
+
+    let growth = |rest: &schema::ChunkedSelect| {
+        show((rest.remaining(&entities), rest.remaining(&entities).is_none()));
+        black_box(0)
+    };
+    let starts = [
+        rewrite::PaddedRewrite::request(input(), black_box(0), &entities, growth),
+        rewrite::PaddedRewrite::response(ApiKey(number()), number(), input(), black_box(0), &entities, growth),
+    ];
+    for mut frame in starts.into_iter().flatten() {
+        while black_box(true) {
+            show(frame.next(black_box(&mut window), black_box(&mut buf[..]), |field| Changes.field(field)));
+            frame.passed(black_box(0));
+        }
+        show((frame.left(), frame.passing(), frame.is_complete(), &frame));
+    }
+    let schema = black_box(RequestHeaderView::SCHEMA);
+    if let Ok(mut select) = schema::ChunkedSelect::new(schema, black_box(0), number(), &entities) {
+        show(black_box(&mut select).read(input(), black_box(0), show));
+        show((select.has_ended(), &select));
+    }
 }
 
 /// Messages whose records stay where they are, in slices and in arrays from a view.

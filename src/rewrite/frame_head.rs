@@ -1,0 +1,59 @@
+//! What the first bytes of a frame say about the rest.
+
+#![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the frame, whose length fits into a usize")]
+
+use crate::ApiKey;
+use crate::error::{DecodeError, DecodeErrorKind};
+use crate::frame::{self, FrameKind, PREFIX};
+use crate::messages::Message;
+use crate::messages::header::RequestHeaderView;
+use crate::schema::{ChunkedSelect, Entities, MessageKind, Schema};
+
+/// The message in a frame. Positions and lengths include the frame's length prefix.
+#[derive(Clone, Copy)]
+pub(super) struct FrameHead {
+    /// `None` for an unknown version of ApiVersions.
+    pub schema: Option<&'static Schema>,
+    pub version: i16,
+    pub body_start: usize,
+    pub len: usize,
+}
+
+impl FrameHead {
+    pub(super) fn request(start: &[u8], limit: usize) -> Result<Self, DecodeError> {
+        let len = frame::length(start, FrameKind::Request, limit)? + PREFIX;
+        let start = start.get(..len).unwrap_or(start);
+        let (header, body) = RequestHeaderView::split(start.get(PREFIX..).unwrap_or_default()).map_err(|error| {
+            let error = if start.len() == len { error.closed() } else { error };
+            error.shifted(PREFIX)
+        })?;
+        let message = Message::of(header.request_api_key, MessageKind::Request);
+        Ok(Self::new(message, header.request_api_version, start.len() - body.len(), len))
+    }
+
+    pub(super) fn response(api_key: ApiKey, version: i16, start: &[u8], limit: usize) -> Result<Self, DecodeError> {
+        let preamble = frame::response_preamble(start, api_key, version, limit)?;
+        let message = Message::of(api_key, MessageKind::Response);
+        Ok(Self::new(message, version, preamble.size, preamble.size + preamble.body_len))
+    }
+
+    fn new(message: Option<Message>, version: i16, body_start: usize, len: usize) -> Self {
+        let schema = message.map(Message::schema).filter(|schema| schema.has_version(version));
+        FrameHead { schema, version, body_start, len }
+    }
+
+    pub(super) fn known_schema(&self) -> Result<&'static Schema, DecodeError> {
+        self.schema.ok_or(DecodeError::new(DecodeErrorKind::UnsupportedVersion, PREFIX))
+    }
+
+    /// Starts to read the body, including the embedded messages that may have selected fields.
+    pub(super) fn select(&self, entities: Entities) -> Result<ChunkedSelect, DecodeError> {
+        let body_len = self.len - self.body_start;
+        ChunkedSelect::with_candidates(self.known_schema()?, body_len, self.version, entities, entities.candidates())
+    }
+
+    /// Turns an error's offset in the body into one in the frame.
+    pub(super) fn in_frame(&self, error: DecodeError) -> DecodeError {
+        error.shifted(self.body_start)
+    }
+}
