@@ -1,10 +1,8 @@
 //! Single fields of a message that no [`Entity`](kafka_view::schema::Entity) describes, by their names.
 
-pub mod edit;
-
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Select, Value, Walk};
+use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Names, Select, Value, Walk};
 use kafka_view::{ApiKey, DecodeError, ErrorCode, FieldId};
 use std::ops::Range;
 
@@ -31,6 +29,11 @@ impl FieldName {
     pub fn is(self, info: &FieldInfo) -> bool {
         self.0.bytes().filter(|byte| *byte != b'_').eq(info.name.bytes().map(|byte| byte.to_ascii_lowercase()))
     }
+
+    /// The same for the field with this ID in a message.
+    pub fn is_at(self, names: &Names, id: FieldId) -> bool {
+        names.field_info(id).is_some_and(|info| self.is(info))
+    }
 }
 
 /// A number or bool, and where it is in the body.
@@ -46,8 +49,9 @@ pub fn find(
 ) -> Result<Option<Found>, DecodeError> {
     let Some(message) = Message::of(api, kind) else { return Ok(None) };
     let mut ids = (0..).map(|field| FieldId { struct_id: 0, field }).zip(message.schema().fields(0));
-    let is_named = |id| message.names().field_info(id).is_some_and(|info| name.is(info));
-    let Some((id, _)) = ids.find(|(id, field)| field.is_in(version) && is_named(*id)) else { return Ok(None) };
+    let Some((id, _)) = ids.find(|(id, field)| field.is_in(version) && name.is_at(message.names(), *id)) else {
+        return Ok(None);
+    };
     for step in Walk::new(message.schema(), body, version)? {
         let step = step?;
         let value = match step.event {
@@ -108,8 +112,8 @@ pub fn errors(api: ApiKey, version: i16, content: &[u8]) -> impl Iterator<Item =
     })
 }
 
-/// An unsigned varint of at least `width` bytes.
-pub fn varint(value: usize, width: usize) -> impl Iterator<Item = u8> {
-    let width = width.max((usize::BITS - value.leading_zeros()).div_ceil(7) as usize).max(1);
+/// An unsigned varint.
+pub fn varint(value: usize) -> impl Iterator<Item = u8> {
+    let width = (usize::BITS - value.leading_zeros()).div_ceil(7).max(1);
     (0..width).map(move |index| (value >> (7 * index)) as u8 & 0x7f | if index + 1 < width { 0x80 } else { 0 })
 }

@@ -1,14 +1,13 @@
 //! What clients may ask for.
 
-pub mod check;
 pub mod guard;
 pub mod quota;
 pub mod refuse;
 pub mod request;
+pub mod values;
 
 use crate::config::Listener;
-use guard::{Allowed, Denied, Guard, Verdict};
-use kafka_view::schema::{Entity, Value};
+use guard::{Allowed, Denied, Verdict};
 use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
 
@@ -41,7 +40,7 @@ pub fn needs_whole(listener: &Listener, api: ApiKey, version: i16, fits: bool) -
     }
 }
 
-/// Whether values after the last name of a request are guarded or changed, in a way that [`Values`] cannot do.
+/// Whether values after the last name of a request are guarded or changed, in a way that [`Values`](values::Values) cannot do.
 pub fn needs_every_value(listener: &Listener, api: ApiKey) -> bool {
     match api {
         ApiKey::ALTER_CONFIGS | ApiKey::INCREMENTAL_ALTER_CONFIGS => listener.prefix.is_some(),
@@ -105,49 +104,6 @@ pub fn guard_login(has_login: bool, api: ApiKey) -> Verdict {
         ApiKey::SASL_HANDSHAKE if has_login => Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM)),
         _ => Ok(Allowed),
     }
-}
-
-/// The guard for the single values of a request, which works while the request streams.
-pub struct Values {
-    refuses_followers: bool,
-    /// The length of the tenant's prefix.
-    prefix: usize,
-}
-
-impl Values {
-    pub fn new(listener: &Listener, api: ApiKey) -> Self {
-        let refuses_followers = api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only);
-        Values { refuses_followers, prefix: listener.prefix.as_ref().map_or(0, String::len) }
-    }
-}
-
-impl Guard for Values {
-    fn value(&self, entity: Option<Entity>, value: Value<'_>) -> Verdict {
-        /// The replica IDs of an ordinary consumer and of a debugging one.
-        const CONSUMERS: [i64; 2] = [-1, -2];
-        let Values { refuses_followers, prefix } = *self;
-        match (entity, value) {
-            // A follower's Fetch reports a replica's progress, which moves the high watermark.
-            (Some(Entity::BrokerId), Value::Int(id)) if refuses_followers && !CONSUMERS.contains(&id) => {
-                Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED))
-            }
-            (_, Value::String(text)) => {
-                use Entity::{ConfigResource, CoordinatorKey, GroupId, TopicName, TransactionalId};
-                let is_name =
-                    matches!(entity, Some(TopicName | GroupId | TransactionalId | CoordinatorKey | ConfigResource));
-                guard_length(if is_name { prefix } else { 0 }, text.as_bytes())
-            }
-            _ => Ok(Allowed),
-        }
-    }
-}
-
-/// Refuses a string that Kafka could not write again, because it replaces invalid UTF-8 with U+FFFD, which has three bytes. One such
-/// string in a group or transaction makes ListGroups or ListTransactions fail for everyone.
-fn guard_length(prefix: usize, text: &[u8]) -> Verdict {
-    let replaced = |invalid: &[u8]| if invalid.is_empty() { 0 } else { char::REPLACEMENT_CHARACTER.len_utf8() };
-    let len: usize = text.utf8_chunks().map(|chunk| chunk.valid().len() + replaced(chunk.invalid())).sum();
-    i16::try_from(prefix + len).map(|_| Allowed).map_err(|_| Denied::Refused(ErrorCode::INVALID_REQUEST))
 }
 
 /// Whether an API is among those in the configuration, or necessary for any other.

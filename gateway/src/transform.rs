@@ -3,4 +3,4 @@
 pub mod addresses;
 pub mod auto_create;
 pub mod compress;
-pub mod piecewise;
+pub mod growth;

@@ -6,7 +6,6 @@ pub mod connection;
 pub mod frame;
 pub mod memory;
 pub mod open_files;
-pub mod pieces;
 pub mod pipe;
 pub mod proxy;
 pub mod sockets;

@@ -5,23 +5,17 @@
 
 use crate::failure::{Failure, Violation};
 use kafka_view::messages::header::RequestPreamble;
-use kafka_view::schema::{Entity, Value};
 use kafka_view::{DecodeError, ErrorCode};
 
 /// A guard's result: allowed, refused or unreadable. `?` turns a decode error into the last.
 pub type Verdict = Result<Allowed, Denied>;
 
-/// A guard that needs to see only one value at a time.
-pub trait Guard {
-    fn value(&self, entity: Option<Entity>, value: Value<'_>) -> Verdict;
-}
-
 /// A guard has read all fields that concern it, and has no objection.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Allowed;
 
 /// Why a request does not go upstream.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Denied {
     /// The client gets a response with this error.
     Refused(ErrorCode),

@@ -1,9 +1,9 @@
 //! What a guard sees of a request.
 
-use super::check::{Check, split};
+use super::values::{Check, split};
 use crate::fields::{self, FieldName};
 use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
-use kafka_view::{ApiKey, Decode, DecodeError};
+use kafka_view::{ApiKey, DecodeError};
 
 /// A request whose names and IDs have all arrived and decode. Guards get no other access to its bytes.
 pub struct Request<'a> {
@@ -24,7 +24,7 @@ impl<'a> Request<'a> {
     }
 
     /// The start of a request that `check` has read. It must include the last name or ID.
-    pub fn start<G>(content: &'a [u8], check: &Check<G>) -> Result<Self, DecodeError> {
+    pub fn start(content: &'a [u8], check: &Check) -> Result<Self, DecodeError> {
         if check.expects_names() {
             return Self::whole(content);
         }
@@ -54,13 +54,5 @@ impl<'a> Request<'a> {
     /// The number with this name in the message itself. `None` if this API or version has none.
     pub fn number(&self, name: FieldName) -> Result<Option<i64>, DecodeError> {
         Ok(fields::find(self.api, MessageKind::Request, self.version, self.body, name)?.map(|(value, _)| value))
-    }
-
-    /// The whole request as a `V`. `None` if it belongs to another API.
-    pub fn view<V: Decode<'a>>(&self) -> Result<Option<V>, DecodeError> {
-        if V::SCHEMA.api_key != Some(self.api) {
-            return Ok(None);
-        }
-        V::decode_prefix(self.body, self.version).map(|(view, _)| Some(view))
     }
 }

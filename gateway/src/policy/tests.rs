@@ -1,5 +1,7 @@
+use super::values::Values;
 use super::*;
 use crate::config::Config;
+use kafka_view::schema::{Entity, Value};
 
 const RESTRICTIONS: [&str; 3] = ["prefix = 'a.'", "read_only = true", "apis = ['Metadata', 'Produce']"];
 
@@ -51,7 +53,7 @@ fn only_the_first_handshake_is_listed_but_not_accepted() {
 fn tenants_and_readers_are_no_followers() {
     let allows = |id| {
         RESTRICTIONS.map(|settings| {
-            Values::new(&listener(settings), ApiKey::FETCH).value(Some(Entity::BrokerId), Value::Int(id)).is_ok()
+            Values::new(&listener(settings), ApiKey::FETCH).guard(Entity::BrokerId, Value::Int(id)).is_ok()
         })
     };
     assert_eq!([allows(-1), allows(2)], [[true; 3], [false, false, true]]);

@@ -4,9 +4,10 @@ use super::broker::Broker;
 use super::state::{Context, Matched, Pending, Session};
 use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side, Violation};
+use crate::policy;
 use crate::policy::guard::Denied;
 use crate::policy::request::Request;
-use crate::policy::{self, Values, check::Check};
+use crate::policy::values::{Check, Values};
 use crate::sync::lock;
 use crate::tenant::{Exchange, Listing, Lookup, Step, TopicIdCheck};
 use crate::transport::frame::Frame;
@@ -37,7 +38,7 @@ pub struct Admitted {
 enum Rest {
     Nothing,
     /// Its names have been checked. This checks the other values, until it has cleared the last byte.
-    Check(Check<Values>),
+    Check(Box<Check>),
     /// Only its start has been checked. No byte is cleared as it is.
     Piecewise,
 }
@@ -121,7 +122,7 @@ impl Session<'_> {
             frame.receive_all().await?;
         }
         let mut check = Check::new(frame.content(), len, Values::new(config, api))?;
-        let lacks_names = |check: &Check<Values>| self.tenant.is_some() && check.expects_names();
+        let lacks_names = |check: &Check| self.tenant.is_some() && check.expects_names();
         while check.clear(frame.bytes(), len)? < len
             && lacks_names(&check)
             && (fits || frame.bytes().len() < frame.buffer().own_len())
@@ -130,20 +131,19 @@ impl Session<'_> {
         }
         if !fits && (lacks_names(&check) || policy::needs_every_value(config, api)) {
             if let Some(tenant) = &self.tenant {
-                let has_ids = check.ahead(&|entity| entity == Entity::TopicId).is_possible();
+                let has_ids = check.expects(&[Entity::TopicId]);
                 if let Some(lookup) = has_ids.then(|| tenant.lookup_of_all()).flatten() {
                     frame
                         .wait(Side::Cluster, Box::pin(self.ask_owners(lookup, request.correlation_id, broker)))
                         .await??;
                 }
                 let head = Request::head(frame.content())?;
-                context.exchange = Box::pin(self.check_ids(tenant.admit_head(&head)?, frame, request, broker)).await?;
+                context.exchange = Box::pin(self.check_ids(tenant.admit(&head)?, frame, request, broker)).await?;
             }
             return Ok(Admitted { request, rest: Rest::Piecewise });
         }
         if let Some(tenant) = &self.tenant {
-            let content = frame.content();
-            let fields = if frame.is_whole() { Request::whole(content) } else { Request::start(content, &check) }?;
+            let fields = Request::start(frame.content(), &check)?;
             context.exchange = self.check_ids(tenant.admit(&fields)?, frame, request, broker).await?;
         }
         Ok(Admitted { request, rest: if check.is_done() { Rest::Nothing } else { Rest::Check(check) } })

@@ -2,26 +2,21 @@
 
 use super::broker::Broker;
 use super::state::{Context, Matched, Session};
-use crate::config::Address;
-use crate::failure::{Failure, Violation};
-use crate::fields::edit::{Edit, Seen};
+use crate::failure::Failure;
 use crate::fields::field;
-use crate::listener::Listener;
-use crate::policy::Values;
-use crate::policy::check::Check;
-use crate::policy::guard::{Allowed, Denied, Guard, Verdict};
-use crate::tenant::{Exchange, ResponseEditor, StreamingEditor};
-use crate::transform::addresses::{self, HiddenListeners};
-use crate::transform::piecewise::{Editor, Piecewise};
+use crate::policy::guard::Denied;
+use crate::policy::values::{GUARDED, Values};
+use crate::tenant::{Exchange, StreamingEditor};
+use crate::transform::growth;
 use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
-use kafka_view::ApiKey;
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::Message;
-use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
-use kafka_view::messages::metadata::MetadataRequest;
-use kafka_view::schema::{Entity, MessageKind, Value};
-use std::sync::Arc;
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestView};
+use kafka_view::rewrite::{Field, PaddedRewrite, RewriteError};
+use kafka_view::schema::{Entity, MessageKind};
+use kafka_view::{ApiKey, Decode, DecodeErrorKind, EncodeErrorKind};
 
 impl Session<'_> {
     /// Guards, changes and sends a request. It counts as in flight only before its last bytes, when its masked topic IDs are known.
@@ -45,15 +40,31 @@ impl Session<'_> {
         to: &mut Writer<'_>,
     ) -> Result<(Exchange, Vec<u8>), Failure> {
         let request = RequestHeaderView::preamble(frame.content())?;
-        let (listener, api, len) = (&**self.listener, request.api_key, frame.len());
-        let check = Check::new(frame.content(), len, Values::new(&listener.config, api));
-        let check = check.map_err(|denied| denied.failure(request))?;
-        let message = Message::of(api, MessageKind::Request).ok_or(Violation::Header)?;
-        let tenant = self.tenant.as_ref().map(|tenant| StreamingEditor::new(tenant, api, exchange));
-        let rules = RequestRules { listener, request, tenant };
-        let mut piecewise = Piecewise::new(check, rules, message, request.api_version, len, listener.limits());
-        let end = frame.rewrite_piecewise(&mut piecewise, to).await?;
-        Ok((piecewise.editor.tenant.map(StreamingEditor::finish).unwrap_or_default(), end))
+        let api = request.api_key;
+        let limits = self.listener.limits();
+        let entities = [GUARDED, &[Entity::Bool]].concat();
+        let message = PaddedRewrite::request(frame.bytes(), limits.message, &entities, |rest| {
+            growth::of_request(rest, self.prefix_len(), is_flexible(api, request.api_version), limits.buffer)
+        })?;
+
+        let values = Values::new(&self.listener.config, api);
+        let forbids_creation = self.listener.config.read_only && api == ApiKey::METADATA;
+        let creation_flag = field!(MetadataRequest.allow_auto_topic_creation);
+        let mut tenant = self.tenant.as_ref().map(|tenant| StreamingEditor::new(tenant, api, exchange));
+        let edit = |field: &mut Field<'_, '_>| {
+            values.guard(field.entity(), field.value()).map_err(|denied| denied.failure(request))?;
+            if forbids_creation && creation_flag.is_at(MetadataRequestView::NAMES, field.id()) {
+                field.replace(false);
+            } else if let Some(tenant) = &mut tenant {
+                tenant.edit(field).map_err(|denied| denied.failure(request))?;
+            }
+            Ok(())
+        };
+        match frame.rewrite_piecewise(message, edit, to).await.map_err(|failure| self.name_cause(failure)) {
+            Ok(end) => Ok((tenant.map(StreamingEditor::finish).unwrap_or_default(), end)),
+            Err(Failure::Decode(error)) => Err(Denied::Unreadable(error).failure(request)),
+            Err(failure) => Err(failure),
+        }
     }
 
     pub(super) async fn send_response_piecewise(
@@ -62,83 +73,51 @@ impl Session<'_> {
         response: &Matched,
         to: &mut Writer<'_>,
     ) -> Result<(), Failure> {
-        let (&Matched { api, version, ref context }, len) = (response, frame.len());
-        let check = Check::response(api, version, frame.content(), len, AnyValue).ok_or(Violation::Header)?;
-        let message = Message::of(api, MessageKind::Response).ok_or(Violation::Header)?;
-        let rules = ResponseRules {
-            listener: self.listener,
-            api,
-            tenant: self.tenant_editor(&frame, response)?,
-            hidden: context.has_broker_config.then(HiddenListeners::default),
+        let Matched { api, version, .. } = *response;
+        let listener = self.listener;
+        let mut rules = self.response_rules(&frame, response)?;
+        let entities = [&rules.entities(true)[..], &[Entity::ErrorCode]].concat();
+        let max_host_len = listener.host(None).len().max(listener.host(Some(i32::MAX)).len());
+        let limit = listener.limits().message;
+        let message = PaddedRewrite::response(api, version, frame.bytes(), limit, &entities, |rest| {
+            growth::of_response(rest, self.prefix_len(), is_flexible(api, version), max_host_len)
+        })?;
+
+        let edit = |field: &mut Field<'_, '_>| {
+            match field.entity() {
+                Entity::ErrorCode => listener.shared.process.changes.inspect_late(api, field.value()),
+                _ => rules.edit(listener, field),
+            }
+            Ok(())
         };
-        let mut piecewise = Piecewise::new(check, rules, message, version, len, self.listener.limits());
-        let end = frame.rewrite_piecewise(&mut piecewise, to).await?;
+        let end = frame.rewrite_piecewise(message, edit, to).await.map_err(|failure| self.name_cause(failure))?;
         to.write(&end).await
     }
-}
 
-struct RequestRules<'s> {
-    listener: &'s Listener,
-    request: RequestPreamble,
-    tenant: Option<StreamingEditor<'s>>,
-}
-
-impl Editor for RequestRules<'_> {
-    fn name_growth(&self) -> isize {
-        prefix_len(self.listener)
+    fn prefix_len(&self) -> usize {
+        self.listener.config.prefix.as_ref().map_or(0, String::len)
     }
 
-    fn edit<'e>(&'e mut self, seen: Seen<'e>) -> Result<Edit<'e>, Denied> {
-        if self.listener.config.read_only && seen.is(field!(MetadataRequest.allow_auto_topic_creation)) {
-            return Ok(Edit::Flag(false));
-        }
-        self.tenant.as_mut().map_or(Ok(Edit::Keep), |tenant| tenant.edit(seen))
-    }
-
-    fn failure(&self, denied: Denied) -> Failure {
-        denied.failure(self.request)
-    }
-}
-
-struct ResponseRules<'s> {
-    listener: &'s Arc<Listener>,
-    api: ApiKey,
-    tenant: Option<ResponseEditor<'s>>,
-    hidden: Option<HiddenListeners>,
-}
-
-impl Editor for ResponseRules<'_> {
-    fn name_growth(&self) -> isize {
-        -prefix_len(self.listener)
-    }
-
-    fn max_host_len(&self) -> Option<usize> {
-        [None, Some(i32::MAX)].map(|node| self.listener.host(node).len()).into_iter().max()
-    }
-
-    fn edit<'e>(&'e mut self, seen: Seen<'e>) -> Result<Edit<'e>, Denied> {
-        if let (Some(Entity::ErrorCode), Value::Int(code)) = (seen.entity, seen.value) {
-            self.listener.shared.process.changes.inspect_late(self.api, code);
-        }
-        Ok(match (&mut self.tenant, &mut self.hidden, seen.entity) {
-            (Some(tenant), _, Some(entity)) if tenant.entities(true).contains(&entity) => {
-                tenant.change(entity, seen.value)
-            }
-            (_, Some(hidden), _) => hidden.edit(seen),
-            _ => Edit::Keep,
-        })
-    }
-
-    fn address(&mut self, node: Option<i32>, address: Address) -> Address {
-        addresses::advertised(self.listener, node, address)
-    }
-
-    fn failure(&self, denied: Denied) -> Failure {
-        match denied {
-            Denied::Unreadable(error) => error.into(),
-            Denied::Refused(code) => Violation::CutOff(self.api, code).into(),
+    /// Tells an invalid message from one that exceeds a limit.
+    fn name_cause(&self, failure: Failure) -> Failure {
+        let limits = self.listener.limits();
+        match failure {
+            Failure::Rewrite(RewriteError::Decode(error)) => match error.kind {
+                DecodeErrorKind::FrameTooLarge => Failure::Message(limits.message),
+                _ => Failure::Decode(error),
+            },
+            Failure::Rewrite(RewriteError::Encode(error)) => match error.kind {
+                // A buffered message could have grown, or lost an element.
+                EncodeErrorKind::AnnouncedLength | EncodeErrorKind::WrongType => Failure::Buffer(limits.buffer),
+                _ => failure,
+            },
+            _ => failure,
         }
     }
+}
+
+fn is_flexible(api: ApiKey, version: i16) -> bool {
+    Message::of(api, MessageKind::Request).is_some_and(|message| message.schema().is_flexible(version))
 }
 
 /// Enough of a request to match its response. Only a very long client ID or transactional ID needs more than the usual bytes.
@@ -146,17 +125,4 @@ fn start_of(request: &[u8]) -> &[u8] {
     const USUAL_LEN: usize = 1 << 10;
     let is_enough = |start: &&[u8]| RequestHeaderView::split(start).is_ok() && gets_response(start).is_some();
     request.get(..USUAL_LEN).filter(is_enough).unwrap_or(request)
-}
-
-fn prefix_len(listener: &Listener) -> isize {
-    listener.config.prefix.as_ref().map_or(0, |prefix| prefix.len() as isize)
-}
-
-/// Responses are only read.
-struct AnyValue;
-
-impl Guard for AnyValue {
-    fn value(&self, _: Option<Entity>, _: Value<'_>) -> Verdict {
-        Ok(Allowed)
-    }
 }

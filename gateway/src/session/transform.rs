@@ -10,7 +10,8 @@ use crate::failure::{Failure, Side};
 use crate::fields::{self, field};
 use crate::policy;
 use crate::tenant::{Exchange, RequestEditor, ResponseEditor};
-use crate::transform::{addresses, auto_create, compress};
+use crate::transform::addresses::{self, HiddenListeners, ResponseRules};
+use crate::transform::{auto_create, compress};
 use crate::transport::buffer::Rewritten;
 use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
@@ -162,15 +163,11 @@ impl Session<'_> {
             out.truncate(len);
             return Ok(Some(out));
         }
-        if context.has_broker_config && frame.len() <= self.listener.limits().buffer {
-            frame.receive_all().await?;
-            return addresses::without_listeners(frame.content(), version).map(Some);
-        }
         // The cache takes only short responses.
         if context.miss.is_none() || !frame.is_whole() || frame.len() > DEFAULT_BUFFER_LEN {
             return Ok(None);
         }
-        let mut rewriter = addresses::rewriter(self.listener, self.tenant_editor(frame, response)?, true);
+        let mut rewriter = self.response_rules(frame, response)?.into_rewriter(self.listener, true);
         let mut out = vec![0; frame.buffer().room()];
         match rewriter.response(api, version, frame.content(), &mut out) {
             Ok(Some(len)) => Ok(out.get(..len).map(<[u8]>::to_vec)),
@@ -180,15 +177,16 @@ impl Session<'_> {
         }
     }
 
-    pub(super) fn tenant_editor(
-        &self,
-        frame: &Frame<'_>,
-        response: &Matched,
-    ) -> Result<Option<ResponseEditor<'_>>, Failure> {
-        let Some(tenant) = &self.tenant else { return Ok(None) };
+    pub(super) fn response_rules(&self, frame: &Frame<'_>, response: &Matched) -> Result<ResponseRules<'_>, Failure> {
         let Matched { api, version, ref context } = *response;
-        let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
-        Ok(Some(ResponseEditor::new(tenant, api, version, context.exchange.clone(), body)?))
+        Ok(match &self.tenant {
+            Some(tenant) => {
+                let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
+                ResponseRules::Tenant(ResponseEditor::new(tenant, api, version, context.exchange.clone(), body)?)
+            }
+            None if context.has_broker_config => ResponseRules::BrokerConfig(HiddenListeners::default()),
+            None => ResponseRules::OnlyAddresses,
+        })
     }
 
     /// Sends a response while it arrives, with the gateway's addresses and a tenant's names.
@@ -199,13 +197,10 @@ impl Session<'_> {
         to: &mut Writer<'_>,
     ) -> Result<(), Failure> {
         let Matched { api, version, .. } = *response;
-        if response.context.has_broker_config {
-            return Box::pin(self.send_response_piecewise(frame, response, to)).await;
-        }
         let message = ChunkedRewrite::response(api, version, frame.bytes(), frame.len())?;
-        let mut rewriter = addresses::rewriter(self.listener, self.tenant_editor(&frame, response)?, frame.is_whole());
+        let mut rewriter = self.response_rules(&frame, response)?.into_rewriter(self.listener, frame.is_whole());
         let cache = self.listener.cache.as_ref().filter(|_| !frame.is_whole());
-        let mut errors = cache.and_then(|_| LateErrors::new(api, version, frame.content(), frame.len()));
+        let mut errors = cache.and_then(|_| LateErrors::new(api, version, frame.bytes()));
         let changes = &self.listener.shared.process.changes;
         let clear =
             |received: &[u8], left| Ok(errors.as_mut().map_or(left, |errors| errors.scan(received, left, changes)));

@@ -38,23 +38,14 @@ pub enum Step {
 }
 
 impl Client {
-    /// Runs the guards that need no broker.
+    /// Runs the guards that need no broker. After the start of a request, a [`StreamingEditor`](super::StreamingEditor) has to follow.
     pub fn admit<'a>(
-        &'a self,
-        request: &'a Request<'a>,
-    ) -> Result<TopicIdCheck<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
-        let check = self.admit_head(request)?;
-        configs::guard(request)?;
-        Ok(check)
-    }
-
-    /// Runs those that can judge the start of a request. A [`StreamingEditor`](super::StreamingEditor) has to follow.
-    pub fn admit_head<'a>(
         &'a self,
         request: &'a Request<'a>,
     ) -> Result<TopicIdCheck<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
         let inherited = lock(&self.sessions).resume(request)?;
         self.tenant.prefix.guard(request)?;
+        configs::guard(request)?;
         let names_topics = request.api == ApiKey::METADATA && request.select(&[Entity::TopicName])?.next().is_some();
         let names = if self.tenant.has_ambiguous_prefix { Name::all_in(request)? } else { Vec::new() };
         let named = request.select(&[Entity::TopicId])?.filter_map(|field| match field.map(|field| field.value) {

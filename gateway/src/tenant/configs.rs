@@ -1,56 +1,50 @@
 //! Configuration values that name a topic.
 
-use crate::fields::edit::Seen;
 use crate::fields::field;
 use crate::policy::DEAD_LETTER_TOPIC;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
 use kafka_view::messages::alter_configs::{AlterConfigsRequestView, AlterableConfig};
 use kafka_view::messages::incremental_alter_configs::IncrementalAlterConfigsRequestView;
-use kafka_view::schema::Value;
-use kafka_view::{ApiKey, ErrorCode, Str};
+use kafka_view::schema::{Entity, Names, Value};
+use kafka_view::{ApiKey, Decode, ErrorCode, FieldId};
 
 /// Refuses a request that sets such a value. Clearing it is allowed.
 pub fn guard(request: &Request<'_>) -> Verdict {
-    if let Some(request) = request.view::<AlterConfigsRequestView<'_>>()? {
-        for config in request.resources.iter().flat_map(|resource| resource.configs) {
-            setting(config.name, config.value)?;
-        }
-    }
-    if let Some(request) = request.view::<IncrementalAlterConfigsRequestView<'_>>()? {
-        for config in request.resources.iter().flat_map(|resource| resource.configs) {
-            setting(config.name, config.value)?;
+    if let Some(mut settings) = Settings::new(request.api) {
+        for text in request.select(&[Entity::OtherString])? {
+            let text = text?;
+            settings.guard(text.field, text.value)?;
         }
     }
     Ok(Allowed)
 }
 
-/// The same guard for a request that streams.
-#[derive(Default)]
+/// That guard, for one string at a time.
 pub struct Settings {
+    names: &'static Names,
     /// Whether the next value is that of such a setting.
     names_topic: bool,
 }
 
 impl Settings {
-    pub fn guard(&mut self, api: ApiKey, seen: Seen<'_>) -> Verdict {
-        match (api, seen.value) {
-            (ApiKey::ALTER_CONFIGS | ApiKey::INCREMENTAL_ALTER_CONFIGS, Value::String(text)) => {
-                if seen.is(field!(AlterableConfig.name)) {
-                    self.names_topic = text == DEAD_LETTER_TOPIC;
-                } else if seen.is(field!(AlterableConfig.value)) && self.names_topic {
-                    return setting(DEAD_LETTER_TOPIC.into(), Some(text));
-                }
-                Ok(Allowed)
-            }
-            _ => Ok(Allowed),
-        }
+    /// `None` for an API that sets no configuration of a group.
+    pub fn new(api: ApiKey) -> Option<Self> {
+        let names = match api {
+            ApiKey::ALTER_CONFIGS => AlterConfigsRequestView::NAMES,
+            ApiKey::INCREMENTAL_ALTER_CONFIGS => IncrementalAlterConfigsRequestView::NAMES,
+            _ => return None,
+        };
+        Some(Settings { names, names_topic: false })
     }
-}
 
-fn setting(name: Str<'_>, value: Option<Str<'_>>) -> Verdict {
-    if name == DEAD_LETTER_TOPIC && value.is_some_and(|value| !value.is_empty()) {
-        return Err(Denied::Refused(ErrorCode::POLICY_VIOLATION));
+    pub fn guard(&mut self, id: FieldId, value: Value<'_>) -> Verdict {
+        let Value::String(text) = value else { return Ok(Allowed) };
+        if field!(AlterableConfig.name).is_at(self.names, id) {
+            self.names_topic = text == DEAD_LETTER_TOPIC;
+        } else if field!(AlterableConfig.value).is_at(self.names, id) && self.names_topic && !text.is_empty() {
+            return Err(Denied::Refused(ErrorCode::POLICY_VIOLATION));
+        }
+        Ok(Allowed)
     }
-    Ok(Allowed)
 }

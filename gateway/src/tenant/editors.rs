@@ -3,7 +3,6 @@
 use super::error_text::{self, Name};
 use super::masks::{Originals, mask};
 use super::{Client, Exchange};
-use crate::fields::edit::Edit;
 use crate::sync::lock;
 use kafka_view::rewrite::Field;
 use kafka_view::schema::Entity::{self, *};
@@ -38,7 +37,7 @@ impl<'a> RequestEditor<'a> {
         };
         match field.value() {
             Value::Uuid(id) if is_masked(id) => field.replace(mask(id)),
-            value => tenant.prefix.add_to(field.entity(), value).apply(field),
+            _ => tenant.prefix.add_to(field),
         }
     }
 }
@@ -92,42 +91,36 @@ impl<'a> ResponseEditor<'a> {
     }
 
     pub fn edit(&mut self, field: &mut Field<'_, '_>) {
-        self.change(field.entity(), field.value()).apply(field);
-    }
-
-    /// What becomes of a value with one of the `entities`.
-    pub fn change<'e>(&mut self, entity: Entity, value: Value<'e>) -> Edit<'e> {
         let (tenant, follows_own_topic) = (&self.client.tenant, std::mem::take(&mut self.follows_own_topic));
-        match (entity, value) {
+        match (field.entity(), field.value()) {
             (TopicId, Value::Uuid(id)) => {
                 if let Some(original) = self.originals.of(id) {
                     if let Some(masked) = lock(&self.client.sessions).masked(self.api) {
                         masked.insert(original);
                     }
-                    return Edit::Id(original);
+                    return field.replace(original);
                 }
                 // Only in these does the broker put a topic's ID after its name.
                 if follows_own_topic && matches!(self.api, ApiKey::METADATA | ApiKey::CREATE_TOPICS) {
                     tenant.topic_ids.insert(id);
                 }
-                Edit::Keep
             }
             (ErrorMessage, Value::String(text)) => {
                 let text = text.to_string();
                 if !text.contains(&tenant.prefix.0) {
-                    return Edit::Keep;
+                    return;
                 }
                 let is_known = |name| self.last_name == Some(name) || self.names.contains(&name);
-                Edit::Text(error_text::without_prefix(&tenant.prefix.0, &text, is_known))
+                field.replace(error_text::without_prefix(&tenant.prefix.0, &text, is_known).as_str());
             }
-            (_, Value::String(name)) => {
+            (entity, Value::String(name)) => {
                 self.follows_own_topic = entity == TopicName && tenant.prefix.owns_topic(name.as_bytes());
                 if tenant.has_ambiguous_prefix {
                     self.last_name = tenant.prefix.strip(name.as_bytes()).map(Name::new);
                 }
-                tenant.prefix.remove_from(entity, name)
+                tenant.prefix.remove_from(field);
             }
-            _ => Edit::Keep,
+            _ => {}
         }
     }
 }

@@ -86,7 +86,7 @@ impl<'t> Listing<'t> {
         let head = Walk::new(schema, frame.get(self.body..entries - 1).unwrap_or_default(), self.version)?;
         let start = self.body + head.map_while(Result::ok).last().map_or(0, |step| step.end as usize);
         let count: Vec<_> = match schema.is_flexible(self.version) {
-            true => varint(count as usize + 1, 0).collect(),
+            true => varint(count as usize + 1).collect(),
             false => count.to_be_bytes().into(),
         };
         overwrite(frame, start, &count);

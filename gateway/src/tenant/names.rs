@@ -1,11 +1,11 @@
 //! Translates between a tenant's names and the cluster's.
 
 use super::pattern;
-use crate::fields::edit::Edit;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
+use kafka_view::ErrorCode;
+use kafka_view::rewrite::Field;
 use kafka_view::schema::{Entity, Value};
-use kafka_view::{ErrorCode, Str};
 
 /// What all names of a tenant start with in the cluster.
 pub struct Prefix(pub String);
@@ -49,34 +49,39 @@ impl Prefix {
     }
 
     /// Adds the prefix to a name or pattern in a request.
-    pub fn add_to<'e>(&'e self, entity: Entity, value: Value<'e>) -> Edit<'e> {
-        let Value::String(value) = value else { return Edit::Keep };
-        match entity {
+    pub fn add_to(&self, field: &mut Field<'_, '_>) {
+        let Value::String(value) = field.value() else { return };
+        match field.entity() {
             // An empty group ID is a group, too.
-            _ if value.is_empty() && entity != Entity::GroupId => Edit::Keep,
+            entity if value.is_empty() && entity != Entity::GroupId => {}
             Entity::GroupId | Entity::TopicName | Entity::TransactionalId => {
-                Edit::Joined([self.0.as_bytes(), value.as_bytes()])
+                field.replace_pieces(&[self.0.as_bytes(), value.as_bytes()]);
             }
             // `guard` refuses those that cannot be confined.
             Entity::TopicPattern | Entity::TransactionalIdPattern => {
-                Edit::Text(self.confine(value.as_bytes()).unwrap_or_default())
+                field.replace(self.confine(value.as_bytes()).unwrap_or_default().as_str());
             }
-            _ => Edit::Keep,
+            _ => {}
         }
     }
 
     /// Removes the prefix from a name or pattern in a response. Removes the whole entry if the name is foreign.
-    pub fn remove_from<'e>(&self, entity: Entity, value: Str<'e>) -> Edit<'e> {
-        match entity {
+    pub fn remove_from(&self, field: &mut Field<'_, '_>) {
+        let Value::String(value) = field.value() else { return };
+        match field.entity() {
             Entity::TopicPattern => {
-                let pattern = value.to_str().ok().and_then(|pattern| pattern::reveal(&self.0, pattern));
-                pattern.map_or(Edit::Keep, |pattern| Edit::Text(pattern.into()))
+                if let Some(pattern) = value.to_str().ok().and_then(|pattern| pattern::reveal(&self.0, pattern)) {
+                    field.replace(pattern);
+                }
             }
-            Entity::ConfigResource | Entity::BrokerId => Edit::Remove,
+            Entity::ConfigResource | Entity::BrokerId => field.remove_element(),
             // The cluster's group with the empty name is foreign.
-            _ if value.is_empty() && entity != Entity::GroupId => Edit::Keep,
-            Entity::TopicName if !self.owns_topic(value.as_bytes()) => Edit::Remove,
-            _ => self.strip(value.as_bytes()).map_or(Edit::Remove, |name| Edit::Joined([name, &[]])),
+            entity if value.is_empty() && entity != Entity::GroupId => {}
+            Entity::TopicName if !self.owns_topic(value.as_bytes()) => field.remove_element(),
+            _ => match self.strip(value.as_bytes()) {
+                Some(name) => field.replace_pieces(&[name]),
+                None => field.remove_element(),
+            },
         }
     }
 

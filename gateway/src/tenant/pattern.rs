@@ -15,7 +15,7 @@ pub fn confine(prefix: &str, pattern: &str) -> Option<String> {
     if pattern.len() > MAX_LEN {
         return None;
     }
-    Some(format!("\\Q{prefix}\\E(?:{})", without_anchors(pattern)?))
+    Some(format!("\\Q{prefix}\\E(?:{})", without_anchors(pattern)?)).filter(|confined| confined.len() <= MAX_LEN)
 }
 
 /// The expression that `confine` was called with, without its `^` anchors.

@@ -7,9 +7,9 @@ use super::admission::MAX_MASKED;
 use super::configs::Settings;
 use super::masks::mask;
 use super::{Client, Exchange, Lookup};
-use crate::fields::edit::{Edit, Seen};
-use crate::policy::guard::Denied;
+use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::sync::lock;
+use kafka_view::rewrite::Field;
 use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, ErrorCode, Uuid};
 use std::sync::atomic::Ordering::Relaxed;
@@ -26,34 +26,35 @@ pub struct StreamingEditor<'a> {
     client: &'a Client,
     api: ApiKey,
     exchange: Exchange,
-    settings: Settings,
+    settings: Option<Settings>,
 }
 
 impl<'a> StreamingEditor<'a> {
-    /// `exchange` comes from [`Client::admit_head`].
+    /// `exchange` comes from [`Client::admit`].
     pub fn new(client: &'a Client, api: ApiKey, exchange: Exchange) -> Self {
-        StreamingEditor { client, api, exchange, settings: Settings::default() }
+        StreamingEditor { client, api, exchange, settings: Settings::new(api) }
     }
 
-    pub fn edit<'e>(&'e mut self, seen: Seen<'e>) -> Result<Edit<'e>, Denied> {
-        self.settings.guard(self.api, seen)?;
-        match (seen.entity, seen.value) {
-            // A zero ID means that the topic is given by name.
-            (Some(Entity::TopicId), Value::Uuid(id)) if id != Uuid::ZERO => self.topic_id(id),
-            (Some(entity), value) => {
-                let prefix = &self.client.tenant.prefix;
-                prefix.guard_value(entity, value)?;
-                Ok(prefix.add_to(entity, value))
-            }
-            (None, _) => Ok(Edit::Keep),
+    pub fn edit(&mut self, field: &mut Field<'_, '_>) -> Verdict {
+        let prefix = &self.client.tenant.prefix;
+        if let Some(settings) = &mut self.settings {
+            settings.guard(field.id(), field.value())?;
         }
+        prefix.guard_value(field.entity(), field.value())?;
+        match (field.entity(), field.value()) {
+            // A zero ID means that the topic is given by name.
+            (Entity::TopicId, Value::Uuid(id)) if id != Uuid::ZERO => field.replace(self.topic_id(id)?),
+            _ => prefix.add_to(field),
+        }
+        Ok(Allowed)
     }
 
-    fn topic_id(&mut self, id: Uuid) -> Result<Edit<'static>, Denied> {
+    /// The ID that the broker gets.
+    fn topic_id(&mut self, id: Uuid) -> Result<Uuid, Denied> {
         let masked = &mut self.exchange.masked;
         if !masked.contains(id) {
             if self.client.tenant.topic_ids.contains(id) {
-                return Ok(Edit::Keep);
+                return Ok(id);
             }
             self.client.knows_all_ids.store(false, Relaxed);
             if masked.as_slice().len() >= MAX_MASKED {
@@ -63,7 +64,7 @@ impl<'a> StreamingEditor<'a> {
                 masked.insert(id);
             }
         }
-        Ok(Edit::Id(mask(id)))
+        Ok(mask(id))
     }
 
     /// What the response needs, after the last value.

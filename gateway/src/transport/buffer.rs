@@ -5,11 +5,11 @@ use crate::failure::{Failure, Side};
 use crate::sync::heavy;
 use crate::transport::connection::Input;
 use crate::transport::memory::{Pool, Share, progress, transfer};
-use crate::transport::pieces::{Next, Pieces};
 use crate::transport::spare::{self, SHORT};
 use crate::transport::writer::Writer;
 use kafka_view::Window;
-use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
+use kafka_view::rewrite::{ChunkedRewrite, Field, PaddedRewrite, Piece, RewriteError, Rewriter};
+use kafka_view::schema::ChunkedSelect;
 use std::future::{Future, poll_fn};
 use std::ops::Range;
 use std::pin::pin;
@@ -20,6 +20,9 @@ use tokio::time::timeout;
 
 /// How long a peer may pause while its message is buffered for optional work.
 const OPTIONAL_PATIENCE: Duration = Duration::from_secs(1);
+
+/// A message that is changed piecewise is read and written in pieces of this size, unless one value needs more.
+const PIECE_LEN: usize = 8 << 10;
 
 /// How an attempt to change a message in the buffer has ended.
 #[derive(PartialEq)]
@@ -449,48 +452,79 @@ impl Buffer {
         }
     }
 
-    /// Sends a message of any size with changes. Returns its last bytes, which the caller sends.
+    /// Sends a message of any size with changes, until `edit` fails. Returns its last bytes, which the caller sends.
     pub async fn rewrite_piecewise(
         &mut self,
-        message: &mut impl Pieces,
+        mut message: PaddedRewrite<impl Fn(&ChunkedSelect) -> isize>,
+        mut edit: impl FnMut(&mut Field<'_, '_>) -> Result<(), Failure>,
         reader: &mut Input,
         writer: &mut Writer<'_>,
     ) -> Result<Vec<u8>, Failure> {
         self.out = Vec::new();
         // The bytes that have been taken. They are dropped only to make space, because megabytes may follow them.
         let mut taken = 0;
+        let mut window_len = PIECE_LEN;
+        let mut out_len = PIECE_LEN;
+        let mut end = Vec::new();
         loop {
-            let mut unread = self.bytes().get(taken..).unwrap_or_default();
+            if message.passing() > PIECE_LEN.max(self.len - taken) {
+                // The last of these bytes may be the frame's.
+                let passing = message.passing() - 1;
+                self.consume(std::mem::take(&mut taken));
+                self.pass(passing, reader, writer).await?;
+                message.passed(passing);
+            }
             let left = message.left();
-            let next = message.next(&mut unread, self.room())?;
+            let wanted = window_len.min(left);
+            if self.len - taken < wanted {
+                self.consume(std::mem::take(&mut taken));
+                if wanted <= self.own && out_len <= self.own_room() {
+                    self.release();
+                }
+                // The changed bytes take the other half.
+                let most = left.min(self.own / 2).max(wanted);
+                self.shrink(most);
+                self.receive(reader, wanted, most).await?;
+            }
+            self.make_room(out_len).await?;
+
+            let mut out = vec![0; out_len];
+            let mut window = Window::new(self.memory.get_mut(taken..taken + wanted).unwrap_or_default());
+            window.filled(wanted);
+            let mut edited = Ok(());
+            let piece = message.next(&mut window, &mut out, |field| {
+                if edited.is_ok() {
+                    edited = edit(field);
+                }
+            });
+            edited?;
             taken += left - message.left();
-            match next {
-                Next::Input(wanted) => {
-                    self.consume(std::mem::take(&mut taken));
-                    if wanted <= self.own && message.held() <= self.own_room() {
-                        self.release();
+            match piece {
+                Ok(Piece::Send(mut bytes)) => {
+                    if message.is_complete() {
+                        // Only the caller's write completes the frame.
+                        let (start, last) = bytes.split_at(bytes.len().saturating_sub(PIECE_LEN));
+                        end = last.to_vec();
+                        bytes = start;
                     }
-                    // The changed bytes take the other half.
-                    let most = message.left().min(self.own / 2).max(wanted);
-                    self.shrink(most);
-                    self.receive(reader, wanted, most).await?;
-                }
-                Next::Room(needed) => self.make_room(needed).await?,
-                Next::Send { passing: 0 } => {
-                    writer.write_with_rest(&message.take_output(), 0, (self.peer, reader), self.share.as_ref()).await?;
+                    if !bytes.is_empty() {
+                        writer.write_with_rest(bytes, 0, (self.peer, reader), self.share.as_ref()).await?;
+                    }
                     take_turns(SHORT).await;
+                    window_len = PIECE_LEN;
+                    out_len = PIECE_LEN;
                 }
-                Next::Send { passing } => {
-                    self.consume(std::mem::take(&mut taken) - passing);
-                    writer.write_with_rest(&message.take_output(), 0, (self.peer, reader), self.share.as_ref()).await?;
-                    self.pass(passing, reader, writer).await?;
+                Ok(Piece::More) => {}
+                Ok(Piece::End) => break,
+                Err(RewriteError::WindowTooSmall { .. }) if window_len >= self.limit => {
+                    return Err(Failure::Buffer(self.limit));
                 }
-                Next::End => {
-                    self.consume(taken);
-                    return Ok(message.take_output());
-                }
+                Err(RewriteError::WindowTooSmall { .. }) => window_len = self.limit.min(2 * window_len),
+                Err(error) => out_len = error.needed().ok_or(error)?,
             }
         }
+        self.consume(taken);
+        Ok(end)
     }
 }
 

@@ -3,13 +3,13 @@
 use super::buffer::{Buffer, Rewritten};
 use super::connection::Input;
 use super::memory::Pool;
-use super::pieces::Pieces;
 use super::writer::Writer;
 use crate::config::Limits;
 use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side, Violation};
 use kafka_view::frame::{self, FrameKind, PREFIX};
-use kafka_view::rewrite::{ChunkedRewrite, Field, Rewriter};
+use kafka_view::rewrite::{ChunkedRewrite, Field, PaddedRewrite, Rewriter};
+use kafka_view::schema::ChunkedSelect;
 use kafka_view::{DecodeError, DecodeErrorKind, Window};
 use std::ops::Range;
 use std::sync::Arc;
@@ -164,10 +164,11 @@ impl Frame<'_> {
     /// The same for a frame of any size. See [`Buffer::rewrite_piecewise`].
     pub async fn rewrite_piecewise(
         &mut self,
-        message: &mut impl Pieces,
+        message: PaddedRewrite<impl Fn(&ChunkedSelect) -> isize>,
+        edit: impl FnMut(&mut Field<'_, '_>) -> Result<(), Failure>,
         to: &mut Writer<'_>,
     ) -> Result<Vec<u8>, Failure> {
-        self.buffer.rewrite_piecewise(message, self.from, to).await
+        self.buffer.rewrite_piecewise(message, edit, self.from, to).await
     }
 
     /// Reads the frame in pieces. See [`Buffer::read`].

@@ -1,9 +1,9 @@
 //! Signs that a leader has moved.
 
 use crate::fields;
-use crate::policy::check::Check;
-use crate::policy::guard::{Allowed, Denied, Guard, Verdict};
-use kafka_view::schema::{Entity, Value};
+use kafka_view::frame;
+use kafka_view::messages::Message;
+use kafka_view::schema::{ChunkedSelect, Entity, MessageKind, Value};
 use kafka_view::{ApiKey, ErrorCode};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +14,8 @@ pub struct Changes(Arc<AtomicU64>);
 
 impl Changes {
     /// Looks at an error code after the start of a response. Metadata itself brings its client up to date.
-    pub fn inspect_late(&self, api: ApiKey, code: i64) {
+    pub fn inspect_late(&self, api: ApiKey, code: Value<'_>) {
+        let Value::Int(code) = code else { return };
         if api != ApiKey::METADATA && i16::try_from(code).is_ok_and(|code| is_about_leader(ErrorCode(code))) {
             self.note();
         }
@@ -40,36 +41,24 @@ impl Changes {
 }
 
 /// Looks for signs in a response that streams, where an error may follow megabytes of records.
-pub struct LateErrors(Option<Check<LeaderErrors>>);
-
-impl LateErrors {
-    /// Starts on a frame of `len` bytes. `None` for Metadata, which itself brings its client up to date.
-    pub fn new(api: ApiKey, version: i16, content: &[u8], len: usize) -> Option<Self> {
-        (api != ApiKey::METADATA).then(|| LateErrors(Check::response(api, version, content, len, LeaderErrors)))
-    }
-
-    /// Works like [`Check::clear`], but stops nothing. An unreadable response counts as a sign.
-    pub fn scan(&mut self, received: &[u8], left: usize, changes: &Changes) -> usize {
-        self.0.as_mut().map_or(Ok(left), |check| check.clear(received, left)).unwrap_or_else(|_| {
-            changes.note();
-            self.0 = None;
-            left
-        })
-    }
+pub struct LateErrors {
+    api: ApiKey,
+    select: ChunkedSelect,
 }
 
-/// Stops a check at the first sign.
-struct LeaderErrors;
+impl LateErrors {
+    /// Starts on the first bytes of a frame. `None` for Metadata, which itself brings its client up to date.
+    pub fn new(api: ApiKey, version: i16, start: &[u8]) -> Option<Box<Self>> {
+        let message = Message::of(api, MessageKind::Response).filter(|_| api != ApiKey::METADATA)?;
+        let body_len = frame::response_preamble(start, api, version, usize::MAX).ok()?.body_len;
+        let select = ChunkedSelect::new(message.schema(), body_len, version, &[Entity::ErrorCode]).ok()?;
+        Some(Box::new(LateErrors { api, select }))
+    }
 
-impl Guard for LeaderErrors {
-    fn value(&self, entity: Option<Entity>, value: Value<'_>) -> Verdict {
-        match (entity, value) {
-            (Some(Entity::ErrorCode), Value::Int(code)) => match i16::try_from(code).map(ErrorCode) {
-                Ok(code) if is_about_leader(code) => Err(Denied::Refused(code)),
-                _ => Ok(Allowed),
-            },
-            _ => Ok(Allowed),
-        }
+    /// Works like [`ChunkedSelect::read`], but stops nothing. An unreadable response counts as a sign.
+    pub fn scan(&mut self, received: &[u8], left: usize, changes: &Changes) -> usize {
+        let cleared = self.select.read(received, left, |code| changes.inspect_late(self.api, code.value));
+        cleared.inspect_err(|_| changes.note()).unwrap_or(left)
     }
 }
 
