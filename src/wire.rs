@@ -1,32 +1,43 @@
 //! Reads and writes the fields of messages. No other code touches their bytes.
 
 mod array;
+mod array_iter;
 mod buffer;
+mod element;
+#[cfg(feature = "alloc")]
+mod encode_with;
 mod fixed;
+mod items;
+mod numbers;
 mod pieces;
 mod reader;
 mod records_field;
 mod short_structs;
 mod string;
 mod tagged;
+mod tagged_field;
 mod uuid;
 mod writer;
 
 pub(crate) use crate::show::{DebugBytes, DebugFloat, debug_bounded};
-pub(crate) use array::debug_list;
-pub use array::{Array, ArrayIter, Element, Items};
-#[cfg(feature = "alloc")]
-pub use array::{ElementPlace, EncodeWith, WrittenElement};
+pub use array::Array;
+pub use array_iter::ArrayIter;
+pub(crate) use array_iter::debug_list;
 pub(crate) use buffer::Buffer;
 #[cfg(feature = "alloc")]
 pub(crate) use buffer::append_with;
+pub use element::{Element, Transcode};
+#[cfg(feature = "alloc")]
+pub use encode_with::{ElementPlace, EncodeWith, WrittenElement};
 pub use fixed::Fixed;
+pub use items::Items;
 pub use pieces::Pieces;
 pub(crate) use reader::SMALL;
 pub use reader::{Read, Reader};
 pub use records_field::Records;
 pub use short_structs::FlatLayout;
 pub use string::Str;
-pub use tagged::{TaggedField, TaggedFields, TaggedFieldsIter};
+pub use tagged::{TaggedFields, TaggedFieldsIter};
+pub use tagged_field::TaggedField;
 pub use uuid::{ParseUuidError, Uuid};
-pub use writer::{Transcode, Write, Writer};
+pub use writer::{Write, Writer};

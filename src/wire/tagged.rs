@@ -1,16 +1,7 @@
 //! Tagged fields that the schema does not know.
 
-use super::{DebugBytes, Reader, debug_bounded};
+use super::{Reader, TaggedField, debug_bounded};
 use core::fmt;
-
-/// A tagged field that the schema does not know.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub struct TaggedField<'a> {
-    /// Its tag.
-    pub tag: u32,
-    /// Its value as bytes.
-    pub bytes: &'a [u8],
-}
 
 /// The tagged fields of a struct that its schema does not know (KIP-482).
 ///
@@ -160,12 +151,6 @@ impl fmt::Debug for TaggedFieldsIter<'_> {
 /// Whether a tag is in the bits of `known`.
 pub(crate) fn knows(known: u16, tag: u32) -> bool {
     tag <= MAX_KNOWN_TAG && known >> tag & 1 != 0
-}
-
-impl fmt::Debug for TaggedField<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {:?}", self.tag, DebugBytes(self.bytes))
-    }
 }
 
 impl fmt::Debug for TaggedFields<'_> {

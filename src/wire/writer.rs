@@ -2,9 +2,7 @@
 //!
 //! The writer counts what does not fit, so the same code also gives the length of a message. It keeps the first error.
 
-use super::{
-    Fixed, Items, Read, Reader, Records, SMALL, Str, TaggedFields, array::Elements, pieces::Position, tagged::knows,
-};
+use super::{Fixed, Records, SMALL, Str, TaggedFields, pieces::Position, tagged::knows};
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
 use crate::varint::{zigzag, zigzag_long};
 use crate::window::fill;
@@ -68,21 +66,6 @@ pub trait Write: Sized {
     }
 }
 
-/// An element of an array in a view, which can be written in another version.
-pub trait Transcode {
-    /// The element with any lifetime.
-    type View<'a>: Read<'a>;
-    /// Its value.
-    type Value<'a>: Write + From<Self::View<'a>>;
-}
-
-/// Reads `count` elements and writes them in the writer's version, without a slice of values in between.
-pub fn transcode<V: Transcode>(mut r: Reader<'_>, count: u32, w: &mut Writer<'_>) {
-    for _ in 0..count {
-        V::Value::from(V::View::read(&mut r)).write(w);
-    }
-}
-
 impl<'b> Writer<'b> {
     /// Starts at the front of `buf`.
     #[cfg_attr(not(kafka_view_small), inline)]
@@ -128,7 +111,7 @@ impl<'b> Writer<'b> {
     ///
     /// The compiler keeps a writer in registers as long as no function gets its address. Small targets have too few registers.
     #[inline]
-    fn out_of_line<T>(&mut self, write: impl FnOnce(&mut Self) -> T) -> T {
+    pub(super) fn out_of_line<T>(&mut self, write: impl FnOnce(&mut Self) -> T) -> T {
         if SMALL {
             return write(self);
         }
@@ -190,7 +173,7 @@ impl<'b> Writer<'b> {
 
     /// Writes whole records, or notes their position.
     #[inline]
-    fn records(&mut self, bytes: &[u8]) {
+    pub(super) fn records(&mut self, bytes: &[u8]) {
         match self.state {
             State::RecordsApart => self.out_of_line(Self::note_position),
             _ => self.raw(bytes),
@@ -198,7 +181,7 @@ impl<'b> Writer<'b> {
     }
 
     /// Writes with whole records. Values that exist only while they are written need it.
-    fn with_records(&mut self, write: impl FnOnce(&mut Self)) {
+    pub(super) fn with_records(&mut self, write: impl FnOnce(&mut Self)) {
         let is_apart = matches!(self.state, State::RecordsApart);
         if is_apart {
             self.state = State::WholeRecords;
@@ -492,10 +475,6 @@ fn write_unknown(fields: &TaggedFields<'_>, first: usize, end: Option<u32>, w: &
     number
 }
 
-impl Transcode for Str<'_> {
-    type View<'a> = Str<'a>;
-    type Value<'a> = Str<'a>;
-}
 impl Write for Str<'_> {
     inline_on_hosts! {
         fn write(&self, w: &mut Writer<'_>) {
@@ -529,63 +508,5 @@ impl Write for Records<'_> {
     #[inline]
     fn records(&self, _: i16, _: bool) -> impl Iterator<Item = &[u8]> + Clone {
         core::iter::once(self.as_bytes())
-    }
-}
-
-impl<T: Write, V> Items<'_, T, V> {
-    /// Writes elements that are not in a slice of values.
-    #[inline(never)]
-    fn write_array(&self, w: &mut Writer<'_>) {
-        w.long_length(Some(self.len()));
-        match &self.0 {
-            Elements::Slice(_) => {}
-            Elements::Array { array, .. } if array.is_of(w.version, w.flexible) => {
-                if T::HAS_RECORDS {
-                    w.records(array.as_bytes())
-                } else {
-                    w.raw(array.as_bytes())
-                }
-            }
-            Elements::Array { array, transcode } => {
-                w.with_records(|w| transcode(array.reader(), array.count(), w));
-            }
-            #[cfg(feature = "alloc")]
-            Elements::Changing { elements, .. } => w.with_records(|w| elements.write_elements(w)),
-        }
-    }
-}
-
-impl<T: Write, V> Write for Items<'_, T, V> {
-    #[cfg_attr(not(kafka_view_small), inline(always))]
-    fn write(&self, w: &mut Writer<'_>) {
-        match &self.0 {
-            Elements::Slice(slice) => {
-                w.long_length(Some(slice.len()));
-                T::write_all(slice, w);
-            }
-            _ => w.out_of_line(|w| self.write_array(w)),
-        }
-    }
-
-    /// An array of the same version stays where it is as a whole.
-    #[inline]
-    fn records(&self, version: i16, flexible: bool) -> impl Iterator<Item = &[u8]> + Clone {
-        let (slice, mut whole) = match &self.0 {
-            Elements::Slice(slice) => (*slice, None),
-            Elements::Array { array, .. } if T::HAS_RECORDS && array.is_of(version, flexible) => {
-                (&[][..], Some(array.as_bytes()))
-            }
-            _ => (&[][..], None),
-        };
-        // `flat_map` can also run backwards, which doubles its code and its state with each level of arrays.
-        let (mut values, mut current) = (slice.iter(), None);
-        core::iter::from_fn(move || {
-            loop {
-                if let Some(records) = whole.take().or_else(|| current.as_mut().and_then(Iterator::next)) {
-                    return Some(records);
-                }
-                current = Some(values.next()?.records(version, flexible));
-            }
-        })
     }
 }

@@ -11,11 +11,8 @@ use test_support::project;
 
 #[test]
 fn modules_do_not_import_each_other() {
-    // The files of `wire/` are one layer in several files.
-    for (root, layers) in
-        [("src", &["wire"][..]), ("cli/src", &[]), ("client/src", &[]), ("gateway/src", &[]), ("tls/src", &[])]
-    {
-        let imports = Sources::read(root).imports(layers);
+    for root in ["src", "cli/src", "client/src", "gateway/src", "tls/src"] {
+        let imports = Sources::read(root).imports(&[]);
         assert!(imports.len() > 3, "{root}: only {} modules import anything", imports.len());
         if let Some(cycle) = cycle(&imports) {
             panic!("{root}: these modules import each other: {}", cycle.join(" -> "));
