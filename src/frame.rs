@@ -253,7 +253,7 @@ pub fn request_len(request: &impl Encode, version: i16, client_id: Option<Str<'_
 ///
 /// A request with one batch has a piece before the batch, the batch itself, and in flexible versions a piece after it. `buf`
 /// needs room for the request without its records, and 4 bytes for each records field. An array from a view of another version
-/// is copied into `buf` with its records.
+/// is copied into `buf` with its records. So are [generated elements](crate::Items#generated-elements).
 ///
 /// ```
 /// use kafka_view::frame::request_pieces;
@@ -287,9 +287,9 @@ pub fn request_pieces<'p, R: Request>(
     client_id: Option<Str<'_>>,
     buf: &'p mut [u8],
 ) -> Result<Pieces<'p, impl Iterator<Item = &'p [u8]> + Clone + use<'p, R>>, EncodeError> {
-    let len = request_len(request, version, client_id)?;
+    let buf_len = buf.len();
     let preamble = RequestPreamble { api_key: R::API_KEY, api_version: version, correlation_id };
-    Frame::request(preamble, client_id, buf).encode_apart(request, len)?;
+    let len = Frame::request(preamble, client_id, buf).encode_apart(request, buf_len)?;
     Ok(Pieces::new(buf, len, request.records(version, R::SCHEMA.is_flexible(version))))
 }
 
@@ -371,8 +371,8 @@ pub fn response_pieces<'p, R: Response>(
     correlation_id: i32,
     buf: &'p mut [u8],
 ) -> Result<Pieces<'p, impl Iterator<Item = &'p [u8]> + Clone + use<'p, R>>, EncodeError> {
-    let len = response_len(response, version)?;
-    Frame::response(R::API_KEY, version, correlation_id, buf).encode_apart(response, len)?;
+    let buf_len = buf.len();
+    let len = Frame::response(R::API_KEY, version, correlation_id, buf).encode_apart(response, buf_len)?;
     Ok(Pieces::new(buf, len, response.records(version, R::SCHEMA.is_flexible(version))))
 }
 
@@ -468,12 +468,11 @@ impl<'b> Frame<'b> {
         set_length(self.prefix, self.w.count()?)
     }
 
-    /// Writes the body without its records. `size` is the result of [`count`](Self::count).
-    fn encode_apart(mut self, body: &impl Encode, size: usize) -> Result<usize, EncodeError> {
+    /// Writes the body without its records into a buffer of `buf_len` bytes, and returns the size of the frame with them.
+    fn encode_apart(mut self, body: &impl Encode, buf_len: usize) -> Result<usize, EncodeError> {
         self.w.leave_records();
         body.write(&mut self.w);
-        self.w.finish()?;
-        set_length(self.prefix, size)
+        set_length(self.prefix, self.w.finish_in(buf_len)?)
     }
 
     inline_on_hosts! {

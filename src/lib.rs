@@ -49,7 +49,8 @@
 //! | send records without copying them | [`frame::request_pieces`] |
 //! | change names, IDs and addresses in any message on its way | [`rewrite`] |
 //! | change a field of one message and pass on the rest | [`Items`] |
-//! | change the elements of an array without storing them | `Array::encode_with`, with the feature `alloc` |
+//! | change the elements of an array without storing them | [`Array::encode_with`] |
+//! | encode arrays from your own data without storing their elements | [`array_from_iter`], [`array_from_fn`] |
 //! | read part of a message, or read it in one pass | [`Events`] |
 //! | read a message larger than memory | [`ChunkedEvents`] and a [`Window`] |
 //! | read and write record batches | [`records`] |
@@ -99,7 +100,7 @@
 //! | [`schema::Strict`] | one pass, and another over text |
 //! | iterating a whole view | one pass per level of nested arrays |
 //! | encode | one pass, and another over what is inside tagged fields, because their size comes first |
-//! | [`frame::request_pieces`] | two passes over everything but the records |
+//! | [`frame::request_pieces`] | as encode, without the records |
 //! | [`records`] | one pass, and another for a checksum |
 //! | [`compression`] | linear in input and output; the output has a limit |
 //! | [`share`] | as [`records`], and each acknowledgement looks at no more than `N` ranges, whatever their width |
@@ -179,11 +180,10 @@ pub use read_error::ReadError;
 pub use schema::{Names, Schema};
 pub use window::Window;
 pub use wire::{
-    Array, ArrayIter, Element, Items, ParseUuidError, Pieces, Records, Str, TaggedField, TaggedFields,
-    TaggedFieldsIter, Uuid,
+    Array, ArrayFromFn, ArrayFromIter, ArrayIter, ArrayWriter, Element, ElementPlace, EncodeWith, Items,
+    ParseUuidError, Pieces, Records, Str, TaggedField, TaggedFields, TaggedFieldsIter, Uuid, WrittenElement,
+    array_from_fn, array_from_iter,
 };
-#[cfg(feature = "alloc")]
-pub use wire::{ElementPlace, EncodeWith, WrittenElement};
 
 #[doc(hidden)]
 pub use crate::compat::root::*;

@@ -15,7 +15,7 @@
 //!         TAG => KafkaName rust_name: TYPE ..;
 //!     }
 //!     /// What the struct is.
-//!     struct NAME, VIEW [named KAFKA_NAME] { .. } [tagged { .. }]
+//!     struct NAME, VIEW [named KAFKA_NAME] [; search METHOD] { .. } [tagged { .. }]
 //!     [uses NAME, VIEW;]
 //! }
 //! ```
@@ -26,6 +26,8 @@
 //!   identifies every topic of a value, for [`Request::best_version`].
 //! - `since` is for a request with values that older versions encode but do not understand. The method returns the first
 //!   version that understands them all.
+//! - `search` is for a struct that its request inspects, for example for `topics` or `since`. The method answers a
+//!   [`Search`](crate::wire::Search), which also reaches the generated elements that `Items::iter` omits.
 //! - `flexible none` is a message without flexible versions.
 //! - VERSIONS are `1..`, `..=7` or `2..=7`. A field without them is in all versions of the message.
 //! - A TYPE is one of Kafka's: `bool`, `int8`, `int16`, `int32`, `int64`, `uint16`, `uint32`, `float64`, `uuid`,
@@ -58,8 +60,10 @@ pub use visitor::{FieldValue, Visit, Visitor};
 
 use crate::ApiKey;
 use crate::error::{DecodeError, EncodeError};
-use crate::schema::{Names, Schema};
+use crate::schema::{Field, FieldType, Names, Schema};
 use crate::wire::{Pieces, Read, Write};
+#[cfg(feature = "alloc")]
+use crate::{error::EncodeErrorKind, wire::append_with};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
 use core::fmt;
@@ -69,10 +73,10 @@ use core::ops::RangeInclusive;
 pub(crate) mod emitted {
     pub(crate) use super::part::has_field;
     pub(crate) use super::{
-        CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, StructId, WHOLE, equal,
+        CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, StructId, WHOLE, equal, has_nested_field,
     };
     pub(crate) use crate::schema::{DefaultValue, Entity, Field, FieldInfo, FieldType, Flags, NONE, StructInfo};
-    pub(crate) use crate::wire::{Read, Reader, Transcode, Write, Writer};
+    pub(crate) use crate::wire::{Read, Reader, Search, Transcode, Write, Writer};
     pub(crate) use core::fmt;
 }
 
@@ -177,7 +181,7 @@ pub trait Encode: Write + Sized {
     /// [`frame::request_pieces`](crate::frame::request_pieces).
     ///
     /// An array from a view counts as one records field if its elements have records. In another version than the view's, it is
-    /// copied into `buf` with its records.
+    /// copied into `buf` with its records. So are [generated elements](crate::Items#generated-elements).
     ///
     /// # Errors
     /// The errors of [`encode`](Self::encode), except that [`BufferTooSmall`](crate::EncodeErrorKind::BufferTooSmall) has the
@@ -187,11 +191,11 @@ pub trait Encode: Write + Sized {
         version: i16,
         buf: &'p mut [u8],
     ) -> Result<Pieces<'p, impl Iterator<Item = &'p [u8]> + Clone>, EncodeError> {
-        let len = self.encoded_len(version)?;
+        let buf_len = buf.len();
         let mut w = Self::SCHEMA.writer(buf, version)?;
         w.leave_records();
         self.write(&mut w);
-        w.finish()?;
+        let len = w.finish_in(buf_len)?;
         Ok(Pieces::new(buf, len, self.records(version, Self::SCHEMA.is_flexible(version))))
     }
 }
@@ -243,8 +247,7 @@ pub trait Request: Encode {
     /// assert_eq!(ProduceRequest::new(&[with_id]).best_version(3..=13), Ok(13));
     /// ```
     ///
-    /// Each version that it tries takes a pass over the request, without its records. It does not see the topics of an
-    /// `Array::encode_with`, which exist only while they are encoded.
+    /// Each version that it tries takes a pass over the request, without its records.
     ///
     /// # Errors
     /// Why no version fits.
@@ -283,20 +286,34 @@ pub(crate) fn append_encoded(
     /// The memory to clear before the length is known. So a small message takes one pass if `out` has room for it.
     const ATTEMPT: usize = 1024;
     let start = out.len();
-    let mut room = out.capacity().saturating_sub(start).min(ATTEMPT);
-    loop {
-        out.resize(start.saturating_add(room), 0);
-        let result = encode(out.get_mut(start..).unwrap_or_default());
-        if let Some(needed) = result.as_ref().err().and_then(EncodeError::needed) {
-            room = needed;
-            continue;
-        }
-        out.truncate(start.saturating_add(*result.as_ref().unwrap_or(&0)));
-        return result;
-    }
+    let room = out.capacity().saturating_sub(start).min(ATTEMPT);
+    append_with(out, |out| {
+        let mut encode_in = |room| {
+            out.resize(start.saturating_add(room), 0);
+            encode(out.get_mut(start..).unwrap_or_default())
+        };
+        let attempt = encode_in(room);
+        let Some(needed) = attempt.as_ref().err().and_then(EncodeError::needed) else { return attempt };
+        // A generated array that grows in every pass would never fit, so there is no third attempt.
+        encode_in(needed).map_err(|error| match error.needed() {
+            Some(_) => EncodeError { kind: EncodeErrorKind::SourceChanged, ..error },
+            None => error,
+        })
+    })
 }
 
 /// Compares two values of one type, so that a default gets its type from the field.
 pub(crate) fn equal<T: PartialEq>(a: &T, b: &T) -> bool {
     a == b
+}
+
+/// Whether any of the fields is an array or a struct.
+pub(crate) const fn has_nested_field(mut fields: &[Field]) -> bool {
+    while let [field, rest @ ..] = fields {
+        if field.is_array() || matches!(field.field_type(), FieldType::Struct) {
+            return true;
+        }
+        fields = rest;
+    }
+    false
 }

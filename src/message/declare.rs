@@ -13,11 +13,12 @@ macro_rules! message {
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
         $(, listeners $($listener:ident)+)? $(; topics $check:ident)? $(; since $since:ident)?
         { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
-     $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? { $($sfields:tt)* }
-        $(tagged { $($stagged:tt)* })? )*
+     $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? $(; search $search:ident)?
+        { $($sfields:tt)* } $(tagged { $($stagged:tt)* })? )*
      $( uses $uname:ident, $uview:ident; )*) => {
         message_struct! { [$($about)*] $name, $view { $($fields)* $($($tagged)*)? } }
-        $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? { $($sfields)* $($($stagged)*)? } } )*
+        $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? $(; search $search)?
+                             { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
         message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; $since)? }
 
@@ -77,8 +78,9 @@ macro_rules! message_pair {
 
 /// Structs that several messages share. Each names all of them, in this order: `uses NAME, VIEW;`.
 macro_rules! shared {
-    ($( $(#[doc = $about:literal])* struct $name:ident, $view:ident { $($fields:tt)* } $(tagged { $($tagged:tt)* })? )*) => {
-        $( message_struct! { [$($about)*] $name, $view { $($fields)* $($($tagged)*)? } } )*
+    ($( $(#[doc = $about:literal])* struct $name:ident, $view:ident $(; search $search:ident)?
+        { $($fields:tt)* } $(tagged { $($tagged:tt)* })? )*) => {
+        $( message_struct! { [$($about)*] $name, $view $(; search $search)? { $($fields)* $($($tagged)*)? } } )*
         const _: () = {
             enum Number { $($name,)* }
             $( impl $crate::message::StructId for $view<'_> {
@@ -138,12 +140,12 @@ macro_rules! message_events {
 
 /// One struct: brings its fields into the form that the helper macros take.
 macro_rules! message_struct {
-    ([$($about:literal)*] $name:ident, $view:ident $(named $kafka_name:ident)? {
+    ([$($about:literal)*] $name:ident, $view:ident $(named $kafka_name:ident)? $(; search $search:ident)? {
         $( $(#[doc = $doc:literal])* $($tag:literal =>)? $kafka:ident $field:ident : $t:tt $(nullable $(($($nullable:tt)*))?)?
            $(@ $versions:tt)? $(= $default:expr)? $(, $flag:ident $(($argument:ident))?)*; )*
     }) => {
         define_struct! {
-            [$($about)*] $name, $view, kafka_name!($name $($kafka_name)?), tags [$($($tag,)?)*];
+            [$($about)*] $name, $view, kafka_name!($name $($kafka_name)?), tags [$($($tag,)?)*] $(, search $search)?;
             $( [$($doc)*] $kafka $field
                ($t [$(nullable $(($($nullable)*))?)?] [$($versions)?] [$($tag)?] [$($default)?])
                [$($flag $(($argument))?)*]; )*
@@ -153,7 +155,7 @@ macro_rules! message_struct {
 
 /// One struct: a view, a value, and what they can do.
 macro_rules! define_struct {
-    ([$($about:literal)*] $name:ident, $view:ident, $kafka_name:expr, tags $tags:tt;
+    ([$($about:literal)*] $name:ident, $view:ident, $kafka_name:expr, tags $tags:tt $(, search $search:ident)?;
      $( [$($doc:literal)*] $kafka:ident $field:ident $declared:tt $flags:tt; )*) => {
         $(#[doc = $about])*
         #[non_exhaustive]
@@ -241,6 +243,8 @@ macro_rules! define_struct {
 
             impl Write for $name<'_> {
                 $( records_within!($field $declared $flags); )*
+                $( #[inline]
+                   fn is_found_by(&self, search: Search) -> bool { self.$search(search) } )?
 
                 #[cfg_attr(not(kafka_view_small), inline(always))]
                 fn write(&self, w: &mut Writer<'_>) {
@@ -569,13 +573,19 @@ macro_rules! write_tagged_field {
     ($w:ident $v:ident $unknown:ident $field:ident $e:expr; ($t:tt $nullable:tt $versions:tt [$tag:literal] $default:tt)) => {
         if $field {
             $unknown.write_below($tag, $w);
-            $w.tag($tag, |w| write_tagged_field!(@ w $v $e; $t $nullable));
+            $w.checked_tag::<{ may_contain_array!($t) }>($tag, |w| write_tagged_field!(@ w $v $e; $t $nullable));
         }
     };
     (@ $w:ident $v:ident $e:expr; ($name:ident, $view:ident) [nullable $($nv:tt)?]) => {
         $w.tagged_struct(&$e, allows_null!($v [nullable $($nv)?]))
     };
     (@ $w:ident $v:ident $e:expr; $t:tt $nullable:tt) => { write_value!($w $v $e; $t $nullable) };
+}
+/// Whether a value of a type may contain an array. Only generated arrays can change between two passes.
+macro_rules! may_contain_array {
+    ([$($t:tt)*]) => { true };
+    (($name:ident, $view:ident)) => { has_nested_field($view::FIELDS) };
+    ($t:ident) => { false };
 }
 
 // ---- Records that stay where they are

@@ -1,6 +1,7 @@
 //! AlterPartition: changes the in-sync replicas of a partition (KIP-497).
 
 use crate::message::is_identified;
+use crate::wire::Search;
 
 message! {
     /// Changes the in-sync replicas of partitions; their leader sends it to the controller (KIP-497). Version 2
@@ -15,7 +16,7 @@ message! {
         Topics      topics:       [RequestTopicData, RequestTopicDataView];
     }
     /// Partitions of a topic.
-    struct RequestTopicData, RequestTopicDataView named TopicData {
+    struct RequestTopicData, RequestTopicDataView named TopicData; search matches {
         /// The topic name; replaced by the topic ID in version 2.
         TopicName  topic_name: string @(..=1), ignorable, our_entity(topicName);
         /// The topic ID (KIP-841).
@@ -89,6 +90,13 @@ message! {
 
 impl AlterPartitionRequest<'_> {
     fn identified_in(&self, version: i16) -> bool {
-        self.topics.iter().all(|topic| is_identified(topic.topic_name, topic.topic_id, version >= 2))
+        !self.topics.contains(Search::LostIn(version))
+    }
+}
+
+impl RequestTopicData<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.topic_name, self.topic_id, version >= 2))
     }
 }

@@ -4,6 +4,7 @@ pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
 use crate::Items;
 use crate::message::is_identified;
+use crate::wire::Search;
 
 message! {
     /// Fetches records, for consumers, followers and replicas of the metadata log. Version 7 adds sessions, in which
@@ -45,7 +46,7 @@ message! {
         ReplicaEpoch replica_epoch: int64 = -1;
     }
     /// A topic.
-    struct FetchTopic, FetchTopicView {
+    struct FetchTopic, FetchTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
         Topic      topic:      string @(..=12), ignorable, entity(topicName);
         /// The topic ID (KIP-516).
@@ -76,7 +77,7 @@ message! {
         1 => HighWatermark      high_watermark:       int64 @(18..) = i64::MAX, ignorable;
     }
     /// Partitions of a topic to remove from the session.
-    struct ForgottenTopic, ForgottenTopicView {
+    struct ForgottenTopic, ForgottenTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
         Topic      topic:      string @(..=12), ignorable, entity(topicName);
         /// The topic ID (KIP-516).
@@ -190,8 +191,21 @@ impl<'a> FetchRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        self.topics.iter().all(|topic| is_identified(topic.topic, topic.topic_id, version >= 13))
-            && self.forgotten_topics_data.iter().all(|topic| is_identified(topic.topic, topic.topic_id, version >= 13))
+        !self.topics.contains(Search::LostIn(version)) && !self.forgotten_topics_data.contains(Search::LostIn(version))
+    }
+}
+
+impl FetchTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.topic, self.topic_id, version >= 13))
+    }
+}
+
+impl ForgottenTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.topic, self.topic_id, version >= 13))
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub use super::fetch::IsolationLevel;
 use crate::Items;
+use crate::wire::Search;
 
 message! {
     /// Finds an offset in each partition: the earliest, the latest or the one for a timestamp.
@@ -20,14 +21,14 @@ message! {
         TimeoutMs      timeout_ms:      int32 @(10..), ignorable;
     }
     /// A topic.
-    struct ListOffsetsTopic, ListOffsetsTopicView {
+    struct ListOffsetsTopic, ListOffsetsTopicView; search matches {
         /// The topic name.
         Name       name:       string, entity(topicName);
         /// The partitions.
         Partitions partitions: [ListOffsetsPartition, ListOffsetsPartitionView];
     }
     /// A partition and the timestamp to look for.
-    struct ListOffsetsPartition, ListOffsetsPartitionView {
+    struct ListOffsetsPartition, ListOffsetsPartitionView; search matches {
         /// The partition index.
         PartitionIndex     partition_index:      int32;
         /// Leader epoch known to the client; -1 skips the check (KIP-320).
@@ -106,15 +107,14 @@ impl<'a> ListOffsetsRequest<'a> {
     }
 
     fn timestamps_known_in(&self) -> i16 {
-        let partitions = self.topics.iter().flat_map(|topic| topic.partitions.iter());
-        let versions = partitions.map(|partition| match partition.timestamp {
-            MAX_TIMESTAMP => 7,
-            EARLIEST_LOCAL => 8,
-            LATEST_TIERED => 9,
-            EARLIEST_PENDING_UPLOAD => 11,
-            _ => 0,
-        });
-        versions.fold(0, i16::max)
+        (0..i16::MAX).find(|&version| !self.topics.contains(Search::LostIn(version))).unwrap_or(i16::MAX)
+    }
+}
+
+impl ListOffsetsTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.partitions.contains(search)
     }
 }
 
@@ -123,5 +123,16 @@ impl ListOffsetsPartition<'_> {
     #[must_use]
     pub fn new(partition_index: i32, timestamp: i64) -> Self {
         Self { partition_index, timestamp, ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| match self.timestamp {
+            MAX_TIMESTAMP => version >= 7,
+            EARLIEST_LOCAL => version >= 8,
+            LATEST_TIERED => version >= 9,
+            EARLIEST_PENDING_UPLOAD => version >= 11,
+            _ => true,
+        })
     }
 }

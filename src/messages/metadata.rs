@@ -1,5 +1,6 @@
 //! Metadata: lists the brokers, and the partitions of topics with their leaders.
 
+use crate::wire::Search;
 use crate::{Items, Str, Uuid};
 
 message! {
@@ -16,7 +17,7 @@ message! {
         IncludeTopicAuthorizedOperations   include_topic_authorized_operations:   bool @(8..);
     }
     /// A topic, by name or by topic ID.
-    struct MetadataRequestTopic, MetadataRequestTopicView {
+    struct MetadataRequestTopic, MetadataRequestTopicView; search matches {
         /// The topic ID; zero if the name is given (KIP-516).
         TopicId topic_id: uuid @(10..), ignorable, our_entity(topicId);
         /// The topic name; null if the topic ID is given.
@@ -104,12 +105,7 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        self.topics.unwrap_or_default().iter().all(|topic| match version {
-            ..=9 => topic.topic_id == Uuid::ZERO || topic.name.is_some_and(|name| !name.is_empty()),
-            // These versions have the field, but brokers refuse an ID in it.
-            10 | 11 => topic.topic_id == Uuid::ZERO,
-            _ => true,
-        })
+        !self.topics.unwrap_or_default().contains(Search::LostIn(version))
     }
 }
 
@@ -118,5 +114,15 @@ impl<'a> MetadataRequestTopic<'a> {
     #[must_use]
     pub fn by_name(name: impl Into<Str<'a>>) -> Self {
         Self { name: Some(name.into()), ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| match version {
+            ..=9 => self.topic_id == Uuid::ZERO || self.name.is_some_and(|name| !name.is_empty()),
+            // These versions have the field, but brokers refuse an ID in it.
+            10 | 11 => self.topic_id == Uuid::ZERO,
+            _ => true,
+        })
     }
 }

@@ -1,6 +1,7 @@
 //! OffsetCommit: commits offsets for a consumer group.
 
 use crate::message::is_identified;
+use crate::wire::Search;
 
 message! {
     /// Commits offsets for a consumer group.
@@ -25,7 +26,7 @@ message! {
             [OffsetCommitRequestTopic, OffsetCommitRequestTopicView];
     }
     /// The offsets for a topic.
-    struct OffsetCommitRequestTopic, OffsetCommitRequestTopicView {
+    struct OffsetCommitRequestTopic, OffsetCommitRequestTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 10.
         Name       name:       string @(..=9), ignorable, entity(topicName);
         /// The topic ID (KIP-848).
@@ -77,6 +78,13 @@ message! {
 
 impl OffsetCommitRequest<'_> {
     fn identified_in(&self, version: i16) -> bool {
-        self.topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 10))
+        !self.topics.contains(Search::LostIn(version))
+    }
+}
+
+impl OffsetCommitRequestTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 10))
     }
 }

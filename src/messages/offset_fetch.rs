@@ -1,9 +1,17 @@
 //! OffsetFetch: reads the committed offsets of consumer groups.
 //!
 //! [`NOTES`] has the version history, and the errors with what a client should do about each.
+//!
+//! A server should respond with [`OffsetFetchRequestView::answer`]. The versions report a group's error in three different
+//! places, and [`OffsetFetchResponse::error_code`] exists only in versions 2 to 7.
+
+mod answer;
+
+pub use answer::{OffsetFetchAnswer, TopicWriter};
 
 use crate::message::{MessageStruct as _, is_identified};
 use crate::schema::api_notes;
+use crate::wire::Search;
 use crate::{Array, ArrayIter, BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
@@ -27,7 +35,7 @@ message! {
         PartitionIndexes partition_indexes: [int32];
     }
     /// A group.
-    struct OffsetFetchRequestGroup, OffsetFetchRequestGroupView {
+    struct OffsetFetchRequestGroup, OffsetFetchRequestGroupView; search matches {
         /// The group ID.
         GroupId     group_id:     string, entity(groupId);
         /// The member ID; null with the classic protocol (KIP-848).
@@ -38,7 +46,7 @@ message! {
         Topics      topics:       [OffsetFetchRequestTopics, OffsetFetchRequestTopicsView] nullable;
     }
     /// A topic.
-    struct OffsetFetchRequestTopics, OffsetFetchRequestTopicsView {
+    struct OffsetFetchRequestTopics, OffsetFetchRequestTopicsView; search matches {
         /// The topic name; replaced by the topic ID in version 10.
         Name             name:              string @(..=9), ignorable, entity(topicName);
         /// The topic ID (KIP-848).
@@ -136,11 +144,14 @@ impl<'a> OffsetFetchRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        self.groups.iter().all(|group| match group.topics {
-            Some(topics) => topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 10)),
-            // The response would have only IDs, of topics that the client may not know.
-            None => version < 10,
-        })
+        !self.groups.contains(Search::LostIn(version))
+    }
+}
+
+impl OffsetFetchRequestTopics<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 10))
     }
 }
 
@@ -158,6 +169,15 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     #[must_use]
     pub fn all_topics(group_id: impl Into<Str<'a>>) -> Self {
         Self { group_id: group_id.into(), topics: None, ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        match self.topics {
+            Some(topics) => topics.contains(search),
+            // The response would have only IDs, of topics that the client may not know.
+            None => search.is_lost_unless(|version| version < 10),
+        }
     }
 }
 
@@ -179,7 +199,7 @@ impl<'a> OffsetFetchRequestView<'a> {
     /// }
     /// # Ok::<(), kafka_view::DecodeError>(())
     /// ```
-    pub fn requested_groups(&self) -> impl Iterator<Item = RequestedGroup<'a>> + use<'a> {
+    pub fn requested_groups(&self) -> impl Iterator<Item = RequestedGroup<'a>> + Clone + use<'a> {
         // An empty group ID is valid, and so is an empty list of groups. Only the version tells the two apart.
         let is_batched = self.groups.version() >= 8;
         let single = (!is_batched).then(|| RequestedGroup::single(self));
@@ -228,7 +248,7 @@ impl<'a> RequestedGroup<'a> {
     ///
     /// A topic has a name up to version 9, and an ID from version 10.
     #[must_use]
-    pub fn topics(&self) -> Option<impl Iterator<Item = OffsetFetchRequestTopicsView<'a>> + use<'a>> {
+    pub fn topics(&self) -> Option<impl Iterator<Item = OffsetFetchRequestTopicsView<'a>> + Clone + use<'a>> {
         let topics = self.topics?;
         Some(topics.single.iter().map(|topic| topic.batched()).chain(topics.batched))
     }

@@ -2,6 +2,7 @@
 
 use crate::Items;
 use crate::message::is_identified;
+use crate::wire::Search;
 
 message! {
     /// Appends records to partitions. Producers send it to the partition leaders.
@@ -20,7 +21,7 @@ message! {
         TopicData       topic_data:       [TopicProduceData, TopicProduceDataView], has_records;
     }
     /// The records for a topic.
-    struct TopicProduceData, TopicProduceDataView {
+    struct TopicProduceData, TopicProduceDataView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
         Name          name:           string @(..=12), ignorable, map_key, entity(topicName);
         /// The topic ID (KIP-516).
@@ -120,6 +121,13 @@ impl<'a> ProduceRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        self.topic_data.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 13))
+        !self.topic_data.contains(Search::LostIn(version))
+    }
+}
+
+impl TopicProduceData<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 13))
     }
 }

@@ -4,8 +4,9 @@
 
 pub use super::share_fetch::{AcknowledgementBatch, AcknowledgementBatchView, NodeEndpoint, NodeEndpointView};
 
-use super::share_fetch::renews;
+use super::share_fetch::RENEWAL;
 use super::share_notes::share_api_notes;
+use crate::wire::Search;
 use crate::{Items, Str, Uuid};
 
 message! {
@@ -25,14 +26,14 @@ message! {
         Topics            topics:              [AcknowledgeTopic, AcknowledgeTopicView];
     }
     /// A topic.
-    struct AcknowledgeTopic, AcknowledgeTopicView {
+    struct AcknowledgeTopic, AcknowledgeTopicView; search matches {
         /// The topic ID.
         TopicId    topic_id:   uuid, map_key, our_entity(topicId);
         /// The partitions.
         Partitions partitions: [AcknowledgePartition, AcknowledgePartitionView];
     }
     /// A partition.
-    struct AcknowledgePartition, AcknowledgePartitionView {
+    struct AcknowledgePartition, AcknowledgePartitionView; search matches {
         /// The partition index.
         PartitionIndex         partition_index:         int32, map_key;
         /// Acknowledgements for records that the member has acquired.
@@ -97,9 +98,7 @@ impl<'a> ShareAcknowledgeRequest<'a> {
         topics: impl Into<Items<'a, AcknowledgeTopic<'a>, AcknowledgeTopicView<'a>>>,
     ) -> Self {
         let topics = topics.into();
-        let is_renew_ack = topics
-            .iter()
-            .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
+        let is_renew_ack = topics.contains(RENEWAL);
         Self {
             group_id: Some(group_id.into()),
             member_id: Some(member_id.into()),
@@ -120,6 +119,11 @@ impl<'a> AcknowledgeTopic<'a> {
     ) -> Self {
         Self { topic_id, partitions: partitions.into(), ..Default::default() }
     }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.partitions.contains(search)
+    }
 }
 
 impl<'a> AcknowledgePartition<'a> {
@@ -130,6 +134,11 @@ impl<'a> AcknowledgePartition<'a> {
         acks: impl Into<Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>>,
     ) -> Self {
         Self { partition_index, acknowledgement_batches: acks.into(), ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.acknowledgement_batches.contains(search)
     }
 }
 

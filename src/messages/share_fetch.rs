@@ -5,6 +5,7 @@
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
 use super::share_notes::share_api_notes;
+use crate::wire::Search;
 use crate::{Array, ArrayIter, BrokerError, ErrorScope, Items, Str, Uuid};
 
 message! {
@@ -37,14 +38,14 @@ message! {
         ForgottenTopicsData forgotten_topics_data: [ForgottenTopic, ForgottenTopicView];
     }
     /// A topic.
-    struct FetchTopic, FetchTopicView {
+    struct FetchTopic, FetchTopicView; search matches {
         /// The topic ID.
         TopicId    topic_id:   uuid, map_key, our_entity(topicId);
         /// The partitions.
         Partitions partitions: [FetchPartition, FetchPartitionView];
     }
     /// A partition.
-    struct FetchPartition, FetchPartitionView {
+    struct FetchPartition, FetchPartitionView; search matches {
         /// The partition index.
         PartitionIndex         partition_index:         int32, map_key;
         /// Maximum bytes to fetch from the partition; 0 only acknowledges.
@@ -127,7 +128,7 @@ message! {
 
 shared! {
     /// A range of offsets and its acknowledgements.
-    struct AcknowledgementBatch, AcknowledgementBatchView {
+    struct AcknowledgementBatch, AcknowledgementBatchView; search matches {
         /// The first offset.
         FirstOffset      first_offset:      int64;
         /// The last offset, inclusive.
@@ -169,10 +170,7 @@ impl<'a> ShareFetchRequest<'a> {
     ) -> Self {
         let topics = topics.into();
         // With a constant empty list, the first test keeps the search out of flash.
-        let is_renew_ack = !topics.is_empty()
-            && topics
-                .iter()
-                .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
+        let is_renew_ack = !topics.is_empty() && topics.contains(RENEWAL);
         let limit = |value| if is_renew_ack { 0 } else { value };
         Self {
             group_id: Some(group_id.into()),
@@ -190,11 +188,23 @@ impl<'a> ShareFetchRequest<'a> {
     }
 }
 
+impl AcknowledgementBatch<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.acknowledge_types.contains(search)
+    }
+}
+
 impl<'a> FetchTopic<'a> {
     /// The partitions of a topic.
     #[must_use]
     pub fn new(topic_id: Uuid, partitions: impl Into<Items<'a, FetchPartition<'a>, FetchPartitionView<'a>>>) -> Self {
         Self { topic_id, partitions: partitions.into(), ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.partitions.contains(search)
     }
 }
 
@@ -206,6 +216,11 @@ impl<'a> FetchPartition<'a> {
         acks: impl Into<Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>>,
     ) -> Self {
         Self { partition_index, acknowledgement_batches: acks.into(), ..Default::default() }
+    }
+
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        self.acknowledgement_batches.contains(search)
     }
 }
 
@@ -270,10 +285,8 @@ impl AcknowledgeType {
     pub const RENEW: Self = Self(4);
 }
 
-/// Whether any of the acknowledgements renews a lock.
-pub(super) fn renews<'a>(batches: Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>) -> bool {
-    batches.iter().any(|batch| batch.acknowledge_types.iter().any(|kind| kind == AcknowledgeType::RENEW.0))
-}
+/// Finds an acknowledgement that renews a lock.
+pub(super) const RENEWAL: Search = Search::Int8(AcknowledgeType::RENEW.0);
 
 share_api_notes! {
     SHARE_FETCH

@@ -1,6 +1,7 @@
 //! TxnOffsetCommit: commits offsets of a consumer group in a transaction (KIP-98).
 
 use crate::message::is_identified;
+use crate::wire::Search;
 
 message! {
     /// Commits offsets that take effect when the transaction commits (KIP-98). Version 3 identifies the group member
@@ -27,7 +28,7 @@ message! {
             [TxnOffsetCommitRequestTopic, TxnOffsetCommitRequestTopicView];
     }
     /// The offsets for a topic.
-    struct TxnOffsetCommitRequestTopic, TxnOffsetCommitRequestTopicView {
+    struct TxnOffsetCommitRequestTopic, TxnOffsetCommitRequestTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 6.
         Name       name:       string @(..=5), ignorable, entity(topicName);
         /// The topic ID (KIP-1319).
@@ -77,6 +78,13 @@ message! {
 
 impl TxnOffsetCommitRequest<'_> {
     fn identified_in(&self, version: i16) -> bool {
-        self.topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 6))
+        !self.topics.contains(Search::LostIn(version))
+    }
+}
+
+impl TxnOffsetCommitRequestTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search) -> bool {
+        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 6))
     }
 }

@@ -66,7 +66,6 @@ impl<'a, T> Array<'a, T> {
     }
 
     /// Reads the elements as another struct, which must have the same layout in this version.
-    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out OffsetFetch"))]
     #[inline]
     pub(crate) fn cast<U>(self) -> Array<'a, U> {
         Array::new(self.bytes, self.count, self.version, self.flexible)

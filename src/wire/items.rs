@@ -1,14 +1,17 @@
 //! Arrays in values.
 
-use super::{Array, Read, Reader, Transcode, Write, Writer, debug_list, element::transcode};
-use core::fmt;
+use super::{
+    Array, Read, Reader, Search, Source, Transcode, Write, Writer, debug_list, element::transcode, source::DynSource,
+};
+use crate::error::clamp;
+use core::panic::{RefUnwindSafe, UnwindSafe};
+use core::{fmt, marker::PhantomData};
 
-/// An array in a value: a slice of values, or an array from a view. Both become one by `into()`.
+/// An array in a value: a slice of values, an array from a view, or [generated elements](#generated-elements). Each becomes
+/// one by `into()`.
 ///
 /// With an array from a view, a proxy can change one field of a message and pass on the rest. Elements of the same
-/// version are copied as bytes. Elements of another version are read and written one by one. `Array::encode_with`, with the
-/// feature `alloc`, changes them on the way. Such elements exist only while they are encoded: [`iter`](Self::iter) does not have
-/// them, and they are equal only to themselves.
+/// version are copied as bytes. Elements of another version are read and written one by one.
 ///
 /// ```
 /// use kafka_view::{Decode, Encode, messages::share_fetch::{ShareFetchRequest, ShareFetchRequestView}};
@@ -22,39 +25,68 @@ use core::fmt;
 /// assert_eq!(buf[12..n], bytes[12..]);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub struct Items<'a, T, V = T>(pub(super) Elements<'a, T, V>);
+///
+/// # Generated elements
+///
+/// [`array_from_iter`](crate::array_from_iter), [`array_from_fn`](crate::array_from_fn) and [`Array::encode_with`] generate
+/// elements while the message is encoded, so the elements need no storage.
+///
+/// - The iterator or closure may run several times, and should yield the same elements each time. If it does not, you get either
+///   a well-formed message or [`SourceChanged`](crate::EncodeErrorKind::SourceChanged).
+/// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.
+/// - [`len`](Self::len) counts the elements, but [`iter`](Self::iter) and `Debug` omit them. Unless the array is empty, it is
+///   equal only to itself.
+/// - Records inside the elements are copied into the buffer, even by [`encode_pieces`](crate::Encode::encode_pieces).
+pub struct Items<'a, T, V = T>(Elements<'a, T, V>);
 
-pub(super) enum Elements<'a, T, V> {
+enum Elements<'a, T, V> {
     Slice(&'a [T]),
+    Untyped(Untyped<'a>, PhantomData<fn() -> V>),
+}
+
+/// Elements that are not in a slice of values. Their type is erased, so that all arrays share the code that writes them.
+#[derive(Clone, Copy)]
+enum Untyped<'a> {
     /// `transcode` is [`transcode`] for these elements. As a pointer, it is only linked into programs that encode what they
     /// decoded.
-    Array {
-        array: Array<'a, V>,
-        transcode: fn(Reader<'_>, u32, &mut Writer<'_>),
-    },
-    /// Needs the feature `alloc`, because every array in a value has code for it, and devices would pay for that in flash.
-    #[cfg(feature = "alloc")]
-    Changing {
-        count: u32,
-        elements: &'a (dyn WriteElements + Sync),
-    },
+    Decoded { array: Array<'a, ()>, transcode: fn(Reader<'_>, u32, &mut Writer<'_>) },
+    /// At least one element.
+    Generated { count: u32, source: &'a dyn DynSource },
 }
 
 impl<'a, T, V> Items<'a, T, V> {
+    fn untyped(elements: Untyped<'a>) -> Self {
+        Items(Elements::Untyped(elements, PhantomData))
+    }
+
     /// Elements in wire format, for a struct that has the same flexible layout in every version.
     pub(crate) fn encoded(bytes: &'a [u8], count: usize) -> Self {
-        let array = Array::new(bytes, crate::error::clamp(count), 0, true);
-        Items(Elements::Array { array, transcode: |r, _, w| w.raw(r.rest()) })
+        let array = Array::new(bytes, clamp(count), 0, true);
+        Self::untyped(Untyped::Decoded { array, transcode: |r, _, w| w.raw(r.rest()) })
+    }
+
+    /// The elements of a source, which must push values of the type `T`.
+    pub(crate) fn generated(source: &'a impl Source) -> Self {
+        match clamp(source.len()) {
+            // An empty array must equal the default, or a tagged struct around it would not be left out.
+            0 => Self::default(),
+            count => Self::untyped(Untyped::Generated { count, source }),
+        }
+    }
+
+    fn source(&self) -> Option<&'a dyn DynSource> {
+        match self.0 {
+            Elements::Untyped(Untyped::Generated { source, .. }, _) => Some(source),
+            _ => None,
+        }
     }
 
     /// The number of elements.
     #[must_use]
     pub const fn len(&self) -> usize {
-        match self.0 {
+        match &self.0 {
             Elements::Slice(slice) => slice.len(),
-            Elements::Array { array, .. } => array.len(),
-            #[cfg(feature = "alloc")]
-            Elements::Changing { count, .. } => count as usize,
+            Elements::Untyped(elements, _) => elements.len(),
         }
     }
 
@@ -66,15 +98,28 @@ impl<'a, T, V> Items<'a, T, V> {
 }
 
 impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
-    /// Iterates the elements as values.
+    /// Iterates the elements as values. [Generated elements](#generated-elements) are omitted.
     pub fn iter(&self) -> impl Iterator<Item = T> + Clone + use<'a, T, V> {
         let (slice, array) = match self.0 {
             Elements::Slice(slice) => (slice, Array::default()),
-            Elements::Array { array, .. } => (&[][..], array),
-            #[cfg(feature = "alloc")]
-            Elements::Changing { .. } => (&[][..], Array::default()),
+            Elements::Untyped(Untyped::Decoded { array, .. }, _) => (&[][..], array.cast::<V>()),
+            Elements::Untyped(Untyped::Generated { .. }, _) => (&[][..], Array::default()),
         };
         slice.iter().copied().chain(array.iter().map(T::from))
+    }
+
+    /// Whether `search` finds any element, including generated ones.
+    pub(crate) fn contains(&self, search: Search) -> bool
+    where
+        T: Write,
+    {
+        match &self.0 {
+            Elements::Slice(slice) => slice.iter().any(|value| value.is_found_by(search)),
+            Elements::Untyped(Untyped::Decoded { array, .. }, _) => {
+                array.cast::<V>().iter().any(|view| T::from(view).is_found_by(search))
+            }
+            Elements::Untyped(Untyped::Generated { source, .. }, _) => source.contains(search),
+        }
     }
 }
 
@@ -125,21 +170,18 @@ impl<'a, T, V> From<&'a alloc::vec::Vec<T>> for Items<'a, T, V> {
 
 impl<'a, T: From<V>, V: Transcode> From<Array<'a, V>> for Items<'a, T, V> {
     fn from(array: Array<'a, V>) -> Self {
-        Items(Elements::Array { array, transcode: transcode::<V> })
+        Self::untyped(Untyped::Decoded { array: array.cast(), transcode: transcode::<V> })
     }
 }
 
 impl<'a, T: Copy + From<V> + PartialEq, V: Read<'a>> PartialEq for Items<'a, T, V> {
     fn eq(&self, other: &Self) -> bool {
-        #[cfg(feature = "alloc")]
-        match (self.0, other.0) {
-            (Elements::Changing { elements: one, .. }, Elements::Changing { elements: other, .. }) => {
-                return core::ptr::addr_eq(one, other);
+        self.len() == other.len()
+            && match (self.source(), other.source()) {
+                (None, None) => self.iter().eq(other.iter()),
+                (Some(one), Some(other)) => core::ptr::addr_eq(one, other),
+                _ => false,
             }
-            (Elements::Changing { .. }, _) | (_, Elements::Changing { .. }) => return false,
-            _ => {}
-        }
-        self.len() == other.len() && self.iter().eq(other.iter())
     }
 }
 
@@ -156,29 +198,6 @@ impl<T, V> defmt::Format for Items<'_, T, V> {
     }
 }
 
-impl<T: Write, V> Items<'_, T, V> {
-    /// Writes elements that are not in a slice of values.
-    #[inline(never)]
-    fn write_array(&self, w: &mut Writer<'_>) {
-        w.long_length(Some(self.len()));
-        match &self.0 {
-            Elements::Slice(_) => {}
-            Elements::Array { array, .. } if array.is_of(w.version, w.flexible) => {
-                if T::HAS_RECORDS {
-                    w.records(array.as_bytes())
-                } else {
-                    w.raw(array.as_bytes())
-                }
-            }
-            Elements::Array { array, transcode } => {
-                w.with_records(|w| transcode(array.reader(), array.count(), w));
-            }
-            #[cfg(feature = "alloc")]
-            Elements::Changing { elements, .. } => w.with_records(|w| elements.write_elements(w)),
-        }
-    }
-}
-
 impl<T: Write, V> Write for Items<'_, T, V> {
     #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write(&self, w: &mut Writer<'_>) {
@@ -187,7 +206,10 @@ impl<T: Write, V> Write for Items<'_, T, V> {
                 w.long_length(Some(slice.len()));
                 T::write_all(slice, w);
             }
-            _ => w.out_of_line(|w| self.write_array(w)),
+            Elements::Untyped(elements, _) if T::HAS_RECORDS => {
+                w.out_of_line_with_records(|w| elements.write::<true>(w))
+            }
+            Elements::Untyped(elements, _) => w.out_of_line(|w| elements.write::<false>(w)),
         }
     }
 
@@ -196,7 +218,9 @@ impl<T: Write, V> Write for Items<'_, T, V> {
     fn records(&self, version: i16, flexible: bool) -> impl Iterator<Item = &[u8]> + Clone {
         let (slice, mut whole) = match &self.0 {
             Elements::Slice(slice) => (*slice, None),
-            Elements::Array { array, .. } if T::HAS_RECORDS && array.is_of(version, flexible) => {
+            Elements::Untyped(Untyped::Decoded { array, .. }, _)
+                if T::HAS_RECORDS && array.is_of(version, flexible) =>
+            {
                 (&[][..], Some(array.as_bytes()))
             }
             _ => (&[][..], None),
@@ -214,8 +238,40 @@ impl<T: Write, V> Write for Items<'_, T, V> {
     }
 }
 
-/// Elements that exist only while they are written.
-#[cfg(feature = "alloc")]
-pub(super) trait WriteElements {
-    fn write_elements(&self, w: &mut Writer<'_>);
+// Values must stay unwind safe despite the trait object. The library keeps no state in a source that a panic could break.
+impl RefUnwindSafe for Untyped<'_> {}
+impl UnwindSafe for Untyped<'_> {}
+
+impl Untyped<'_> {
+    #[inline]
+    const fn len(&self) -> usize {
+        match self {
+            Untyped::Decoded { array, .. } => array.len(),
+            Untyped::Generated { count, .. } => *count as usize,
+        }
+    }
+
+    /// Writes the count and the elements.
+    #[inline(never)]
+    fn write<const HAS_RECORDS: bool>(&self, w: &mut Writer<'_>) {
+        w.long_length(Some(self.len()));
+        match self {
+            Untyped::Decoded { array, .. } if array.is_of(w.version, w.flexible) => {
+                if HAS_RECORDS {
+                    w.records(array.as_bytes())
+                } else {
+                    w.raw(array.as_bytes())
+                }
+            }
+            _ if HAS_RECORDS => w.with_records(|w| self.write_each(w)),
+            _ => self.write_each(w),
+        }
+    }
+
+    fn write_each(&self, w: &mut Writer<'_>) {
+        match self {
+            Untyped::Decoded { array, transcode } => transcode(array.reader(), array.count(), w),
+            Untyped::Generated { source, .. } => source.write(w),
+        }
+    }
 }

@@ -1,12 +1,12 @@
 //! Reads and writes numbers, booleans and UUIDs.
 
-use super::{Fixed, Read, Reader, Transcode, Uuid, Write, Writer};
+use super::{Fixed, Read, Reader, Search, Transcode, Uuid, Write, Writer};
 use crate::{api_key::ApiKey, error_code::ErrorCode};
 use zerocopy::big_endian::{F64, I16, I32, I64, U16, U32};
 
-/// Each type, its form on the wire, and how one becomes the other.
+/// Each type, its form on the wire, and how one becomes the other. Last comes the search that finds it, if any.
 macro_rules! fixed {
-    ($($t:ty: $wire:ty, $w:ident => $from_wire:expr, $v:ident => $to_wire:expr;)*) => { $(
+    ($($t:ty: $wire:ty, $w:ident => $from_wire:expr, $v:ident => $to_wire:expr $(, $search:path)?;)*) => { $(
         impl Fixed for $t {
             type Wire = $wire;
             #[inline]
@@ -24,6 +24,8 @@ macro_rules! fixed {
             fn write(&self, w: &mut Writer<'_>) { w.fixed(self.to_wire()); }
             #[inline]
             fn write_all(values: &[Self], w: &mut Writer<'_>) { w.fixed_all(values); }
+            $( #[inline]
+               fn is_found_by(&self, search: Search) -> bool { search == $search(*self) } )?
         }
         impl Transcode for $t {
             type View<'a> = $t;
@@ -33,7 +35,7 @@ macro_rules! fixed {
 }
 
 fixed! {
-    i8: i8, wire => wire, value => value;
+    i8: i8, wire => wire, value => value, Search::Int8;
     bool: u8, wire => wire != 0, value => value.into(); // Kafka, too, reads any other byte as true
     i16: I16, wire => wire.get(), value => value.into();
     u16: U16, wire => wire.get(), value => value.into();

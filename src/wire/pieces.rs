@@ -2,8 +2,8 @@
 
 use core::iter::FusedIterator;
 
-/// A position in an encoded message, as the writer notes it.
-pub(super) type Position = u32;
+/// Where records belong in an encoded message: the number of bytes that were free in the buffer when the writer got to them.
+pub(super) type Note = u32;
 
 /// An encoded message whose records stay where they are: an iterator of the pieces to send, in this order.
 ///
@@ -43,18 +43,16 @@ pub struct Pieces<'p, R> {
     second: &'p [u8],
     /// The records after those.
     records: R,
-    /// The rest of the writer's buffer: in front the bytes between records, at the end the positions of `records`, in reverse
+    /// The rest of the writer's buffer: in front the bytes between records, at the end the notes for `records`, in reverse
     /// order.
     written: &'p [u8],
-    /// The position at which `written` starts.
-    at: usize,
     left: usize,
 }
 
 impl<'p, R: Iterator<Item = &'p [u8]>> Pieces<'p, R> {
     /// The pieces of a message of `len` bytes.
     pub(crate) fn new(written: &'p [u8], len: usize, records: R) -> Self {
-        let mut pieces = Pieces { first: &[], second: &[], records, written, at: 0, left: len };
+        let mut pieces = Pieces { first: &[], second: &[], records, written, left: len };
         pieces.load();
         pieces
     }
@@ -89,17 +87,15 @@ impl<'p, R: Iterator<Item = &'p [u8]>> Pieces<'p, R> {
             if !self.first.is_empty() {
                 return;
             }
-            let (Some(records), Some((written, position))) = (self.next_records(), self.written.split_last_chunk())
-            else {
+            let (Some(records), Some((written, note))) = (self.next_records(), self.written.split_last_chunk()) else {
                 self.first = self.written.get(..self.left).unwrap_or_default();
                 return;
             };
-            let position = Position::from_be_bytes(*position) as usize;
-            let between = written.split_at_checked(position.saturating_sub(self.at));
+            #[expect(clippy::cast_possible_truncation, reason = "the note was truncated too")]
+            let between_len = (self.written.len() as Note).wrapping_sub(Note::from_ne_bytes(*note));
+            let between = written.split_at_checked(between_len as usize);
             (self.first, self.written) = between.unwrap_or_default();
             self.second = records;
-            // The writer counted its notes, too.
-            self.at = position.saturating_add(size_of::<Position>());
         }
     }
 

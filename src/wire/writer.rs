@@ -2,7 +2,7 @@
 //!
 //! The writer counts what does not fit, so the same code also gives the length of a message. It keeps the first error.
 
-use super::{Fixed, Records, SMALL, Str, TaggedFields, pieces::Position, tagged::knows};
+use super::{Fixed, Records, SMALL, Search, Str, TaggedFields, pieces::Note, tagged::knows};
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
 use crate::varint::{zigzag, zigzag_long};
 use crate::window::fill;
@@ -12,7 +12,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes};
 pub struct Writer<'b> {
     /// The rest of the buffer. Empty after the first write that did not fit.
     free: &'b mut [u8],
-    /// The size of the whole buffer.
+    /// The position at which the buffer is full: its size, plus records that stay where they are, minus their notes.
     size: usize,
     /// The number of bytes that did not fit.
     over: usize,
@@ -51,6 +51,12 @@ pub trait Write: Sized {
         core::iter::empty()
     }
 
+    /// Whether this element of an array is, or contains, what `search` looks for.
+    #[inline]
+    fn is_found_by(&self, _search: Search) -> bool {
+        false
+    }
+
     /// Writes the elements of an array.
     #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write_all(values: &[Self], w: &mut Writer<'_>) {
@@ -83,13 +89,27 @@ impl<'b> Writer<'b> {
 
     /// Leaves records where they are.
     pub fn leave_records(&mut self) {
-        self.state = State::RecordsApart;
+        if !self.failed() {
+            self.state = State::RecordsApart;
+        }
     }
 
     /// Sets the field that errors name.
     #[inline]
     pub fn at(&mut self, struct_id: u8, field: u8) {
         self.at = FieldId { struct_id, field };
+    }
+
+    /// The field that errors name.
+    #[inline]
+    pub(super) fn field(&self) -> FieldId {
+        self.at
+    }
+
+    /// Moves the writer out, and leaves one without a buffer.
+    #[inline]
+    pub(super) fn take(&mut self) -> Self {
+        core::mem::replace(self, Writer { free: &mut [], ..*self })
     }
 
     inline_on_hosts! {
@@ -115,10 +135,19 @@ impl<'b> Writer<'b> {
         if SMALL {
             return write(self);
         }
-        let mut moved = core::mem::replace(self, Writer { free: &mut [], ..*self });
+        let mut moved = self.take();
         let value = write(&mut moved);
         *self = Writer { size: self.size, version: self.version, flexible: self.flexible, ..moved };
         value
+    }
+
+    /// Same as [`out_of_line`](Self::out_of_line), for code that may leave records where they are, which changes `size`.
+    #[inline]
+    pub(super) fn out_of_line_with_records(&mut self, write: impl FnOnce(&mut Self)) {
+        self.size = self.out_of_line(|w| {
+            write(w);
+            w.size
+        });
     }
 
     /// The number of bytes so far, written or counted.
@@ -127,13 +156,20 @@ impl<'b> Writer<'b> {
     }
 
     /// Returns the length of the message. A buffer that was too small is an error.
+    #[inline]
     pub fn finish(&self) -> Result<usize, EncodeError> {
+        self.finish_in(self.size)
+    }
+
+    /// Same as [`finish`](Self::finish), also after [`leave_records`](Self::leave_records). `buf_len` is the buffer's size.
+    #[inline]
+    pub(crate) fn finish_in(&self, buf_len: usize) -> Result<usize, EncodeError> {
         match self.state {
             State::Failed(error) => Err(error),
             _ if self.over > 0 => Err(EncodeError {
-                kind: Kind::BufferTooSmall { needed: self.position() },
+                kind: Kind::BufferTooSmall { needed: buf_len.saturating_add(self.over) },
                 field: FieldId::default(),
-                offset: clamp(self.size),
+                offset: clamp(buf_len),
             }),
             _ => Ok(self.position()),
         }
@@ -175,7 +211,7 @@ impl<'b> Writer<'b> {
     #[inline]
     pub(super) fn records(&mut self, bytes: &[u8]) {
         match self.state {
-            State::RecordsApart => self.out_of_line(Self::note_position),
+            State::RecordsApart => self.out_of_line_with_records(|w| w.note_records(bytes.len())),
             _ => self.raw(bytes),
         }
     }
@@ -192,18 +228,19 @@ impl<'b> Writer<'b> {
         }
     }
 
-    /// Notes the position at the end of the buffer. Earlier notes count as written bytes.
+    /// Moves over `len` bytes of records, and leaves a [`Note`] of their place at the end of the buffer.
     #[cold]
-    fn note_position(&mut self) {
-        let position = clamp(self.position());
+    #[expect(clippy::cast_possible_truncation, reason = "only the differences between notes matter")]
+    fn note_records(&mut self, len: usize) {
+        self.size = self.size.saturating_add(len).saturating_sub(size_of::<Note>());
         let free = core::mem::take(&mut self.free);
         let left = free.len();
-        match free.split_last_chunk_mut::<{ size_of::<Position>() }>() {
+        match free.split_last_chunk_mut() {
             Some((free, note)) => {
-                *note = position.to_be_bytes();
+                *note = (left as Note).to_ne_bytes();
                 self.free = free;
             }
-            None => self.over = self.over.saturating_add(size_of::<Position>().wrapping_sub(left)),
+            None => self.over = self.over.saturating_add(size_of::<Note>().wrapping_sub(left)),
         }
     }
 
@@ -420,12 +457,22 @@ impl<'b> Writer<'b> {
     /// Writes a tagged field: tag, size, value.
     #[inline]
     pub fn tag(&mut self, tag: u32, value: impl Fn(&mut Writer<'_>)) {
+        self.checked_tag::<true>(tag, value);
+    }
+
+    /// Same as [`tag`](Self::tag). `value` runs twice, and `MAY_CHANGE` says whether the second run can have another size.
+    #[inline]
+    pub fn checked_tag<const MAY_CHANGE: bool>(&mut self, tag: u32, value: impl Fn(&mut Writer<'_>)) {
         self.out_of_line(|w| {
             let mut counter = Writer { free: &mut [], size: 0, over: 0, state: State::WholeRecords, ..*w };
             value(&mut counter);
             w.uvarint(tag);
             w.tag_size(counter.over);
+            let end = w.position().saturating_add(counter.over);
             value(w);
+            if MAY_CHANGE && w.position() != end {
+                w.fail(Kind::SourceChanged);
+            }
         });
     }
 }

@@ -214,6 +214,9 @@ fn the_best_version_keeps_the_topic() {
 fn no_other_request_can_drop_a_topic() {
     let mut unchecked = Vec::new();
     for file in std::fs::read_dir(crate::support::project("src/messages")).unwrap().map(Result::unwrap) {
+        if file.path().is_dir() {
+            continue;
+        }
         let text = std::fs::read_to_string(file.path()).unwrap();
         let Some((request, _)) = text.split_once("\n    response ") else { continue };
         let can_drop = |field: &str| ["@(", "ignorable", "entity(topic"].iter().all(|part| field.contains(part));

@@ -5,6 +5,7 @@ mod clients;
 mod entities;
 mod error_codes;
 mod facts;
+mod generated;
 mod headers;
 mod inputs;
 mod notes;

@@ -202,6 +202,18 @@ fn errors_are_those_of_encode() {
     assert_eq!(pieces.map(|pieces| pieces.left()).unwrap_err().kind, EncodeErrorKind::UnsupportedVersion);
 }
 
+#[test]
+fn the_offset_of_an_error_counts_the_records_before_it() {
+    let partitions = [PartitionProduceData { records: Some([7; 500][..].into()), ..Default::default() }; 2];
+    let topics = [TopicProduceData { partition_data: (&partitions).into(), ..Default::default() }];
+    let tags = [TaggedField { tag: 9, bytes: &[] }];
+    let request = ProduceRequest { unknown_tagged_fields: (&tags).into(), ..ProduceRequest::new(&topics) };
+    let error = request.encoded_len(3).unwrap_err();
+    for len in 0..100 {
+        assert_eq!(request.encode_pieces(3, &mut vec![0; len]).map(|pieces| pieces.left()), Err(error));
+    }
+}
+
 /// Elements that change while they are encoded give the same bytes as elements that were stored first: in any version, in
 /// arrays inside them, in tagged fields, and with records.
 #[test]

@@ -75,6 +75,7 @@ fn errors_have_texts() {
         E::TagOrder,
         E::TagsNotInVersion,
         E::WrongType,
+        E::SourceChanged,
     ];
     assert_texts(kinds);
     assert_texts(kinds.map(encode_error));

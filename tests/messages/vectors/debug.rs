@@ -333,6 +333,7 @@ fn debug_of_all_other_types() {
     all.extend(events);
     all.extend(places.into_inner().unwrap());
     all.extend(changes);
+    all.extend(generating_types(Str::from(text.as_str())));
     all.extend(client_types(Str::from(text.as_str()), &bytes));
     all.push(shown_rewriter);
     assert!(matches!(sent, Sent::Request(_)));
@@ -345,6 +346,28 @@ fn debug_of_all_other_types() {
         all.iter().map(|(name, _)| (*name).to_owned()).chain(["RecordBatchBuilder".to_owned()]).collect();
     let missing: Vec<_> = public_types().into_iter().filter(|name| !tried.contains(name)).collect();
     assert!(missing.is_empty(), "the Debug output of {missing:?} is not checked");
+}
+
+/// The `Debug` output of the types that generate elements with this text.
+fn generating_types(text: Str<'_>) -> Vec<(&'static str, Vec<String>)> {
+    let writers = std::sync::Mutex::new(Vec::new());
+    let from_fn = array_from_fn::<Str<'_>, _>(|array| {
+        array.push(text);
+        writers.lock().unwrap().extend(shown! { ArrayWriter: *array; });
+    });
+    let answer = OffsetFetchRequestView::default().answer(|_, topics| {
+        topics.push(text, Uuid::ZERO, []);
+        writers.lock().unwrap().extend(shown! { TopicWriter: *topics; });
+        Err(ErrorCode::NOT_COORDINATOR)
+    });
+    answer.encoded_len(0).unwrap();
+    let mut all = Vec::from(shown! {
+        ArrayFromFn: from_fn;
+        ArrayFromIter: array_from_iter::<Str<'_>, _>([text]);
+        OffsetFetchAnswer: answer;
+    });
+    all.extend(writers.into_inner().unwrap());
+    all
 }
 
 /// The `Debug` output of what a client reads from responses with this text and this batch.
@@ -431,7 +454,7 @@ impl rewrite::Editor for Shows<'_> {
 /// The names of all public types outside the messages.
 fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
-    const INTERNAL: [&str; 6] = ["Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
+    const INTERNAL: [&str; 7] = ["Search", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {

@@ -1,0 +1,98 @@
+//! The mechanism beneath all arrays whose elements exist only while they are encoded.
+
+use super::{Search, Write, Writer};
+use crate::error::EncodeErrorKind;
+
+/// Yields the elements of an array, as often as it is asked.
+pub(crate) trait Source: Sync {
+    /// The number of elements that every pass must yield.
+    fn len(&self) -> usize;
+
+    /// Pushes all elements.
+    fn run(&self, pass: &mut Pass<'_>);
+}
+
+/// A [`Source`] as a trait object. The passes and their checks are behind it, so a program without a source links none of them.
+pub(super) trait DynSource: Sync {
+    /// Writes the elements, whose count has been written.
+    fn write(&self, w: &mut Writer<'_>);
+
+    /// Whether `search` finds any element.
+    fn contains(&self, search: Search) -> bool;
+}
+
+impl<S: Source> DynSource for S {
+    fn write(&self, w: &mut Writer<'_>) {
+        if w.failed() {
+            return;
+        }
+        let array_field = w.field();
+        let mut pass = Pass::new(Purpose::Write(w.take()));
+        self.run(&mut pass);
+        if let Purpose::Write(writer) = pass.purpose {
+            *w = writer;
+        }
+        w.at(array_field.struct_id, array_field.field);
+        if pass.len != self.len() {
+            w.fail(EncodeErrorKind::SourceChanged);
+        }
+    }
+
+    fn contains(&self, search: Search) -> bool {
+        let mut pass = Pass::new(Purpose::Search(search));
+        self.run(&mut pass);
+        matches!(pass.purpose, Purpose::Found)
+    }
+}
+
+/// One pass over the elements of a source.
+pub(crate) struct Pass<'b> {
+    purpose: Purpose<'b>,
+    len: usize,
+}
+
+/// What a pass does with an element, besides counting it.
+enum Purpose<'b> {
+    Count,
+    Write(Writer<'b>),
+    Search(Search),
+    /// The search has succeeded.
+    Found,
+}
+
+impl<'b> Pass<'b> {
+    #[inline]
+    fn new(purpose: Purpose<'b>) -> Self {
+        Pass { purpose, len: 0 }
+    }
+
+    /// A pass that only counts. It does not look into the elements, so it runs none of the sources inside them.
+    #[inline]
+    pub(crate) fn counting() -> Self {
+        Pass::new(Purpose::Count)
+    }
+
+    /// The number of elements so far.
+    #[inline]
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    pub(crate) fn push(&mut self, element: &impl Write) {
+        self.len = self.len.saturating_add(1);
+        match &mut self.purpose {
+            Purpose::Write(w) => element.write(w),
+            Purpose::Search(search) if element.is_found_by(*search) => self.purpose = Purpose::Found,
+            Purpose::Count | Purpose::Search(_) | Purpose::Found => {}
+        }
+    }
+
+    /// Fails the encoding, because the source has noticed that its data differs from an earlier pass.
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out OffsetFetch"))]
+    pub(crate) fn report_change(&mut self) {
+        if let Purpose::Write(w) = &mut self.purpose {
+            w.fail(EncodeErrorKind::SourceChanged);
+        }
+    }
+}
