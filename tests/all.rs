@@ -13,6 +13,9 @@
 mod connection;
 mod kafka;
 mod messages;
+#[path = "../examples/offset_server.rs"]
+#[allow(dead_code, reason = "the tests do not call its `main`")]
+mod offset_server;
 mod records;
 mod repo;
 

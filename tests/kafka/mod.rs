@@ -11,6 +11,7 @@
 //! | `harness.sh` | setup and cleanup for every script that starts a cluster |
 //! | `java/`, `tools/` | the Java and Rust programs that the tests and scripts run |
 
+mod answers;
 mod differences;
 mod internal;
 mod kcat;

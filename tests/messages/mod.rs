@@ -1,5 +1,6 @@
 //! Decoding, encoding and rewriting messages.
 
+mod answers;
 mod chunks;
 mod clients;
 mod entities;

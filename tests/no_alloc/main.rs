@@ -11,6 +11,7 @@
 //! | batches and records of every magic, control records, the builder, changes in place | `records_do_not_allocate` |
 //! | read committed, parts of structs | `read_committed_does_not_allocate` |
 //! | records that brokers store: keys, values, `Topic`, `Store` | `stored_records_do_not_allocate` |
+//! | arrays from iterators and closures, `examples/offset_server.rs` | `generated` |
 //! | accessors of values, views and readers | `round_trip` |
 //!
 //! `tests/repo/proofs.rs` checks that these tests call every public function that needs no `alloc`, except the
@@ -19,6 +20,10 @@
 
 mod clients;
 mod editing;
+mod generated;
+#[path = "../../examples/offset_server.rs"]
+#[allow(dead_code, reason = "the tests do not call its `main`")]
+mod offset_server;
 mod round_trip;
 
 use flate2::write::GzEncoder;

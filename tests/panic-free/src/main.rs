@@ -7,6 +7,7 @@
 //! | every message: decode, view to value, encode, cursor, `Debug` | `each_type` |
 //! | parts of structs in events | `parts` |
 //! | every message through its table: visit, skip, walk, locate, encode | `main` |
+//! | arrays from iterators and closures, answers to OffsetFetch | `generated` |
 //! | tables and names | `facts` |
 //! | batches and records of every magic, control records, compression, the decompressor and the reader around it | `records`, `look`, `read`, `codecs` |
 //! | the builder, changes in place, read committed | `rebuild`, `change`, `committed` |
@@ -28,6 +29,7 @@
 
 mod clients;
 mod editing;
+mod generated;
 
 use core::fmt::{self, Write as _};
 use core::hint::black_box;
@@ -748,6 +750,7 @@ extern "C" fn main() -> i32 {
     output((varint::unsigned(input()), varint::signed(input()), varint::signed_long(input())));
     clients::run();
     editing::run();
+    generated::run();
     in_flight();
     talk();
     rewrite();

@@ -21,8 +21,17 @@ pub fn cluster(args: &[&str]) -> String {
 
 /// Returns the answers of a program in `tests/kafka/java` to some lines.
 pub fn answers<T: Display>(program: &str, lines: &[T]) -> String {
+    ask(&mut launcher(), program, lines)
+}
+
+/// Same as [`answers`], with the classes of a Kafka release, such as `"3.9"`.
+pub fn answers_of<T: Display>(release: &str, program: &str, lines: &[T]) -> String {
+    ask(launcher().env("KAFKA_VERSION", release), program, lines)
+}
+
+fn ask<T: Display>(launcher: &mut Command, program: &str, lines: &[T]) -> String {
     let input: String = lines.iter().map(|line| format!("{line}\n")).collect();
-    output(launcher().arg("java").arg(project("tests/kafka/java").join(program)), &input)
+    output(launcher.arg("java").arg(project("tests/kafka/java").join(program)), &input)
 }
 
 /// Returns the jars of a Kafka release, such as `"3.9"`.

@@ -24,6 +24,7 @@ pub mod ports;
 #[cfg(feature = "data")]
 pub mod records_size;
 pub mod rng;
+pub mod servers;
 pub mod streaming;
 pub mod strict;
 pub mod tree;
