@@ -3,7 +3,7 @@
 use super::floor;
 use super::workload::{Workload, encoded, leak};
 use kafka_view::messages::offset_fetch::*;
-use kafka_view::{Decode, Encode, Events};
+use kafka_view::{Decode, Encode, Events, Uuid, array_from_fn, array_from_iter};
 
 const TOPICS: i32 = 50;
 const PARTITIONS: i32 = 20;
@@ -12,6 +12,9 @@ pub fn workloads() -> Vec<Workload> {
     let (value, by_hand) = (response(), floor::OffsetFetchResponse::new(TOPICS, PARTITIONS));
     let bytes = encoded(&value, 9);
     let request = request();
+    let names = leak((0..TOPICS).map(|i| format!("topic-{i:03}")));
+    let offsets = leak((0..PARTITIONS).map(|index| (index, 1_000_000 + i64::from(index))));
+    let all_topics = encoded(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("group")]), 9);
     vec![
         Workload::read("read OffsetFetch request", "requested_groups", &request, by_requested_groups),
         Workload::read("read OffsetFetch request", "view", &request, request_by_view),
@@ -21,6 +24,10 @@ pub fn workloads() -> Vec<Workload> {
         Workload::read("read OffsetFetch", "Events", &bytes, by_events),
         Workload::read("read OffsetFetch", "floor", &bytes, floor::read_offset_fetch),
         Workload::write("write OffsetFetch", "value", bytes.len(), move |buf| value.encode(9, buf).unwrap()),
+        Workload::write("write OffsetFetch", "array_from_fn", bytes.len(), |buf| by_array_from_fn(names, offsets, buf)),
+        Workload::transform("write OffsetFetch", "answer", &all_topics, bytes.len(), |request, buf| {
+            by_answer(request, names, offsets, buf) as u64
+        }),
         Workload::write("write OffsetFetch", "floor", bytes.len(), move |buf| by_hand.encode(buf)),
     ]
 }
@@ -40,6 +47,41 @@ pub fn response() -> OffsetFetchResponse<'static> {
     let groups =
         leak([OffsetFetchResponseGroup { group_id: "group".into(), topics: topics.into(), ..Default::default() }]);
     OffsetFetchResponse { groups: groups.into(), ..Default::default() }
+}
+
+fn partition(&(index, offset): &(i32, i64)) -> OffsetFetchResponsePartitions<'static> {
+    OffsetFetchResponsePartitions {
+        committed_leader_epoch: 7,
+        ..OffsetFetchResponsePartitions::new(index, Some(offset))
+    }
+}
+
+/// Writes the response from the program's own data, without slices of values.
+fn by_array_from_fn(names: &[String], offsets: &[(i32, i64)], buf: &mut [u8]) -> usize {
+    let topics = array_from_fn(|topics| {
+        for name in names {
+            let partitions = array_from_iter(offsets.iter().map(partition));
+            topics.push(OffsetFetchResponseTopics {
+                name: name.as_str().into(),
+                partitions: (&partitions).into(),
+                ..Default::default()
+            });
+        }
+    });
+    let groups =
+        [OffsetFetchResponseGroup { group_id: "group".into(), topics: (&topics).into(), ..Default::default() }];
+    OffsetFetchResponse { groups: (&groups).into(), ..Default::default() }.encode(9, buf).unwrap()
+}
+
+/// Writes the same response as the answer to a request for all topics.
+fn by_answer(request: &[u8], names: &[String], offsets: &[(i32, i64)], buf: &mut [u8]) -> usize {
+    let response = OffsetFetchRequestView::decode(request, 9).unwrap().answer(|_, topics| {
+        for name in names {
+            topics.push(name.as_str(), Uuid::ZERO, offsets.iter().map(partition));
+        }
+        Ok(())
+    });
+    response.encode(9, buf).unwrap()
 }
 
 fn request() -> Vec<u8> {
