@@ -46,7 +46,7 @@
 //! | snappy | `snappy-java` frame with chunks of 32 KiB | 2.57 (`snap` 2.57) | none |
 //! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | none |
 //! | gzip | one member | 4.27 (zlib 4.27) | 250 KB |
-//! | gzip, with `native` | one member | within 3 % of zlib | up to 380 KB |
+//! | gzip, with `native` | one member | within 3 % of zlib here, up to a tenth worse for other records | up to 380 KB |
 //! | zstd | one frame | 3.03 (libzstd 4.28) | up to 3 MB |
 //! | zstd, with `zstd-native` | one frame at level 3, with a window of up to 512 KiB | within 3 % of libzstd | up to 2.2 MB |
 //!
