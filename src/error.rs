@@ -233,7 +233,9 @@ pub enum EncodeErrorKind {
     /// A string above 32767 bytes in a version with 16-bit lengths, or any length above 2^31 - 1.
     TooLong,
     /// The changes to a frame do not fit into the length that a [`PaddedRewrite`](crate::rewrite::PaddedRewrite) has announced.
-    AnnouncedLength,
+    GrowthExceeded,
+    /// A [`PaddedRewrite`](crate::rewrite::PaddedRewrite) cannot remove an element, because the count may already have been sent.
+    NotRemovable,
     /// An unknown tagged field with the tag of a known one. Readers would take it for the known one.
     TagCollision,
     /// Unknown tagged fields that are not in ascending order of their tags (KIP-482).
@@ -266,7 +268,7 @@ impl fmt::Display for EncodeError {
         padded(f, &|f| match self.kind {
             EncodeErrorKind::BufferTooSmall { .. }
             | EncodeErrorKind::UnsupportedVersion
-            | EncodeErrorKind::AnnouncedLength => write!(f, "{}", self.kind),
+            | EncodeErrorKind::GrowthExceeded => write!(f, "{}", self.kind),
             kind => {
                 write!(f, "{kind} (struct {}, field {}, byte {})", self.field.struct_id, self.field.field, self.offset)
             }
@@ -284,7 +286,8 @@ impl fmt::Display for EncodeErrorKind {
                 }
                 EncodeErrorKind::NullNotInVersion => "null is not allowed in this version",
                 EncodeErrorKind::TooLong => "too long for its length field",
-                EncodeErrorKind::AnnouncedLength => "the changes exceed the announced length of the frame",
+                EncodeErrorKind::GrowthExceeded => "the changes exceed the announced length of the frame",
+                EncodeErrorKind::NotRemovable => "elements cannot be removed from a padded frame",
                 EncodeErrorKind::TagCollision => "an unknown tagged field has the tag of a known one",
                 EncodeErrorKind::TagOrder => "unknown tagged fields are not in ascending order",
                 EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",

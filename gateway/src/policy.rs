@@ -40,7 +40,7 @@ pub fn needs_whole(listener: &Listener, api: ApiKey, version: i16, fits: bool) -
     }
 }
 
-/// Whether values after the last name of a request are guarded or changed, in a way that [`Values`](values::Values) cannot do.
+/// Whether values after the last name of a request are guarded or changed, in a way that [`ValueGuard`](values::ValueGuard) cannot do.
 pub fn needs_every_value(listener: &Listener, api: ApiKey) -> bool {
     match api {
         ApiKey::ALTER_CONFIGS | ApiKey::INCREMENTAL_ALTER_CONFIGS => listener.prefix.is_some(),

@@ -164,7 +164,8 @@ impl<'f, 'b> Field<'f, 'b> {
 
     /// Leaves out the array element that the field belongs to, with everything in it. Of nested arrays, it is the innermost one.
     ///
-    /// Outside of arrays, this is an error of the whole message: [`WrongType`](Kind::WrongType).
+    /// Outside of arrays, this is an error of the whole message: [`WrongType`](Kind::WrongType). In a
+    /// [`PaddedRewrite`](super::PaddedRewrite), the error is [`NotRemovable`](Kind::NotRemovable).
     pub fn remove_element(&mut self) {
         self.is_removed = true;
     }

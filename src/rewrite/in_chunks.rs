@@ -259,13 +259,13 @@ impl ChunkedRewrite {
             select.resume(content, self.left - PREFIX, &mut |selector, source| pass.show_all(selector, source));
         result.map_err(|error| self.head.in_frame(error))?;
 
-        let is_finished = !select.selector().is_possible() || select.remaining_of(rewriter.entities).is_none();
+        let is_finished = !select.selector().is_possible() || select.remaining_of(rewriter.entities).is_zero();
         let others = rewriter.entities.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
         let defers_addresses = !is_finished
             && self.left > window.capacity()
             && ends_with_hints(schema, self.head.version)
             && select.selector().is_between_selected_fields()
-            && select.remaining_of(others).is_none();
+            && select.remaining_of(others).is_zero();
         if !((is_finished || defers_addresses) && pass.end_arrays()) {
             self.phase = Phase::Start { wanted: bytes.len() * 2 };
             return self.wait(window);

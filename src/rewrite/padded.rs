@@ -12,44 +12,42 @@ use super::pass::Pass;
 use crate::ApiKey;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, FieldId};
 use crate::frame::PREFIX;
-use crate::schema::{ChunkedSelect, Entities, Entity, Event, Found, Selector, Source};
+use crate::schema::{ChunkedSelect, Entities, Entity, Event, Found, Selector, StepReader};
 use crate::window::{Window, fill};
 use crate::wire::Buffer;
 
 /// Validates and changes a frame of any size in fixed memory, wherever its selected fields are.
 ///
-/// The frame's length has to leave before its later fields have arrived. So the new length is an upper bound, and padding fills the
+/// The frame's length has to be sent before its later fields have arrived. So the new length is an upper bound, and padding fills the
 /// gap: an unknown tagged field, or zeros after the body in versions without tagged fields. Kafka ignores both, but Sarama rejects
-/// the zeros. Prefer [`ChunkedRewrite`](super::ChunkedRewrite), and start over with this type if its window is too small.
+/// the zeros. Prefer [`ChunkedRewrite`](super::ChunkedRewrite), and start over with this type if the window turns out
+/// to be too small before the first piece.
 ///
 /// The last byte is returned only after the whole message has been validated and edited. Bytes after the message are dropped.
-/// Elements cannot be [removed](Field::remove_element), because the count of their array may have left.
-pub struct PaddedRewrite<G> {
+/// Elements cannot be [removed](Field::remove_element), because the count of their array may already have been sent.
+pub struct PaddedRewrite {
     head: FrameHead,
     entities: Entities,
     select: ChunkedSelect,
     /// The number of bytes of the original frame that have not left the window.
     left: usize,
-    length: Length<G>,
+    length: FrameLength,
 }
 
 /// The length of the new frame.
-enum Length<G> {
-    Open { growth: G, limit: usize },
+enum FrameLength {
+    Open { limit: usize },
     Announced { unsent: usize },
 }
 
-impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
+impl PaddedRewrite {
     /// Starts on a request whose frame begins with these bytes, which are only peeked. `limit` is the largest content of a frame,
     /// before and after the changes.
     ///
-    /// `growth` is called before the first piece leaves, unless that piece ends the message. It returns the most bytes that the
-    /// changes may add to the [remaining](ChunkedSelect::remaining) fields, including their lengths. It may be negative.
-    ///
     /// # Errors
     /// The errors of [`ChunkedRewrite::request`](super::ChunkedRewrite::request). No unknown version is accepted.
-    pub fn request(start: &[u8], limit: usize, entities: &[Entity], growth: G) -> Result<Self, DecodeError> {
-        Self::new(FrameHead::request(start, limit)?, limit, entities, growth)
+    pub fn request(start: &[u8], limit: usize, entities: &[Entity]) -> Result<Self, DecodeError> {
+        Self::new(FrameHead::request(start, limit)?, limit, entities)
     }
 
     /// Starts on a response, as [`request`](Self::request) starts on a request.
@@ -62,15 +60,14 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
         start: &[u8],
         limit: usize,
         entities: &[Entity],
-        growth: G,
     ) -> Result<Self, DecodeError> {
-        Self::new(FrameHead::response(api_key, version, start, limit)?, limit, entities, growth)
+        Self::new(FrameHead::response(api_key, version, start, limit)?, limit, entities)
     }
 
-    fn new(head: FrameHead, limit: usize, entities: &[Entity], growth: G) -> Result<Self, DecodeError> {
+    fn new(head: FrameHead, limit: usize, entities: &[Entity]) -> Result<Self, DecodeError> {
         let entities = Entities::of(entities);
         let select = head.select(entities)?;
-        Ok(PaddedRewrite { head, entities, select, left: head.len, length: Length::Open { growth, limit } })
+        Ok(PaddedRewrite { head, entities, select, left: head.len, length: FrameLength::Open { limit } })
     }
 
     /// The number of bytes of the original frame that have not left the window.
@@ -82,22 +79,22 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
     /// Whether the last byte of the new frame has been returned.
     #[must_use]
     pub const fn is_complete(&self) -> bool {
-        matches!(self.length, Length::Announced { unsent: 0 })
+        matches!(self.length, FrameLength::Announced { unsent: 0 })
     }
 
     /// The number of bytes that come next and pass unchanged. See [`ChunkedRewrite::passing`](super::ChunkedRewrite::passing).
     #[must_use]
     pub const fn passing(&self) -> usize {
         match self.length {
-            Length::Open { .. } => 0,
-            Length::Announced { .. } => self.left.saturating_sub(self.select.unread()),
+            FrameLength::Open { .. } => 0,
+            FrameLength::Announced { .. } => self.left.saturating_sub(self.select.unread()),
         }
     }
 
-    /// Reports that `n` of the [passing](Self::passing) bytes went without the window.
+    /// Reports that `n` of the [passing](Self::passing) bytes were forwarded directly, bypassing the window.
     pub fn passed(&mut self, n: usize) {
         let n = n.min(self.passing());
-        if let Length::Announced { unsent } = &mut self.length {
+        if let FrameLength::Announced { unsent } = &mut self.length {
             *unsent -= n;
             self.left -= n;
         }
@@ -106,44 +103,64 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
     /// Takes the next bytes from the window, or asks for more. Once the window is full or has the rest of the frame, `edit` gets the
     /// selected fields in wire order, and the changed bytes come from `out`.
     ///
-    /// A value, an address, a known tagged field and the message's own tag section are never split between pieces. If one of them
-    /// does not fit into a piece, `edit` gets its fields again for the next piece.
+    /// `max_growth` is called for the first piece, unless that piece ends the message. It returns the most bytes that the changes
+    /// may add to the [remaining](ChunkedSelect::remaining) fields, including their lengths. The number may be negative.
+    ///
+    /// These parts are never split between pieces: a value, an address, a consumer's subscription or assignment, a known tagged
+    /// field, and the message's own tag section. If one does not fit into a piece, `edit` gets its fields again for the next piece.
     ///
     /// # Errors
     /// - [`WindowTooSmall`](RewriteError::WindowTooSmall) or [`BufferTooSmall`](EncodeErrorKind::BufferTooSmall) if one of those
     ///   parts does not fit by itself. Nothing is consumed, so you can continue with more memory.
     /// - [`FrameTooLarge`](DecodeErrorKind::FrameTooLarge) if the new length would exceed the limit, and
-    ///   [`AnnouncedLength`](EncodeErrorKind::AnnouncedLength) if the changes add more than `growth` has returned.
+    ///   [`GrowthExceeded`](EncodeErrorKind::GrowthExceeded) if the changes add more than `max_growth` has returned.
+    /// - The first error of `edit`, which thereby refuses the message.
+    /// - [`NotRemovable`](EncodeErrorKind::NotRemovable) if `edit` removes an element.
     /// - The errors of [`Rewriter::request`](super::Rewriter::request), with positions in the original frame.
-    pub fn next<'w>(
+    pub fn next<'w, E: From<RewriteError>>(
         &mut self,
         window: &'w mut Window<'_>,
         out: &'w mut [u8],
-        mut edit: impl FnMut(&mut Field<'_, '_>),
-    ) -> Result<Piece<'w>, RewriteError> {
+        max_growth: impl Fn(&ChunkedSelect) -> isize,
+        mut edit: impl FnMut(&mut Field<'_, '_>) -> Result<(), E>,
+    ) -> Result<Piece<'w>, E> {
         let received = window.unread().len().min(self.left);
         if window.capacity() == 0 && self.left > 0 {
-            return Err(RewriteError::WindowTooSmall { needed: self.left });
+            return Err(RewriteError::WindowTooSmall { needed: self.left }.into());
         }
         let passing = received.min(self.passing());
-        if passing > 0 && (passing == received || self.select.has_ended()) {
+        if passing > 0 && (passing == received || self.select.is_complete()) {
             self.passed(passing);
             return Ok(Piece::Send(window.take(passing)));
         }
-        if self.select.has_ended() && self.passing() == 0 {
-            return self.finish(window, out);
+        if self.select.is_complete() && self.passing() == 0 {
+            return Ok(self.finish(window, out)?);
         }
         if received < self.left.min(window.capacity()) {
             return Ok(Piece::More);
         }
-        let left = self.left;
-        let len = self.write_piece(window.unread().get(..received).unwrap_or_default(), out, &mut edit)?;
-        window.consume(left - self.left);
+        let mut verdict = Ok(());
+        let received = window.unread().get(..received).unwrap_or_default();
+        let piece = self.edit_piece(received, out, &mut |field: &mut Field<'_, '_>| {
+            if verdict.is_ok() {
+                verdict = edit(field);
+            }
+        });
+        verdict?;
+        let piece = piece?;
+        let taken = piece.taken;
+        let len = self.commit(piece, out, &max_growth)?;
+        window.consume(taken);
         Ok(Piece::Send(out.get(..len).unwrap_or_default()))
     }
 
-    /// Changes as much of `received` as fits into `out`, and returns the length of the result. After an error, `self` is unchanged.
-    fn write_piece(&mut self, received: &[u8], out: &mut [u8], editor: &mut dyn Editor) -> Result<usize, RewriteError> {
+    /// Changes as much of `received` as fits into `out`.
+    fn edit_piece(
+        &self,
+        received: &[u8],
+        out: &mut [u8],
+        editor: &mut dyn Editor,
+    ) -> Result<EditedPiece, RewriteError> {
         let capacity = out.len();
         let mut select = self.select.clone();
         let mut draft = Draft::new(received, Buffer::Fixed(out), 0);
@@ -152,11 +169,12 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
         let result = select.resume(received, self.left, &mut |selector, source| cut.find(&mut pass, selector, source));
         result.map_err(|error| self.head.in_frame(error))?;
         if cut.position < self.left - select.unread() {
+            // The selector has read past the cut, so it starts over and stops there.
             select = self.select.clone();
             select.resume(received, self.left, &mut |selector, source| cut.return_to(selector, source))?;
         }
-        let tag_section = pass.tag_section().filter(|_| select.has_ended());
-        let (taken, mut len) = draft.finish_at(cut.checkpoint, cut.position)?;
+        let tag_section = pass.tag_section().filter(|_| select.is_complete());
+        let (taken, len) = draft.finish_at(cut.checkpoint, cut.position)?;
         let least = if self.left == self.head.len { PREFIX } else { 1 };
         if taken < least {
             return Err(match cut.needed.max(least) {
@@ -164,38 +182,44 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
                 _ => RewriteError::WindowTooSmall { needed: self.left },
             });
         }
+        Ok(EditedPiece { len, taken, select, tag_section })
+    }
 
-        let settled_len = len + cut.position - taken;
-        let unsent = self.announce(&select, settled_len, out)?;
+    /// Adds the frame's length to the first piece, and the padding to the last one. Returns the length of the piece.
+    fn commit(
+        &mut self,
+        piece: EditedPiece,
+        out: &mut [u8],
+        max_growth: &dyn Fn(&ChunkedSelect) -> isize,
+    ) -> Result<usize, RewriteError> {
+        let EditedPiece { mut len, taken, select, tag_section } = piece;
+        let passing = self.left - taken - select.unread();
+        let unsent = match self.length {
+            FrameLength::Announced { unsent } => unsent,
+            FrameLength::Open { limit } if select.is_complete() => announce(len + passing, limit, out)?,
+            FrameLength::Open { limit } => {
+                let rest = select.unread().saturating_add_signed(max_growth(&select));
+                announce(rest.saturating_add(len + passing), limit, out)?
+            }
+        };
         // The frame must stay incomplete while a later field can still be invalid or refused.
-        let gap = unsent.checked_sub(settled_len).filter(|gap| *gap > 0 || select.has_ended());
-        let gap =
-            gap.ok_or(EncodeError { kind: EncodeErrorKind::AnnouncedLength, field: FieldId::default(), offset: 0 })?;
+        let Some(gap) = unsent.checked_sub(len + passing).filter(|gap| *gap > 0 || select.is_complete()) else {
+            let kind = EncodeErrorKind::GrowthExceeded;
+            return Err(EncodeError { kind, field: FieldId::default(), offset: 0 }.into());
+        };
         if let Some(start) = tag_section {
             len = begin_padding(out, start..len, gap).map_err(|error| error.shifted(self.head.len - self.left))?;
         }
+        debug_assert!(len + passing <= unsent, "the padding exceeds the gap");
         self.select = select;
         self.left -= taken;
-        self.length = Length::Announced { unsent: unsent - len };
+        self.length = FrameLength::Announced { unsent: unsent - len };
         Ok(len)
-    }
-
-    /// Returns the number of unsent bytes of the new frame. For the first piece, chooses the length and writes it into `out`.
-    fn announce(&self, select: &ChunkedSelect, settled_len: usize, out: &mut [u8]) -> Result<usize, DecodeError> {
-        let (growth, limit) = match &self.length {
-            Length::Announced { unsent } => return Ok(*unsent),
-            Length::Open { growth, limit } => (growth, *limit),
-        };
-        let rest = if select.has_ended() { 0 } else { select.unread().saturating_add_signed(growth(select)) };
-        let content_len = settled_len.saturating_add(rest) - PREFIX;
-        let prefix = i32::try_from(content_len).ok().filter(|_| content_len <= limit);
-        fill(out, &prefix.ok_or(DecodeError::new(DecodeErrorKind::FrameTooLarge, 0))?.to_be_bytes());
-        Ok(PREFIX + content_len)
     }
 
     /// Returns the zeros of the padding, and then drops the bytes after the message.
     fn finish<'w>(&mut self, window: &mut Window<'_>, out: &'w mut [u8]) -> Result<Piece<'w>, RewriteError> {
-        if let Length::Announced { unsent: unsent @ 1.. } = &mut self.length {
+        if let FrameLength::Announced { unsent: unsent @ 1.. } = &mut self.length {
             let zeros = out.chunks_mut(*unsent).next().ok_or(buffer_too_small(1, 0))?;
             zeros.fill(0);
             *unsent -= zeros.len();
@@ -206,7 +230,25 @@ impl<G: Fn(&ChunkedSelect) -> isize> PaddedRewrite<G> {
     }
 }
 
-show!([G] PaddedRewrite<G>, |rewrite| { left, version: rewrite.head.version });
+show!(PaddedRewrite, |rewrite| { left, version: rewrite.head.version });
+
+/// Writes the length prefix of a frame that has `len` bytes in all, and returns `len`.
+fn announce(len: usize, limit: usize, out: &mut [u8]) -> Result<usize, DecodeError> {
+    let prefix = i32::try_from(len - PREFIX).ok().filter(|_| len - PREFIX <= limit);
+    fill(out, &prefix.ok_or(DecodeError::new(DecodeErrorKind::FrameTooLarge, 0))?.to_be_bytes());
+    Ok(len)
+}
+
+/// Changed bytes in the output, which have not been returned yet.
+struct EditedPiece {
+    /// The length of the changed bytes, and of their original.
+    len: usize,
+    taken: usize,
+    /// The place where editing continues. The bytes between the piece and that place pass unchanged.
+    select: ChunkedSelect,
+    /// Where the message's own tag section starts in the output, if the piece has it.
+    tag_section: Option<usize>,
+}
 
 /// The last place at which a piece can end.
 struct Cut {
@@ -226,8 +268,9 @@ impl Cut {
     }
 
     /// Edits fields and moves the cut, until the source or the output runs out.
-    fn find<'b>(&mut self, pass: &mut Pass<'_, 'b>, selector: &mut Selector, source: &mut Source<'b>) {
+    fn find<'b>(&mut self, pass: &mut Pass<'_, 'b>, selector: &mut Selector, source: &mut StepReader<'b>) {
         let mut found = Found::NOTHING;
+        pass.fix_counts();
         loop {
             let has_more = selector.seek(source);
             if !selector.is_in_tag() {
@@ -236,7 +279,6 @@ impl Cut {
             if !has_more || self.needed > self.capacity {
                 return;
             }
-            // The pass does not learn of arrays, so it refuses to remove their elements.
             if selector.read(source, &mut found) && !matches!(found.event, Event::BeginArray { .. } | Event::EndArray) {
                 pass.show(&found);
             }
@@ -260,7 +302,7 @@ impl Cut {
     }
 
     /// Moves a selector from the start of the piece to the cut.
-    fn return_to(&self, selector: &mut Selector, source: &mut Source<'_>) {
+    fn return_to(&self, selector: &mut Selector, source: &mut StepReader<'_>) {
         let mut found = Found::NOTHING;
         while selector.seek(source) && (source.position() < self.position || selector.is_in_tag()) {
             selector.read(source, &mut found);

@@ -9,7 +9,7 @@ use crate::Decode;
 use crate::error::{DecodeError, EncodeErrorKind, FieldId};
 use crate::messages::consumer_protocol_assignment::ConsumerProtocolAssignmentView;
 use crate::messages::consumer_protocol_subscription::ConsumerProtocolSubscriptionView;
-use crate::schema::{self, Entities, Entity, Event, Found, MAX_CONTAINERS, Schema, Selector, Source, Value};
+use crate::schema::{self, Entities, Entity, Event, Found, MAX_CONTAINERS, Schema, Selector, StepReader, Value};
 use crate::varint;
 use heapless::Vec;
 
@@ -42,6 +42,8 @@ struct LeftOut {
 
 /// A part of the message whose length or count may change.
 enum Container {
+    /// All arrays of a padded frame, whose counts cannot change.
+    FixedArrays,
     Array {
         count: Length,
         field: FieldId,
@@ -85,7 +87,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     /// Shows the selected fields of a whole body to the editor. The body starts at the original's byte `start`.
     pub(super) fn run(mut self, start: usize, body: &'b [u8]) -> Result<(), DecodeError> {
         let r = self.schema.reader(body, self.version)?;
-        let mut source = Source::whole(r);
+        let mut source = StepReader::whole(r);
         let mut selector = Selector::new(self.schema, &r, self.entities, self.entities.candidates());
         self.start = start;
         self.show_all(&mut selector, &mut source);
@@ -93,7 +95,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     }
 
     /// Shows the editor all selected fields that the source has.
-    pub(super) fn show_all(&mut self, selector: &mut Selector, source: &mut Source<'b>) {
+    pub(super) fn show_all(&mut self, selector: &mut Selector, source: &mut StepReader<'b>) {
         if !selector.is_possible() {
             return;
         }
@@ -127,6 +129,11 @@ impl<'p, 'b> Pass<'p, 'b> {
             }
             _ => {}
         }
+    }
+
+    /// Refuses to remove elements. The pass must not be shown where arrays begin and end.
+    pub(super) fn fix_counts(&mut self) {
+        let _ = self.containers.push(Container::FixedArrays);
     }
 
     pub(super) fn draft(&self) -> &Draft<'b> {
@@ -215,6 +222,9 @@ impl<'p, 'b> Pass<'p, 'b> {
     fn remove_element(&mut self, context: FieldContext) {
         while let Some(Container::Tag { .. }) = self.containers.last() {
             self.containers.pop();
+        }
+        if let Some(Container::FixedArrays) = self.containers.last() {
+            return self.draft.fail(EncodeErrorKind::NotRemovable, context.field);
         }
         let Some(Container::Array { field, removed, element: Some((start, place)), .. }) = self.containers.last_mut()
         else {

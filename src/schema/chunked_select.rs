@@ -3,7 +3,7 @@
 use super::entity::{Entities, Entity};
 use super::remaining::Remaining;
 use super::selector::{Found, Selector};
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::{Schema, Selected};
 use crate::error::{DecodeError, DecodeErrorKind, clamp};
 use crate::wire::Reader;
@@ -16,18 +16,22 @@ use crate::wire::Reader;
 /// A selected value and a known tagged field must each fit into the caller's buffer. Records and other skipped bytes are cleared
 /// as soon as their length is known, so they need not pass through that buffer.
 ///
+/// JoinGroup and SyncGroup carry topic names inside bytes. To see those, also select
+/// [`ConsumerSubscription`](Entity::ConsumerSubscription) and [`ConsumerAssignment`](Entity::ConsumerAssignment), and decode them.
+///
 /// ```
-/// use kafka_view::schema::{ChunkedSelect, Entity, Value};
+/// use kafka_view::schema::{ChunkedSelect, Entity, Selected, Value};
 /// use kafka_view::{Encode, messages::metadata::MetadataRequest};
 ///
 /// let body = b"\0\0\0\x02\0\x06orders\0\x06secret";
 /// let mut select = ChunkedSelect::new(MetadataRequest::SCHEMA, body.len(), 1, &[Entity::TopicName])?;
 ///
-/// let cleared = select.read(&body[..15], body.len(), |field| assert_eq!(field.value, Value::from("orders")))?;
-/// assert_eq!(cleared, 12);
-/// select.read(&body[cleared..], body.len() - cleared, |field| assert_eq!(field.value, Value::from("secret")))?;
-/// assert!(select.has_ended());
-/// # Ok::<(), kafka_view::DecodeError>(())
+/// fn guard(topic: Selected<'_>) -> Result<(), Box<dyn std::error::Error>> {
+///     if topic.value == Value::from("secret") { Err("forbidden topic".into()) } else { Ok(()) }
+/// }
+/// assert_eq!(select.read(&body[..15], body.len(), guard)?, 12);
+/// assert!(select.read(&body[12..], body.len() - 12, guard).is_err());
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Clone)]
 pub struct ChunkedSelect {
@@ -62,36 +66,43 @@ impl ChunkedSelect {
         Ok(ChunkedSelect { selector, version, is_flexible: r.flexible, len, unread: len, error: None })
     }
 
-    /// Reads on in `received`, which starts `left` bytes before the end of the body, and calls `visit` once for each selected field.
+    /// Continues reading in `received`, which starts `left` bytes before the end of the body, and calls `visit` once for each selected field.
     ///
     /// Returns how many bytes are cleared, counted from the start of `received`. That may be more bytes than `received` has.
     /// `received` may start with the header or with bytes that were cleared earlier, and may end with bytes of the next frame.
     ///
     /// # Errors
     /// The errors of [`skip`](super::skip), with offsets in the body. [`InvalidLength`](DecodeErrorKind::InvalidLength) if the
-    /// message does not end within its length, or if bytes before `received` were never cleared. Later calls repeat the error.
-    pub fn read<'a>(
+    /// message does not end within its length, or if bytes before `received` were never cleared. The first error of `visit`,
+    /// which thereby refuses the message. After any error, no more bytes are cleared, and later calls fail too.
+    pub fn read<'a, E: From<DecodeError>>(
         &mut self,
         received: &'a [u8],
         left: usize,
-        mut visit: impl FnMut(Selected<'a>),
-    ) -> Result<usize, DecodeError> {
-        if !self.has_ended() {
+        mut visit: impl FnMut(Selected<'a>) -> Result<(), E>,
+    ) -> Result<usize, E> {
+        if !self.is_complete() {
+            let mut verdict = Ok(());
             self.resume(received, left, &mut |selector, source| {
                 let mut found = Found::NOTHING;
-                while selector.find_next(source, &mut found) {
-                    if let Some(selected) = Selected::of(&found) {
-                        visit(selected);
-                    }
+                while verdict.is_ok() && selector.find_next(source, &mut found) {
+                    verdict = Selected::of(&found).map_or(Ok(()), &mut visit);
                 }
             })?;
+            verdict.inspect_err(|_| self.cut_off())?;
         }
-        Ok(if self.has_ended() { left } else { left.saturating_sub(self.unread) })
+        Ok(if self.is_complete() { left } else { left.saturating_sub(self.unread) })
+    }
+
+    /// Makes the message end, invalid, at the selector's place.
+    fn cut_off(&mut self) {
+        let offset = self.len.saturating_sub(self.unread);
+        self.error.get_or_insert(DecodeError::new(DecodeErrorKind::InvalidLength, offset));
     }
 
     /// Whether the message is valid, and all of its bytes are cleared.
     #[must_use]
-    pub fn has_ended(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.selector.has_ended()
     }
 
@@ -118,19 +129,18 @@ impl ChunkedSelect {
         &mut self,
         received: &'a [u8],
         left: usize,
-        read: &mut dyn FnMut(&mut Selector, &mut Source<'a>),
+        read: &mut dyn FnMut(&mut Selector, &mut StepReader<'a>),
     ) -> Result<(), DecodeError> {
         // A reader marks its failure with a position above `isize::MAX`.
         if left < self.unread || isize::try_from(left).is_err() {
-            self.error
-                .get_or_insert(DecodeError::new(DecodeErrorKind::InvalidLength, self.len.saturating_sub(self.unread)));
+            self.cut_off();
         }
         if let Some(error) = self.error {
             return Err(error);
         }
         let received = received.get(..left).unwrap_or(received);
         let reader = Reader::new(received, self.version, self.is_flexible);
-        let mut source = Source::chunk(reader, left.saturating_sub(self.unread), left);
+        let mut source = StepReader::chunk(reader, left.saturating_sub(self.unread), left);
         read(&mut self.selector, &mut source);
         debug_assert!(source.position() <= left, "a step ended after the message");
         self.unread = left.saturating_sub(source.position());

@@ -92,9 +92,11 @@ entities! {
     /// The record batches of a partition, in a Produce request or a Fetch or ShareFetch response.
     Records records;
 
-    /// A string that has no other entity. It can be selected, but [`Field::entity`](super::Field::entity) never returns it.
+    /// A string that has no other entity in this release. To select all strings, use [`STRINGS`](Self::STRINGS).
+    ///
+    /// [`schema::Field::entity`](super::Field::entity) returns `None` for such a field.
     OtherString otherString;
-    /// A bool. It can be selected, but [`Field::entity`](super::Field::entity) never returns it.
+    /// Any bool. [`schema::Field::entity`](super::Field::entity) returns `None` for such a field.
     Bool bool;
 }
 
@@ -106,6 +108,14 @@ impl Entity {
 
     /// The two fields of a broker's address, which [`Field::address`](crate::rewrite::Field::address) pairs.
     pub const ADDRESSES: &'static [Entity] = &[Entity::Host, Entity::Port];
+
+    /// Selects every string of a message. Broker IDs are included, because the name of a broker's configuration is one.
+    #[rustfmt::skip]
+    pub const STRINGS: &'static [Entity] = &[
+        Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::BrokerId, Entity::ClusterId,
+        Entity::ErrorMessage, Entity::Host, Entity::TopicPattern, Entity::TransactionalIdPattern,
+        Entity::AclResource, Entity::ConfigResource, Entity::CoordinatorKey, Entity::OtherString,
+    ];
 
     const fn bit(self) -> u32 {
         const { assert!(Entity::ALL.len() <= u32::BITS as usize, "`Entities` needs more bits") };

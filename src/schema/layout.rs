@@ -1,7 +1,7 @@
 //! The fields of a struct in one version, reduced to what its length depends on.
 
 use super::limits::MAX_STEPS;
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::{Field, FieldType};
 use crate::wire::{Reader, SMALL};
 use heapless::Vec;
@@ -9,7 +9,7 @@ use heapless::Vec;
 /// The steps from the start of a struct to its tag section.
 #[derive(Clone)]
 pub(super) struct Layout {
-    steps: Vec<Step, MAX_STEPS>,
+    steps: Vec<LayoutStep, MAX_STEPS>,
     /// The size of the fixed-size fields after the last step.
     rest: u8,
     /// Whether lengths are compact, and all steps are [`StepKind::Elements`].
@@ -18,7 +18,7 @@ pub(super) struct Layout {
 
 /// Fields of fixed size, and then one field that needs attention.
 #[derive(Clone, Copy)]
-pub(super) struct Step {
+pub(super) struct LayoutStep {
     /// The size of the fixed-size fields.
     pub before: u8,
     /// The index of the other field.
@@ -71,17 +71,19 @@ impl Layout {
     }
 
     pub(super) fn stop_at_tag_section(&mut self) {
-        self.push(u8::MAX, StepKind::TagSection, 0);
+        /// An index that tells `count_remaining` that no untagged field follows.
+        const AFTER_ALL_FIELDS: u8 = u8::MAX;
+        self.push(AFTER_ALL_FIELDS, StepKind::TagSection, 0);
     }
 
     fn push(&mut self, field: u8, kind: StepKind, element_width: u8) {
-        let pushed = self.steps.push(Step { before: self.rest, field, kind, element_width });
+        let pushed = self.steps.push(LayoutStep { before: self.rest, field, kind, element_width });
         debug_assert!(pushed.is_ok(), "a struct has more than `MAX_STEPS` steps");
         self.rest = 0;
         self.is_flat &= kind == StepKind::Elements;
     }
 
-    pub(super) fn steps(&self) -> &[Step] {
+    pub(super) fn steps(&self) -> &[LayoutStep] {
         &self.steps
     }
 
@@ -91,7 +93,7 @@ impl Layout {
 
     /// Skips flat structs whose arrays are short, as most are. Returns how many of the `count` structs are left.
     #[inline]
-    pub(super) fn skip_short(&self, count: u32, source: &mut Source<'_>) -> u32 {
+    pub(super) fn skip_short(&self, count: u32, source: &mut StepReader<'_>) -> u32 {
         if SMALL || count == 0 || !self.is_flat {
             return count;
         }

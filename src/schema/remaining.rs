@@ -17,7 +17,7 @@ pub struct Remaining {
 impl Remaining {
     /// Whether no such field can follow.
     #[must_use]
-    pub const fn is_none(self) -> bool {
+    pub const fn is_zero(self) -> bool {
         self.at_least == 0 && !self.may_be_more
     }
 }
@@ -40,10 +40,6 @@ impl Counter {
         self.total
     }
 
-    pub(super) fn add_field(&mut self, field: &Field) {
-        self.add_fields(field, 1);
-    }
-
     pub(super) fn add_structs(&mut self, struct_id: u8, count: u32) {
         for field in self.schema.fields(struct_id) {
             self.add_fields(field, count);
@@ -62,7 +58,8 @@ impl Counter {
         }
     }
 
-    fn add_fields(&mut self, field: &Field, count: u32) {
+    /// Adds a field that occurs in `count` structs.
+    pub(super) fn add_fields(&mut self, field: &Field, count: u32) {
         if count == 0 || !field.is_in(self.version) {
             return;
         }

@@ -2,7 +2,7 @@
 
 use super::entity::{Entities, Entity};
 use super::selector::{Found, Selector};
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::{Event, Path, Schema, Value};
 use crate::error::{DecodeError, FieldId};
 use core::iter::FusedIterator;
@@ -31,7 +31,7 @@ use core::iter::FusedIterator;
 #[derive(Clone)]
 pub struct Select<'a> {
     selector: Selector,
-    source: Source<'a>,
+    source: StepReader<'a>,
     found: Found<'a>,
 }
 
@@ -49,7 +49,7 @@ impl<'a> Select<'a> {
         let r = schema.reader(bytes, version)?;
         let entities = Entities::of(entities);
         let selector = Selector::new(schema, &r, entities, entities.candidates());
-        Ok(Select { selector, source: Source::whole(r), found: Found::NOTHING })
+        Ok(Select { selector, source: StepReader::whole(r), found: Found::NOTHING })
     }
 
     /// The path to the last field, or to what could not be read.

@@ -1,18 +1,18 @@
 //! The engine of `Select`, `ChunkedSelect` and the rewriters: reads the selected fields of a message, and skips the others.
 
 use super::entity::{Entities, Entity};
-use super::level::Stop;
+use super::open_structs::Stop;
 use super::remaining::{Counter, Remaining};
 use super::selection::Selection;
 use super::skip::{OpenArray, Skipper};
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::walk::read_value;
 use super::{Event, Field, MAX_DEPTH, Path, Schema, Value};
 use crate::error::{DecodeError, FieldId, clamp};
 use crate::wire::{Read, Reader};
 use heapless::Vec;
 
-/// A place in a message. It borrows no bytes, so it can continue in another [`Source`] unless it [is in a tag](Self::is_in_tag).
+/// A place in a message. It borrows no bytes, so it can continue in another [`StepReader`] unless it [is in a tag](Self::is_in_tag).
 #[derive(Clone)]
 pub(crate) struct Selector {
     schema: &'static Schema,
@@ -104,10 +104,10 @@ impl Selector {
         self.skipper.is_in_tag()
     }
 
-    /// Whether the selector is in no selected field, and before the tag section of the message itself.
+    /// Whether the selector is neither in nor at a selected field, and is before the tag section of the message itself.
     pub(crate) fn is_between_selected_fields(&self) -> bool {
         let is_in_fields = self.skipper.levels().first().is_some_and(|message| !message.is_in_tag_section());
-        is_in_fields && self.holders.is_empty() && !matches!(self.state, State::InArray(_))
+        is_in_fields && self.holders.is_empty() && !matches!(self.state, State::InArray(_) | State::At(Stop::Field(_)))
     }
 
     /// Whether a selected field or the tag section of the message itself comes next.
@@ -116,7 +116,7 @@ impl Selector {
     }
 
     /// Returns the reason why the source has failed, if it has.
-    pub(crate) fn check(&self, source: &Source<'_>) -> Result<(), DecodeError> {
+    pub(crate) fn check(&self, source: &StepReader<'_>) -> Result<(), DecodeError> {
         self.skipper.check(source)
     }
 
@@ -135,17 +135,19 @@ impl Selector {
         let mut counter = Counter::new(self.schema, version, entities);
         self.skipper.count_remaining(&mut counter);
         match self.state {
-            State::At(Stop::Field(id)) => self.schema.field(id).into_iter().for_each(|field| counter.add_field(field)),
+            State::At(Stop::Field(id)) => {
+                self.schema.field(id).into_iter().for_each(|field| counter.add_fields(field, 1))
+            }
             State::InArray(array) => array.count_remaining(self.schema, &mut counter),
             State::At(_) | State::Skipping => {}
         }
         counter.total()
     }
 
-    /// Reads on until something is `found`. Returns `false` at the end of the message, or if the source fails.
+    /// Continues reading until something is `found`. Returns `false` at the end of the message, or if the source fails.
     ///
     /// The caller owns `found`, because copying it takes longer than finding it.
-    pub(crate) fn find_next<'a>(&mut self, source: &mut Source<'a>, found: &mut Found<'a>) -> bool {
+    pub(crate) fn find_next<'a>(&mut self, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         while self.seek(source) {
             if self.read(source, found) {
                 return true;
@@ -156,7 +158,7 @@ impl Selector {
 
     /// Skips to the next place where there is something to [`read`](Self::read). Returns `false` if it reaches none.
     #[inline]
-    pub(crate) fn seek(&mut self, source: &mut Source<'_>) -> bool {
+    pub(crate) fn seek(&mut self, source: &mut StepReader<'_>) -> bool {
         if let State::Skipping = self.state {
             let Some(stop) = self.skipper.skip_to_stop(self.holders.len().wrapping_add(1), source) else {
                 return false;
@@ -168,7 +170,7 @@ impl Selector {
 
     /// Reads what [`seek`](Self::seek) has reached. Returns whether something was `found`.
     #[cfg_attr(not(kafka_view_small), inline(always))]
-    pub(crate) fn read<'a>(&mut self, source: &mut Source<'a>, found: &mut Found<'a>) -> bool {
+    pub(crate) fn read<'a>(&mut self, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         let start = source.position();
         let element = self.skipper.element_start();
         let is_found = match self.state {
@@ -186,7 +188,7 @@ impl Selector {
     }
 
     /// Ends a step, and goes to the next state unless the step has failed.
-    fn commit(&mut self, next: State, source: &mut Source<'_>) -> bool {
+    fn commit(&mut self, next: State, source: &mut StepReader<'_>) -> bool {
         let is_complete = source.commit();
         if is_complete {
             self.state = next;
@@ -195,7 +197,7 @@ impl Selector {
     }
 
     #[cfg_attr(not(kafka_view_small), inline(always))]
-    fn read_field<'a>(&mut self, id: FieldId, source: &mut Source<'a>, found: &mut Found<'a>) -> bool {
+    fn read_field<'a>(&mut self, id: FieldId, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         let Some(field) = self.schema.field(id) else { return self.commit(State::Skipping, source) };
         let is_nullable = field.is_nullable_in(source.version());
         self.last_read = Some((id, None));
@@ -222,9 +224,9 @@ impl Selector {
     }
 
     /// Reads an element of an array of values, or ends the array.
-    fn read_element<'a>(&mut self, mut array: OpenArray, source: &mut Source<'a>, found: &mut Found<'a>) -> bool {
+    fn read_element<'a>(&mut self, mut array: OpenArray, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         let id = array.field();
-        let index = array.next_index();
+        let index = array.advance();
         self.last_read = Some((id, index));
         let (Some(field), Some(_)) = (self.schema.field(id), index) else {
             *found = Found::new(Event::EndArray, id);
@@ -242,11 +244,11 @@ impl Selector {
         id: FieldId,
         field: &Field,
         is_nullable: bool,
-        source: &mut Source<'a>,
+        source: &mut StepReader<'a>,
         found: &mut Found<'a>,
     ) {
         let value = read_value(source.reader(), field.field_type(), is_nullable);
-        source.reader().fail_if_past_end();
+        source.require_received();
         *found = Found::new(Event::Value(value), id);
         let Some(mut entity) = field.selectable_as() else { return };
         match value {
@@ -267,7 +269,7 @@ impl Selector {
 
     /// Returns the type of the name that was just read. A type comes before its name, or directly after it.
     #[inline(never)]
-    fn type_of(&self, name: FieldId, type_entity: Entity, source: &mut Source<'_>) -> Option<i64> {
+    fn type_of(&self, name: FieldId, type_entity: Entity, source: &mut StepReader<'_>) -> Option<i64> {
         let mut fields = self.schema.fields_with_ids(name.struct_id);
         let (id, field) = fields.find(|(_, field)| field.entity() == Some(type_entity))?;
         if !field.is_in(source.version()) {
@@ -276,7 +278,7 @@ impl Selector {
         Some(if id.field < name.field { self.name_type } else { source.peek(i8::read).into() })
     }
 
-    fn enter_structs(&mut self, struct_id: u8, holder: Holder, source: &mut Source<'_>) {
+    fn enter_structs(&mut self, struct_id: u8, holder: Holder, source: &mut StepReader<'_>) {
         let element_start = if holder.len.is_some() { source.position() } else { self.skipper.element_start() };
         let is_selected = self.selection.needed_in(self.schema.fields(struct_id));
         self.skipper.enter(struct_id, holder.len.unwrap_or(1), element_start, source, is_selected);
@@ -293,13 +295,13 @@ impl Selector {
         holder.len.is_some()
     }
 
-    fn peek_tag_section(&mut self, source: &mut Source<'_>, found: &mut Found<'_>) -> bool {
+    fn peek_tag_section(&mut self, source: &mut StepReader<'_>, found: &mut Found<'_>) -> bool {
         let count = source.peek(Reader::tag_section);
         *found = Found::new(Event::BeginTags { count }, FieldId::default());
         self.commit(State::Skipping, source)
     }
 
-    fn read_tag(&mut self, source: &mut Source<'_>, found: &mut Found<'_>) -> bool {
+    fn read_tag(&mut self, source: &mut StepReader<'_>, found: &mut Found<'_>) -> bool {
         self.state = State::Skipping;
         let Some((id, field)) = self.skipper.read_tag(source) else { return false };
         if !self.selection.contains(field) {

@@ -1,9 +1,9 @@
 //! Finds the end of a message, guided by its schema.
 
-use super::level::{Contents, Level, Reached, Stop, skip_to_contents, skip_value};
 use super::limits::MAX_DEPTH;
+use super::open_structs::{Contents, OpenStructs, Reached, Stop, skip_to_contents, skip_value};
 use super::remaining::Counter;
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::{Field, FieldType, Schema};
 use crate::error::{DecodeError, FieldId};
 use crate::wire::Reader;
@@ -20,13 +20,13 @@ use heapless::Vec;
 /// # Errors
 /// Those of [`Decode::decode_prefix`](crate::Decode::decode_prefix).
 pub fn skip(schema: &'static Schema, bytes: &[u8], version: i16) -> Result<usize, DecodeError> {
-    struct_len(schema, 0, &mut Source::whole(schema.reader(bytes, version)?))
+    struct_len(schema, 0, &mut StepReader::whole(schema.reader(bytes, version)?))
 }
 
 /// The length of the array element at the start of these bytes, if it is whole.
 pub(crate) fn element_len(schema: &'static Schema, id: FieldId, version: i16, bytes: &[u8]) -> Option<usize> {
     let field = schema.field(id)?;
-    let mut source = Source::whole(schema.reader(bytes, version).ok()?);
+    let mut source = StepReader::whole(schema.reader(bytes, version).ok()?);
     if let Some(struct_id) = field.struct_id() {
         return struct_len(schema, struct_id, &mut source).ok();
     }
@@ -34,7 +34,7 @@ pub(crate) fn element_len(schema: &'static Schema, id: FieldId, version: i16, by
     source.commit().then(|| source.position())
 }
 
-fn struct_len(schema: &'static Schema, struct_id: u8, source: &mut Source<'_>) -> Result<usize, DecodeError> {
+fn struct_len(schema: &'static Schema, struct_id: u8, source: &mut StepReader<'_>) -> Result<usize, DecodeError> {
     let mut skipper = Skipper::new(schema);
     skipper.begin(Contents::Structs { struct_id, count: 1 }, source);
     while let Some(Stop::Tag) = skipper.skip_to_stop(0, source) {
@@ -51,7 +51,7 @@ fn struct_len(schema: &'static Schema, struct_id: u8, source: &mut Source<'_>) -
 pub(super) struct Skipper {
     schema: &'static Schema,
     /// The open levels, outermost first. Those that have ended follow, because the next element often needs the same layouts.
-    levels: Vec<Level, MAX_DEPTH>,
+    levels: Vec<OpenStructs, MAX_DEPTH>,
     /// The number of open levels.
     depth: usize,
     /// The array of strings that is being skipped in the innermost level.
@@ -64,21 +64,21 @@ impl Skipper {
     }
 
     /// Returns the open levels, outermost first.
-    pub(super) fn levels(&self) -> &[Level] {
+    pub(super) fn levels(&self) -> &[OpenStructs] {
         self.levels.get(..self.depth).unwrap_or_default()
     }
 
     /// Returns where the innermost array element starts.
     pub(super) fn element_start(&self) -> usize {
-        self.levels().last().map_or(0, Level::element_start)
+        self.levels().last().map_or(0, OpenStructs::element_start)
     }
 
     pub(super) fn is_in_tag(&self) -> bool {
-        self.levels().iter().any(Level::is_in_tag)
+        self.levels().iter().any(OpenStructs::is_in_tag)
     }
 
     /// Returns the reason why the source has failed, if it has.
-    pub(super) fn check(&self, source: &Source<'_>) -> Result<(), DecodeError> {
+    pub(super) fn check(&self, source: &StepReader<'_>) -> Result<(), DecodeError> {
         let Some(error) = source.error() else { return Ok(()) };
         Err(if self.is_in_tag() { error.in_tagged_field() } else { error })
     }
@@ -98,7 +98,7 @@ impl Skipper {
         struct_id: u8,
         count: u32,
         element_start: usize,
-        source: &mut Source<'_>,
+        source: &mut StepReader<'_>,
         is_selected: impl Fn(&Field) -> bool,
     ) {
         if self.levels.get(self.depth).is_none_or(|ended| ended.struct_id() != struct_id) {
@@ -112,7 +112,7 @@ impl Skipper {
 
     fn replace_ended_levels(&mut self, struct_id: u8, r: &Reader<'_>, is_selected: impl Fn(&Field) -> bool) {
         self.levels.truncate(self.depth);
-        let pushed = self.levels.push(Level::new(struct_id, self.schema.fields(struct_id), r.flexible));
+        let pushed = self.levels.push(OpenStructs::new(struct_id, self.schema.fields(struct_id), r.flexible));
         debug_assert!(pushed.is_ok(), "structs are nested deeper than `MAX_DEPTH`");
         if let Some(level) = self.levels.get_mut(self.depth) {
             level.lay_out(r, is_selected);
@@ -120,7 +120,7 @@ impl Skipper {
     }
 
     /// Skips to the next stop. Only the outer `watched` levels stop at their end. `None` if all have ended, or the source fails.
-    pub(super) fn skip_to_stop(&mut self, watched: usize, source: &mut Source<'_>) -> Option<Stop> {
+    pub(super) fn skip_to_stop(&mut self, watched: usize, source: &mut StepReader<'_>) -> Option<Stop> {
         while !source.has_failed() {
             if self.strings.is_some() {
                 self.skip_string(source);
@@ -142,13 +142,13 @@ impl Skipper {
         None
     }
 
-    /// See [`Level::read_tag`].
-    pub(super) fn read_tag(&mut self, source: &mut Source<'_>) -> Option<(FieldId, &'static Field)> {
+    /// See [`OpenStructs::read_tag`].
+    pub(super) fn read_tag(&mut self, source: &mut StepReader<'_>) -> Option<(FieldId, &'static Field)> {
         self.levels.get_mut(..self.depth)?.last_mut()?.read_tag(self.schema, source)
     }
 
     /// Starts to skip the value of a tagged field.
-    pub(super) fn skip_field(&mut self, id: FieldId, field: &Field, source: &mut Source<'_>) {
+    pub(super) fn skip_field(&mut self, id: FieldId, field: &Field, source: &mut StepReader<'_>) {
         let contents = skip_to_contents(id, field, source);
         if let (true, Some(contents)) = (source.commit(), contents) {
             self.begin(contents, source);
@@ -157,7 +157,7 @@ impl Skipper {
 
     /// Starts to skip what a field holds.
     #[inline(never)]
-    fn begin(&mut self, contents: Contents, source: &mut Source<'_>) {
+    fn begin(&mut self, contents: Contents, source: &mut StepReader<'_>) {
         match contents {
             Contents::Structs { struct_id, count } => {
                 self.enter(struct_id, count, source.position(), source, |_| false)
@@ -167,9 +167,9 @@ impl Skipper {
     }
 
     #[cold]
-    fn skip_string(&mut self, source: &mut Source<'_>) {
+    fn skip_string(&mut self, source: &mut StepReader<'_>) {
         let Some(mut strings) = self.strings else { return };
-        if strings.next_index().is_none() {
+        if strings.advance().is_none() {
             self.strings = None;
             return;
         }
@@ -207,7 +207,7 @@ impl OpenArray {
     }
 
     /// Moves past the next element, and returns its index. `None` at the end.
-    pub(super) fn next_index(&mut self) -> Option<u32> {
+    pub(super) fn advance(&mut self) -> Option<u32> {
         let index = (self.next_index < self.len).then_some(self.next_index)?;
         self.next_index = index.wrapping_add(1);
         Some(index)

@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
 
     /// Keeps the error that the bytes ended before the position, unless there is an earlier error.
     #[inline]
-    fn ran_out(&mut self) {
+    pub fn ran_out(&mut self) {
         if self.error.is_none() {
             self.error = Some(self.end_error());
         }
@@ -131,14 +131,6 @@ impl<'a> Reader<'a> {
             self.error = Some(DecodeError::incomplete(self.buf.len(), n.saturating_sub(left)));
         }
         self.ran_out();
-    }
-
-    /// Reports a read past the end now, instead of late.
-    #[inline]
-    pub fn fail_if_past_end(&mut self) {
-        if self.failed() {
-            self.ran_out();
-        }
     }
 
     /// Checks that `n` bytes, whose length was just read, come before the position `end`, which may lie after the reader's bytes.

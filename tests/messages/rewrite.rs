@@ -303,6 +303,16 @@ fn in_chunks_with<F: FnMut(&mut Field<'_, '_>)>(
     Ok(sent)
 }
 
+/// Only fields after the records are changed late. This replica ID is at the start, and the rest exceeds the window.
+#[test]
+fn a_selected_field_that_is_arriving_is_awaited() {
+    let request = kafka_view::messages::fetch::FetchRequest { rack_id: "a-long-rack".into(), ..Default::default() };
+    let mut bytes = Vec::new();
+    frame::append_request(&request, 13, 1, None, &mut bytes).unwrap();
+    let mut rewriter = Rewriter::new(&[Entity::BrokerId], |field| field.replace(field.value()));
+    assert_eq!(in_chunks_with(&mut rewriter, &bytes, None, (32, 1), false), Ok(bytes));
+}
+
 #[test]
 fn chunks_give_the_same_frames() {
     let mut streamed = 0;

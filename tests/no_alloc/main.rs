@@ -836,11 +836,15 @@ fn validating_and_padding_in_chunks_do_not_allocate() {
     let schema = Message::from_name("HeartbeatRequest").unwrap().schema();
     armed(|| {
         let mut select = schema::ChunkedSelect::new(schema, body.len(), 0, Entity::NAMES).unwrap();
-        assert_eq!(select.read(&body[..4], body.len(), |field| assert_eq!(field.entity, Entity::GroupId)), Ok(3));
-        assert!(select.remaining(Entity::NAMES).is_none() && !select.has_ended());
+        assert_eq!(select.read(&body[..4], body.len(), |_| Ok::<_, kafka_view::DecodeError>(())), Ok(3));
+        assert!(select.remaining(Entity::NAMES).is_zero() && !select.is_complete());
 
-        assert!(rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, heartbeat, 100, &[], |_| 0).is_ok());
-        let mut request = rewrite::PaddedRewrite::request(heartbeat, 100, Entity::NAMES, |_| 10).unwrap();
+        assert!(rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, heartbeat, 100, &[]).is_ok());
+        let mut request = rewrite::PaddedRewrite::request(heartbeat, 100, Entity::NAMES).unwrap();
+        let rename = |field: &mut Field<'_, '_>| {
+            field.replace("group");
+            Ok::<_, rewrite::RewriteError>(())
+        };
         let mut sent = 0;
         while !request.is_complete() {
             sent += request.passing();
@@ -848,8 +852,7 @@ fn validating_and_padding_in_chunks_do_not_allocate() {
             let mut memory = *heartbeat;
             let mut window = Window::new(&mut memory[heartbeat.len() - request.left()..]);
             window.filled(request.left());
-            if let Piece::Send(bytes) = request.next(&mut window, &mut [0; 8], |field| field.replace("group")).unwrap()
-            {
+            if let Piece::Send(bytes) = request.next(&mut window, &mut [0; 8], |_| 10, rename).unwrap() {
                 sent += bytes.len();
             }
         }

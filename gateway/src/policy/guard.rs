@@ -11,11 +11,11 @@ use kafka_view::{DecodeError, ErrorCode};
 pub type Verdict = Result<Allowed, Denied>;
 
 /// A guard has read all fields that concern it, and has no objection.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Debug, PartialEq)]
 pub struct Allowed;
 
 /// Why a request does not go upstream.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Debug, PartialEq)]
 pub enum Denied {
     /// The client gets a response with this error.
     Refused(ErrorCode),

@@ -1,6 +1,6 @@
 //! What a guard sees of a request.
 
-use super::values::{Check, split};
+use super::values::{RequestValidator, split};
 use crate::fields::{self, FieldName};
 use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
 use kafka_view::{ApiKey, DecodeError};
@@ -24,7 +24,7 @@ impl<'a> Request<'a> {
     }
 
     /// The start of a request that `check` has read. It must include the last name or ID.
-    pub fn start(content: &'a [u8], check: &Check) -> Result<Self, DecodeError> {
+    pub fn start(content: &'a [u8], check: &RequestValidator) -> Result<Self, DecodeError> {
         if check.expects_names() {
             return Self::whole(content);
         }

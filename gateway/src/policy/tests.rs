@@ -1,4 +1,4 @@
-use super::values::Values;
+use super::values::ValueGuard;
 use super::*;
 use crate::config::Config;
 use kafka_view::schema::{Entity, Value};
@@ -53,7 +53,7 @@ fn only_the_first_handshake_is_listed_but_not_accepted() {
 fn tenants_and_readers_are_no_followers() {
     let allows = |id| {
         RESTRICTIONS.map(|settings| {
-            Values::new(&listener(settings), ApiKey::FETCH).guard(Entity::BrokerId, Value::Int(id)).is_ok()
+            ValueGuard::new(&listener(settings), ApiKey::FETCH).guard(Entity::BrokerId, Value::Int(id)).is_ok()
         })
     };
     assert_eq!([allows(-1), allows(2)], [[true; 3], [false, false, true]]);

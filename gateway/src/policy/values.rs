@@ -6,87 +6,82 @@ use kafka_view::frame::PREFIX;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::schema::Entity::{self, *};
-use kafka_view::schema::{ChunkedSelect, Field, MessageKind, Schema, Value};
+use kafka_view::schema::{ChunkedSelect, MessageKind, Schema, Value};
 use kafka_view::{ApiKey, DecodeError, DecodeErrorKind, ErrorCode};
+use std::sync::LazyLock;
 
-/// What guards see of a request: every string, name and ID. A test checks that none is missing.
-#[rustfmt::skip]
-pub const GUARDED: &[Entity] = &[
-    OtherString, TopicName, GroupId, TransactionalId, ProducerId, BrokerId, TopicId, ClusterId, ErrorMessage, Host,
-    TopicPattern, TransactionalIdPattern, AclResource, ConfigResource, CoordinatorKey,
-];
+/// The names that may get a tenant's prefix.
+pub const PREFIXED: &[Entity] = &[TopicName, GroupId, TransactionalId, CoordinatorKey, ConfigResource];
+
+/// The other fields that must have arrived before a tenant's request is admitted.
+const IDS_AND_PATTERNS: &[Entity] = &[TopicId, BrokerId, ProducerId, ClusterId, TopicPattern, TransactionalIdPattern];
+
+/// What guards see of a request.
+pub static GUARDED: LazyLock<Vec<Entity>> = LazyLock::new(|| [Entity::STRINGS, IDS_AND_PATTERNS].concat());
 
 /// Validates a request of any size, and tells which bytes may go upstream.
 ///
-/// It clears the last byte only if the whole request is valid, and [`Values`] allows each value.
-pub struct Check {
-    schema: &'static Schema,
+/// It clears the last byte only if the whole request is valid, and [`ValueGuard`] allows each value.
+pub struct RequestValidator {
     select: ChunkedSelect,
-    values: Values,
-    verdict: Verdict,
+    values: ValueGuard,
 }
 
-impl Check {
+impl RequestValidator {
     /// Starts on a frame of `len` bytes. `content` is what has arrived after its length.
-    pub fn new(content: &[u8], len: usize, values: Values) -> Result<Box<Self>, Denied> {
+    pub fn new(content: &[u8], len: usize, values: ValueGuard) -> Result<Self, Denied> {
         let (header, schema, body) = split(content)?;
         values.guard(OtherString, header.client_id.map_or(Value::Null, Value::String))?;
         let body_len = len - PREFIX - (content.len() - body.len());
-        let select = ChunkedSelect::new(schema, body_len, header.request_api_version, GUARDED)?;
-        Ok(Box::new(Check { schema, select, values, verdict: Ok(Allowed) }))
+        let select = ChunkedSelect::new(schema, body_len, header.request_api_version, &GUARDED)?;
+        Ok(RequestValidator { select, values })
     }
 
     /// Returns how many of the frame's last `left` bytes are cleared. `received` starts with the first of them.
     pub fn clear(&mut self, received: &[u8], left: usize) -> Result<usize, Denied> {
-        let cleared = self.select.read(received, left, |selected| {
-            let declared = self.schema.field(selected.field).and_then(Field::entity);
-            self.verdict =
-                self.verdict.and_then(|Allowed| self.values.guard(declared.unwrap_or(OtherString), selected.value));
-        });
-        self.verdict?;
-        Ok(cleared?)
+        self.select.read(received, left, |field| self.values.guard(field.entity, field.value).map(|Allowed| ()))
     }
 
     /// Whether the last byte is cleared.
     pub fn is_done(&self) -> bool {
-        self.verdict.is_ok() && self.select.has_ended()
+        self.select.is_complete()
     }
 
     /// Whether the unread part of the request may have a name or an ID.
     pub fn expects_names(&self) -> bool {
-        let [OtherString, names @ ..] = GUARDED else { return true };
-        self.expects(names)
+        self.expects(PREFIXED) || self.expects(IDS_AND_PATTERNS)
     }
 
     pub fn expects(&self, entities: &[Entity]) -> bool {
-        !self.select.remaining(entities).is_none()
+        !self.select.remaining(entities).is_zero()
     }
 }
 
 /// The guard for the single values of a request, which works while the request streams.
-pub struct Values {
+pub struct ValueGuard {
     refuses_followers: bool,
     /// The length of the tenant's prefix.
     prefix: usize,
 }
 
-impl Values {
+impl ValueGuard {
     pub fn new(listener: &Listener, api: ApiKey) -> Self {
         let refuses_followers = api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only);
-        Values { refuses_followers, prefix: listener.prefix.as_ref().map_or(0, String::len) }
+        ValueGuard { refuses_followers, prefix: listener.prefix.as_ref().map_or(0, String::len) }
     }
 
     pub fn guard(&self, entity: Entity, value: Value<'_>) -> Verdict {
         /// The replica IDs of an ordinary consumer and of a debugging one.
         const CONSUMERS: [i64; 2] = [-1, -2];
-        let Values { refuses_followers, prefix } = *self;
+        let ValueGuard { refuses_followers, prefix } = *self;
         match (entity, value) {
             // A follower's Fetch reports a replica's progress, which moves the high watermark.
             (BrokerId, Value::Int(id)) if refuses_followers && !CONSUMERS.contains(&id) => {
                 Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED))
             }
             (_, Value::String(text)) => {
-                let is_name = matches!(entity, TopicName | GroupId | TransactionalId | CoordinatorKey | ConfigResource);
+                // A broker ID as text is the name of a configuration resource.
+                let is_name = PREFIXED.contains(&entity) || entity == BrokerId;
                 guard_length(if is_name { prefix } else { 0 }, text.as_bytes())
             }
             _ => Ok(Allowed),

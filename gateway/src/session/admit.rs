@@ -7,7 +7,7 @@ use crate::failure::{Failure, Side, Violation};
 use crate::policy;
 use crate::policy::guard::Denied;
 use crate::policy::request::Request;
-use crate::policy::values::{Check, Values};
+use crate::policy::values::{RequestValidator, ValueGuard};
 use crate::sync::lock;
 use crate::tenant::{Exchange, Listing, Lookup, Step, TopicIdCheck};
 use crate::transport::frame::Frame;
@@ -38,7 +38,7 @@ pub struct Admitted {
 enum Rest {
     Nothing,
     /// Its names have been checked. This checks the other values, until it has cleared the last byte.
-    Check(Box<Check>),
+    Check(Box<RequestValidator>),
     /// Only its start has been checked. No byte is cleared as it is.
     Piecewise,
 }
@@ -54,7 +54,7 @@ impl Admitted {
         matches!(self.rest, Rest::Piecewise)
     }
 
-    /// Continues where the guards stopped. See [`Check::clear`].
+    /// Continues where the guards stopped. See [`RequestValidator::clear`].
     pub fn clear(&mut self, received: &[u8], left: usize) -> Result<usize, Failure> {
         let check = match &mut self.rest {
             Rest::Nothing => return Ok(left),
@@ -121,8 +121,8 @@ impl Session<'_> {
         if policy::needs_whole(config, api, request.api_version, fits) {
             frame.receive_all().await?;
         }
-        let mut check = Check::new(frame.content(), len, Values::new(config, api))?;
-        let lacks_names = |check: &Check| self.tenant.is_some() && check.expects_names();
+        let mut check = Box::new(RequestValidator::new(frame.content(), len, ValueGuard::new(config, api))?);
+        let lacks_names = |check: &RequestValidator| self.tenant.is_some() && check.expects_names();
         while check.clear(frame.bytes(), len)? < len
             && lacks_names(&check)
             && (fits || frame.bytes().len() < frame.buffer().own_len())

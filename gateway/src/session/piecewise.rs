@@ -5,7 +5,7 @@ use super::state::{Context, Matched, Session};
 use crate::failure::Failure;
 use crate::fields::field;
 use crate::policy::guard::Denied;
-use crate::policy::values::{GUARDED, Values};
+use crate::policy::values::{GUARDED, ValueGuard};
 use crate::tenant::{Exchange, StreamingEditor};
 use crate::transform::growth;
 use crate::transport::frame::Frame;
@@ -15,7 +15,7 @@ use kafka_view::messages::Message;
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestView};
 use kafka_view::rewrite::{Field, PaddedRewrite, RewriteError};
-use kafka_view::schema::{Entity, MessageKind};
+use kafka_view::schema::{ChunkedSelect, Entity, MessageKind};
 use kafka_view::{ApiKey, Decode, DecodeErrorKind, EncodeErrorKind};
 
 impl Session<'_> {
@@ -42,12 +42,13 @@ impl Session<'_> {
         let request = RequestHeaderView::preamble(frame.content())?;
         let api = request.api_key;
         let limits = self.listener.limits();
-        let entities = [GUARDED, &[Entity::Bool]].concat();
-        let message = PaddedRewrite::request(frame.bytes(), limits.message, &entities, |rest| {
+        let entities = [&GUARDED[..], &[Entity::Bool]].concat();
+        let message = PaddedRewrite::request(frame.bytes(), limits.message, &entities)?;
+        let max_growth = |rest: &ChunkedSelect| {
             growth::of_request(rest, self.prefix_len(), is_flexible(api, request.api_version), limits.buffer)
-        })?;
+        };
 
-        let values = Values::new(&self.listener.config, api);
+        let values = ValueGuard::new(&self.listener.config, api);
         let forbids_creation = self.listener.config.read_only && api == ApiKey::METADATA;
         let creation_flag = field!(MetadataRequest.allow_auto_topic_creation);
         let mut tenant = self.tenant.as_ref().map(|tenant| StreamingEditor::new(tenant, api, exchange));
@@ -60,7 +61,7 @@ impl Session<'_> {
             }
             Ok(())
         };
-        match frame.rewrite_piecewise(message, edit, to).await.map_err(|failure| self.name_cause(failure)) {
+        match frame.rewrite_piecewise(message, max_growth, edit, to).await.map_err(|failure| self.classify(failure)) {
             Ok(end) => Ok((tenant.map(StreamingEditor::finish).unwrap_or_default(), end)),
             Err(Failure::Decode(error)) => Err(Denied::Unreadable(error).failure(request)),
             Err(failure) => Err(failure),
@@ -79,9 +80,10 @@ impl Session<'_> {
         let entities = [&rules.entities(true)[..], &[Entity::ErrorCode]].concat();
         let max_host_len = listener.host(None).len().max(listener.host(Some(i32::MAX)).len());
         let limit = listener.limits().message;
-        let message = PaddedRewrite::response(api, version, frame.bytes(), limit, &entities, |rest| {
+        let message = PaddedRewrite::response(api, version, frame.bytes(), limit, &entities)?;
+        let max_growth = |rest: &ChunkedSelect| {
             growth::of_response(rest, self.prefix_len(), is_flexible(api, version), max_host_len)
-        })?;
+        };
 
         let edit = |field: &mut Field<'_, '_>| {
             match field.entity() {
@@ -90,7 +92,8 @@ impl Session<'_> {
             }
             Ok(())
         };
-        let end = frame.rewrite_piecewise(message, edit, to).await.map_err(|failure| self.name_cause(failure))?;
+        let end =
+            frame.rewrite_piecewise(message, max_growth, edit, to).await.map_err(|failure| self.classify(failure))?;
         to.write(&end).await
     }
 
@@ -99,7 +102,7 @@ impl Session<'_> {
     }
 
     /// Tells an invalid message from one that exceeds a limit.
-    fn name_cause(&self, failure: Failure) -> Failure {
+    fn classify(&self, failure: Failure) -> Failure {
         let limits = self.listener.limits();
         match failure {
             Failure::Rewrite(RewriteError::Decode(error)) => match error.kind {
@@ -108,7 +111,7 @@ impl Session<'_> {
             },
             Failure::Rewrite(RewriteError::Encode(error)) => match error.kind {
                 // A buffered message could have grown, or lost an element.
-                EncodeErrorKind::AnnouncedLength | EncodeErrorKind::WrongType => Failure::Buffer(limits.buffer),
+                EncodeErrorKind::GrowthExceeded | EncodeErrorKind::NotRemovable => Failure::Buffer(limits.buffer),
                 _ => failure,
             },
             _ => failure,

@@ -20,7 +20,7 @@ pub fn guard(request: &Request<'_>) -> Verdict {
     Ok(Allowed)
 }
 
-/// That guard, for one string at a time.
+/// Refuses a dead-letter topic setting, one string at a time.
 pub struct Settings {
     names: &'static Names,
     /// Whether the next value is that of such a setting.

@@ -455,7 +455,8 @@ impl Buffer {
     /// Sends a message of any size with changes, until `edit` fails. Returns its last bytes, which the caller sends.
     pub async fn rewrite_piecewise(
         &mut self,
-        mut message: PaddedRewrite<impl Fn(&ChunkedSelect) -> isize>,
+        mut message: PaddedRewrite,
+        max_growth: impl Fn(&ChunkedSelect) -> isize,
         mut edit: impl FnMut(&mut Field<'_, '_>) -> Result<(), Failure>,
         reader: &mut Input,
         writer: &mut Writer<'_>,
@@ -491,13 +492,7 @@ impl Buffer {
             let mut out = vec![0; out_len];
             let mut window = Window::new(self.memory.get_mut(taken..taken + wanted).unwrap_or_default());
             window.filled(wanted);
-            let mut edited = Ok(());
-            let piece = message.next(&mut window, &mut out, |field| {
-                if edited.is_ok() {
-                    edited = edit(field);
-                }
-            });
-            edited?;
+            let piece = message.next(&mut window, &mut out, &max_growth, &mut edit);
             taken += left - message.left();
             match piece {
                 Ok(Piece::Send(mut bytes)) => {
@@ -516,11 +511,14 @@ impl Buffer {
                 }
                 Ok(Piece::More) => {}
                 Ok(Piece::End) => break,
-                Err(RewriteError::WindowTooSmall { .. }) if window_len >= self.limit => {
-                    return Err(Failure::Buffer(self.limit));
+                Err(Failure::Rewrite(RewriteError::WindowTooSmall { .. })) => {
+                    if window_len >= self.limit {
+                        return Err(Failure::Buffer(self.limit));
+                    }
+                    window_len = self.limit.min(2 * window_len);
                 }
-                Err(RewriteError::WindowTooSmall { .. }) => window_len = self.limit.min(2 * window_len),
-                Err(error) => out_len = error.needed().ok_or(error)?,
+                Err(Failure::Rewrite(error)) => out_len = error.needed().ok_or(error)?,
+                Err(failure) => return Err(failure),
             }
         }
         self.consume(taken);

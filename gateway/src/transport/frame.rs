@@ -164,11 +164,12 @@ impl Frame<'_> {
     /// The same for a frame of any size. See [`Buffer::rewrite_piecewise`].
     pub async fn rewrite_piecewise(
         &mut self,
-        message: PaddedRewrite<impl Fn(&ChunkedSelect) -> isize>,
+        message: PaddedRewrite,
+        max_growth: impl Fn(&ChunkedSelect) -> isize,
         edit: impl FnMut(&mut Field<'_, '_>) -> Result<(), Failure>,
         to: &mut Writer<'_>,
     ) -> Result<Vec<u8>, Failure> {
-        self.buffer.rewrite_piecewise(message, edit, self.from, to).await
+        self.buffer.rewrite_piecewise(message, max_growth, edit, self.from, to).await
     }
 
     /// Reads the frame in pieces. See [`Buffer::read`].

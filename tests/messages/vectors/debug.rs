@@ -171,7 +171,7 @@ fn debug_of_all_other_types() {
     let mut groups = schema::Select::new(join.schema(), &join_body, 5, &[schema::Entity::GroupId]).unwrap();
     let group = groups.next().unwrap().unwrap();
     let chunked = rewrite::ChunkedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99).unwrap();
-    let padded = rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99, &[], |_| 0);
+    let padded = rewrite::PaddedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99, &[]);
     let chunked_select = schema::ChunkedSelect::new(join.schema(), join_body.len(), 5, &[]).unwrap();
 
     let stored = storage::Topic::ConsumerOffsets.key(&payload).unwrap();

@@ -601,24 +601,30 @@ fn rewrite() {
     }
 
     let growth = |rest: &schema::ChunkedSelect| {
-        show((rest.remaining(&entities), rest.remaining(&entities).is_none()));
+        show((rest.remaining(&entities), rest.remaining(&entities).is_zero()));
         black_box(0)
     };
     let starts = [
-        rewrite::PaddedRewrite::request(input(), black_box(0), &entities, growth),
-        rewrite::PaddedRewrite::response(ApiKey(number()), number(), input(), black_box(0), &entities, growth),
+        rewrite::PaddedRewrite::request(input(), black_box(0), &entities),
+        rewrite::PaddedRewrite::response(ApiKey(number()), number(), input(), black_box(0), &entities),
     ];
     for mut frame in starts.into_iter().flatten() {
         while black_box(true) {
-            show(frame.next(black_box(&mut window), black_box(&mut buf[..]), |field| Changes.field(field)));
+            show(frame.next(black_box(&mut window), black_box(&mut buf[..]), growth, |field| {
+                Changes.field(field);
+                black_box(Ok::<_, RewriteError>(()))
+            }));
             frame.passed(black_box(0));
         }
         show((frame.left(), frame.passing(), frame.is_complete(), &frame));
     }
     let schema = black_box(RequestHeaderView::SCHEMA);
     if let Ok(mut select) = schema::ChunkedSelect::new(schema, black_box(0), number(), &entities) {
-        show(black_box(&mut select).read(input(), black_box(0), show));
-        show((select.has_ended(), &select));
+        show(black_box(&mut select).read(input(), black_box(0), |field| {
+            show(field);
+            black_box(Ok::<_, RewriteError>(()))
+        }));
+        show((select.is_complete(), &select));
     }
 }
 

@@ -28,8 +28,12 @@ pub fn check_select(message: Message, version: i16, body: &[u8], rng: &mut Rng) 
     let mut arrived = 0;
     let mut sent = 0;
     let result = loop {
-        let cleared = match select.read(&body[sent..arrived], body.len() - sent, |field| found.push(field)) {
-            Ok(cleared) if !select.has_ended() => sent + cleared,
+        let visit = |field| {
+            found.push(field);
+            Ok(())
+        };
+        let cleared = match select.read(&body[sent..arrived], body.len() - sent, visit) {
+            Ok(cleared) if !select.is_complete() => sent + cleared,
             result => break result.map(|cleared| sent + cleared),
         };
         assert!(cleared < body.len() && arrived < body.len(), "{}", case());
@@ -72,18 +76,17 @@ pub fn check_rewrite(message: Message, version: i16, body: &[u8], rng: &mut Rng)
     let growth = if is_tight { rng.below(12) as isize - 3 } else { growth };
 
     let schema = message.schema();
-    let growth = move |_: &ChunkedSelect| growth;
     let rewrite = match schema.kind {
-        MessageKind::Request => PaddedRewrite::request(&frame, usize::MAX, entities, growth),
-        _ => PaddedRewrite::response(schema.api_key.unwrap(), version, &frame, usize::MAX, entities, growth),
+        MessageKind::Request => PaddedRewrite::request(&frame, usize::MAX, entities),
+        _ => PaddedRewrite::response(schema.api_key.unwrap(), version, &frame, usize::MAX, entities),
     };
     let mut sent = Vec::new();
-    let result = stream(rewrite.unwrap(), &frame, mark, &mut sent, rng);
+    let result = stream(rewrite.unwrap(), &frame, |_| growth, mark, &mut sent, rng);
     let announced = sent.first_chunk().map_or(usize::MAX, |len| PREFIX + u32::from_be_bytes(*len) as usize);
     let is_valid = whole.is_ok() && Walk::new(schema, body, version).unwrap().all(|step| step.is_ok());
     if let Err(error) = result {
         let has_outgrown =
-            matches!(error, RewriteError::Encode(error) if error.kind == EncodeErrorKind::AnnouncedLength);
+            matches!(error, RewriteError::Encode(error) if error.kind == EncodeErrorKind::GrowthExceeded);
         assert!(sent.len() < announced, "{}", case());
         assert!(!is_valid || (is_tight && has_outgrown), "{error}: {}", case());
         return;
@@ -110,8 +113,9 @@ fn mark(field: &mut Field<'_, '_>) {
 
 /// Passes a frame through small buffers of changing sizes, which grow on request.
 pub fn stream(
-    mut rewrite: PaddedRewrite<impl Fn(&ChunkedSelect) -> isize>,
+    mut rewrite: PaddedRewrite,
     frame: &[u8],
+    max_growth: impl Fn(&ChunkedSelect) -> isize,
     mut edit: impl FnMut(&mut Field<'_, '_>),
     sent: &mut Vec<u8>,
     rng: &mut Rng,
@@ -131,7 +135,11 @@ pub fn stream(
         let filled = if rng.one_in(4) { rng.below(capacity + 1) } else { capacity };
         let mut window = Window::new(&mut unread[..capacity]);
         window.filled(filled);
-        match rewrite.next(&mut window, &mut out, &mut edit) {
+        let piece = rewrite.next(&mut window, &mut out, &max_growth, |field| {
+            edit(field);
+            Ok(())
+        });
+        match piece {
             Ok(Piece::More) => assert!(window.unread().len() < rewrite.left().min(capacity)),
             Ok(Piece::Send(bytes)) => {
                 assert!(!bytes.is_empty());

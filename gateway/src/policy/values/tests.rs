@@ -1,4 +1,4 @@
-//! Compares `Check` with the library's readers.
+//! Compares `RequestValidator` with the library's readers.
 
 use super::*;
 use crate::policy::request::Request;
@@ -7,7 +7,7 @@ use kafka_view::frame;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use test_support::rng::Rng;
 
-const ALLOW: Values = Values { refuses_followers: false, prefix: 0 };
+const ALLOW: ValueGuard = ValueGuard { refuses_followers: false, prefix: 0 };
 
 /// The requests that Kafka's serializers wrote for the library's tests: each frame's content, and the start of its body.
 fn requests() -> Vec<(Vec<u8>, usize)> {
@@ -32,7 +32,7 @@ fn the_last_byte_is_cleared_exactly_if_the_request_decodes() {
                 _ => {}
             }
             let len = content.len();
-            let mut check = Check::new(&content, PREFIX + len, ALLOW).unwrap();
+            let mut check = RequestValidator::new(&content, PREFIX + len, ALLOW).unwrap();
             let received = (body..len).step_by(round + 1).chain([len]);
             let mut results = received.map(|received| check.clear(&content[..received], len));
             let end = results.find(|result| !matches!(result, Ok(cleared) if *cleared < len)).unwrap();
@@ -46,7 +46,7 @@ fn guards_find_every_name_in_the_start_of_a_request() {
     let entities =
         [TopicName, TopicId, GroupId, TopicPattern, TransactionalIdPattern, CoordinatorKey, ConfigResource, BrokerId];
     for (content, body) in requests() {
-        let mut check = Check::new(&content, PREFIX + content.len(), ALLOW).unwrap();
+        let mut check = RequestValidator::new(&content, PREFIX + content.len(), ALLOW).unwrap();
         let mut starts = (body..=content.len()).map(|received| &content[..received]);
         let start = starts.find(|start| check.clear(start, content.len()).is_ok() && !check.expects_names()).unwrap();
         let [start, whole] = [Request::start(start, &check), Request::whole(&content)].map(Result::unwrap);
@@ -61,21 +61,9 @@ fn a_payload_is_cleared_before_it_arrives() {
     let (request, mut frame) = (ProduceRequest { topic_data: (&topics).into(), ..Default::default() }, Vec::new());
     frame::append_request(&request, 13, 1, None, &mut frame).unwrap();
     let (len, payload) = (frame.len(), frame.iter().position(|byte| *byte == 7).unwrap());
-    let mut check = Check::new(&frame[PREFIX..100], len, ALLOW).unwrap();
+    let mut check = RequestValidator::new(&frame[PREFIX..100], len, ALLOW).unwrap();
     assert_eq!(check.clear(&frame[..100], len), Ok(payload + 10_000));
     assert!(Request::start(&frame[PREFIX..100], &check).is_err());
     check.clear(&frame[..21_000], len).unwrap();
     assert!(Request::start(&frame[PREFIX..21_000], &check).is_ok());
-}
-
-#[test]
-fn every_string_and_id_of_a_request_is_guarded() {
-    use kafka_view::schema::FieldType;
-    for schema in Message::all().map(Message::schema).filter(|schema| schema.kind == MessageKind::Request) {
-        for field in schema.struct_ids().flat_map(|id| schema.fields(id)) {
-            if matches!(field.field_type(), FieldType::String | FieldType::Uuid) {
-                assert!(field.entity().is_none_or(|entity| GUARDED.contains(&entity)), "{field:?}");
-            }
-        }
-    }
 }

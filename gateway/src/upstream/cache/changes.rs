@@ -4,7 +4,7 @@ use crate::fields;
 use kafka_view::frame;
 use kafka_view::messages::Message;
 use kafka_view::schema::{ChunkedSelect, Entity, MessageKind, Value};
-use kafka_view::{ApiKey, ErrorCode};
+use kafka_view::{ApiKey, DecodeError, ErrorCode};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -57,7 +57,10 @@ impl LateErrors {
 
     /// Works like [`ChunkedSelect::read`], but stops nothing. An unreadable response counts as a sign.
     pub fn scan(&mut self, received: &[u8], left: usize, changes: &Changes) -> usize {
-        let cleared = self.select.read(received, left, |code| changes.inspect_late(self.api, code.value));
+        let cleared = self.select.read(received, left, |code| {
+            changes.inspect_late(self.api, code.value);
+            Ok::<(), DecodeError>(())
+        });
         cleared.inspect_err(|_| changes.note()).unwrap_or(left)
     }
 }

@@ -1,15 +1,15 @@
 //! Skips the fields of structs at one level of nesting.
 
-use super::layout::{Layout, Step, StepKind};
+use super::layout::{Layout, LayoutStep, StepKind};
 use super::remaining::Counter;
-use super::source::Source;
+use super::step_reader::StepReader;
 use super::{Field, FieldType, Schema};
 use crate::error::FieldId;
 use crate::wire::{Reader, SMALL};
 
 /// Structs of one kind that are being skipped: the elements of an array, or a single struct.
 #[derive(Clone)]
-pub(super) struct Level {
+pub(super) struct OpenStructs {
     struct_id: u8,
     fields: &'static [Field],
     layout: Layout,
@@ -55,11 +55,11 @@ pub(super) enum Stop {
     End,
 }
 
-impl Level {
+impl OpenStructs {
     /// Creates a level for one struct. [`lay_out`](Self::lay_out) has to follow.
     pub(super) fn new(struct_id: u8, fields: &'static [Field], is_flexible: bool) -> Self {
         let layout = Layout::new(is_flexible);
-        Level { struct_id, fields, layout, left: 1, stage: Stage::Fields { next_step: 0 }, element_start: 0 }
+        OpenStructs { struct_id, fields, layout, left: 1, stage: Stage::Fields { next_step: 0 }, element_start: 0 }
     }
 
     pub(super) fn lay_out(&mut self, r: &Reader<'_>, is_selected: impl Fn(&Field) -> bool) {
@@ -71,7 +71,7 @@ impl Level {
     }
 
     /// Starts on `count` structs, and skips the first ones if they are short.
-    pub(super) fn begin(&mut self, count: u32, element_start: usize, source: &mut Source<'_>) {
+    pub(super) fn begin(&mut self, count: u32, element_start: usize, source: &mut StepReader<'_>) {
         self.left = self.layout.skip_short(count, source);
         self.stage = Stage::Fields { next_step: 0 };
         self.element_start = element_start;
@@ -97,9 +97,9 @@ impl Level {
         matches!(self.stage, Stage::TaggedValue { .. })
     }
 
-    /// Skips on, and returns what it has reached, if anything. `inner` is the level that was last inside this one.
+    /// Continues skipping, and returns what it has reached, if anything. `inner` is the level that was last inside this one.
     #[inline]
-    pub(super) fn skip(&mut self, inner: Option<&Level>, source: &mut Source<'_>) -> Option<Reached> {
+    pub(super) fn skip(&mut self, inner: Option<&OpenStructs>, source: &mut StepReader<'_>) -> Option<Reached> {
         match self.stage {
             Stage::Fields { next_step } => return source.on_copy(|source| self.skip_fields(next_step, inner, source)),
             Stage::Tags { left: 0 } => self.begin(self.left.wrapping_sub(1), source.position(), source),
@@ -114,7 +114,12 @@ impl Level {
     }
 
     #[inline]
-    fn skip_fields(&mut self, next_step: usize, inner: Option<&Level>, source: &mut Source<'_>) -> Option<Reached> {
+    fn skip_fields(
+        &mut self,
+        next_step: usize,
+        inner: Option<&OpenStructs>,
+        source: &mut StepReader<'_>,
+    ) -> Option<Reached> {
         let all_steps = self.layout.steps();
         let mut steps = all_steps.get(next_step..).unwrap_or_default();
         let reached = 'structs: loop {
@@ -135,8 +140,8 @@ impl Level {
             source.reader().skip_fixed(self.layout.rest());
             let tags = source.tag_count();
             // A large count of fixed-size structs must not keep this loop busy before their bytes have arrived.
-            if source.reader().failed() && self.left > 1 {
-                source.reader().fail_if_past_end();
+            if source.is_past_received() && self.left > 1 {
+                source.require_received();
             }
             if !source.commit() {
                 break None;
@@ -154,7 +159,12 @@ impl Level {
     }
 
     #[inline]
-    fn skip_step(&self, step: &Step, inner: Option<&Level>, source: &mut Source<'_>) -> Option<Reached> {
+    fn skip_step(
+        &self,
+        step: &LayoutStep,
+        inner: Option<&OpenStructs>,
+        source: &mut StepReader<'_>,
+    ) -> Option<Reached> {
         let id = || FieldId { struct_id: self.struct_id, field: step.field };
         let field = || self.fields.get(usize::from(step.field));
         let version = source.version();
@@ -181,7 +191,11 @@ impl Level {
 
     /// Reads a tag and its size at [`Stop::Tag`]. Returns the field whose value follows, or skips the value of an unknown tag.
     #[cold]
-    pub(super) fn read_tag(&mut self, schema: &Schema, source: &mut Source<'_>) -> Option<(FieldId, &'static Field)> {
+    pub(super) fn read_tag(
+        &mut self,
+        schema: &Schema,
+        source: &mut StepReader<'_>,
+    ) -> Option<(FieldId, &'static Field)> {
         debug_assert!(matches!(self.stage, Stage::Tags { left: 1.. }), "no tagged field comes next");
         let Stage::Tags { left } = self.stage else { return None };
         let tags_left = left.wrapping_sub(1);
@@ -209,13 +223,13 @@ impl Level {
             let is_tagged = field.tag().is_some();
             let remains = match self.stage {
                 Stage::Fields { next_step } => {
-                    let last_step = self.layout.steps().get(..next_step).and_then(<[Step]>::last);
+                    let last_step = self.layout.steps().get(..next_step).and_then(<[LayoutStep]>::last);
                     is_tagged || last_step.is_none_or(|step| step.field < index)
                 }
                 Stage::Tags { left } | Stage::TaggedValue { tags_left: left, .. } => is_tagged && left > 0,
             };
             if remains {
-                counter.add_field(field);
+                counter.add_fields(field, 1);
             }
         }
     }
@@ -223,7 +237,7 @@ impl Level {
 
 /// Skips any field, except for the structs or the strings that it holds, which are returned.
 #[inline(never)]
-pub(super) fn skip_to_contents(id: FieldId, field: &Field, source: &mut Source<'_>) -> Option<Contents> {
+pub(super) fn skip_to_contents(id: FieldId, field: &Field, source: &mut StepReader<'_>) -> Option<Contents> {
     let is_nullable = field.is_nullable_in(source.version());
     if field.element_width() > 0 {
         let count = source.reader().long_length(is_nullable)?;
@@ -245,8 +259,8 @@ pub(super) fn skip_to_contents(id: FieldId, field: &Field, source: &mut Source<'
     }
 }
 
-/// Skips a value that is no struct.
-pub(super) fn skip_value(field_type: FieldType, is_nullable: bool, source: &mut Source<'_>) {
+/// Skips a value that is not a struct.
+pub(super) fn skip_value(field_type: FieldType, is_nullable: bool, source: &mut StepReader<'_>) {
     let r = source.reader();
     let len = match field_type {
         FieldType::String => r.short_length(is_nullable),

@@ -9,7 +9,7 @@ use crate::wire::{Reader, SMALL};
 /// A step reads, calls [`commit`](Self::commit), and changes its own state only if that succeeds. Lengths and counts are checked
 /// against the end of the message, so a step can skip bytes that have not arrived.
 #[derive(Clone, Copy)]
-pub(crate) struct Source<'a> {
+pub(crate) struct StepReader<'a> {
     reader: Reader<'a>,
     bytes: &'a [u8],
     /// The end of the message, or of the tagged field that is being read. It may lie after `bytes`.
@@ -18,8 +18,8 @@ pub(crate) struct Source<'a> {
     committed: usize,
 }
 
-impl<'a> Source<'a> {
-    /// Reads a message that has no more bytes than those of a new reader.
+impl<'a> StepReader<'a> {
+    /// Reads a message whose bytes have all arrived.
     pub(crate) fn whole(reader: Reader<'a>) -> Self {
         Self::chunk(reader, 0, reader.rest().len())
     }
@@ -28,7 +28,7 @@ impl<'a> Source<'a> {
     pub(super) fn chunk(mut reader: Reader<'a>, start: usize, end: usize) -> Self {
         let bytes = reader.rest();
         reader.set_position(start);
-        Source { reader, bytes, end, committed: start }
+        StepReader { reader, bytes, end, committed: start }
     }
 
     pub(super) fn reader(&mut self) -> &mut Reader<'a> {
@@ -47,6 +47,19 @@ impl<'a> Source<'a> {
     /// Whether a step was invalid, or lacked bytes.
     pub(super) fn has_failed(&self) -> bool {
         self.reader.position() > self.end
+    }
+
+    /// Whether the step has moved past the bytes that have arrived.
+    pub(super) fn is_past_received(&self) -> bool {
+        self.reader.failed()
+    }
+
+    /// Fails the step in that case.
+    #[inline]
+    pub(super) fn require_received(&mut self) {
+        if self.is_past_received() {
+            self.reader.ran_out();
+        }
     }
 
     pub(super) fn error(&self) -> Option<DecodeError> {
@@ -82,7 +95,7 @@ impl<'a> Source<'a> {
     pub(super) fn peek<T>(&mut self, read: impl FnOnce(&mut Reader<'a>) -> T) -> T {
         let start = self.reader.position();
         let value = read(&mut self.reader);
-        self.reader.fail_if_past_end();
+        self.require_received();
         if !self.has_failed() {
             self.reader.set_position(start);
         }
