@@ -32,9 +32,13 @@ pub fn respond(groups: &Groups, request: &[u8], out: &mut [u8]) -> Result<usize>
         let stored = groups.get(group.group_id.as_bytes()).ok_or(ErrorCode::NOT_COORDINATOR)?;
         if let Some(requested) = group.topics() {
             for wanted in requested {
-                let topic = stored.iter().find(|topic| wanted.name == *topic.name || wanted.topic_id == topic.id);
-                let offset = |index| topic?.offsets.get(&index).copied();
-                let partitions = wanted.partition_indexes.iter().map(|index| Partition::new(index, offset(index)));
+                let by_id = wanted.topic_id != Uuid::ZERO; // from version 10
+                let topic =
+                    stored.iter().find(|t| if by_id { wanted.topic_id == t.id } else { wanted.name == *t.name });
+                let partitions = wanted.partition_indexes.iter().map(|index| match topic {
+                    None if by_id => Partition::failed(index, ErrorCode::UNKNOWN_TOPIC_ID),
+                    _ => Partition::new(index, topic.and_then(|topic| topic.offsets.get(&index).copied())),
+                });
                 topics.push(wanted.name, wanted.topic_id, partitions);
             }
         } else {

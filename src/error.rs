@@ -246,9 +246,9 @@ pub enum EncodeErrorKind {
     WrongType,
     #[doc(hidden)] // never returned; programs for release 701ee05 may name it
     ArrayNotRead,
-    /// The iterator or closure of an [array](crate::Items#generated-elements) yielded other elements than in an earlier run,
+    /// The iterator or closure of an [array](crate::Items#generated-elements) yielded different elements than in an earlier run,
     /// so a count or size would have been wrong.
-    SourceChanged,
+    ElementsChanged,
 }
 
 impl EncodeError {
@@ -293,7 +293,7 @@ impl fmt::Display for EncodeErrorKind {
                 EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",
                 EncodeErrorKind::WrongType => "value does not fit the field's type",
                 EncodeErrorKind::ArrayNotRead => "array not read",
-                EncodeErrorKind::SourceChanged => "data changed during encoding",
+                EncodeErrorKind::ElementsChanged => "data changed during encoding",
                 EncodeErrorKind::BufferTooSmall { needed } => {
                     return write!(f, "buffer too small: {needed} bytes are needed");
                 }

@@ -296,7 +296,7 @@ pub(crate) fn append_encoded(
         let Some(needed) = attempt.as_ref().err().and_then(EncodeError::needed) else { return attempt };
         // A generated array that grows in every pass would never fit, so there is no third attempt.
         encode_in(needed).map_err(|error| match error.needed() {
-            Some(_) => EncodeError { kind: EncodeErrorKind::SourceChanged, ..error },
+            Some(_) => EncodeError { kind: EncodeErrorKind::ElementsChanged, ..error },
             None => error,
         })
     })

@@ -107,7 +107,10 @@ impl<'a> ListOffsetsRequest<'a> {
     }
 
     fn timestamps_known_in(&self) -> i16 {
-        (0..i16::MAX).find(|&version| !self.topics.contains(Search::LostIn(version))).unwrap_or(i16::MAX)
+        // The usual timestamps are known in version 0, which takes one pass.
+        (0..=<Self as crate::Encode>::SCHEMA.versions.1)
+            .find(|&version| !self.topics.contains(Search::LostIn(version)))
+            .unwrap_or(i16::MAX)
     }
 }
 

@@ -7,7 +7,7 @@
 
 mod answer;
 
-pub use answer::{OffsetFetchAnswer, TopicWriter};
+pub use answer::{OffsetFetchAnswer, TopicsWriter};
 
 use crate::message::{MessageStruct as _, is_identified};
 use crate::schema::api_notes;

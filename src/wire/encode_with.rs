@@ -1,6 +1,6 @@
 //! Changes the elements of a decoded array while they are encoded.
 
-use super::{Array, ArrayWriter, Element, Items, Pass, Source, Transcode};
+use super::{Array, ArrayWriter, Element, ElementSink, Generator, Items, Transcode};
 
 impl<'a, T: Element<'a>> Array<'a, T> {
     /// Changes the elements while they are encoded, so that neither they nor their new strings need storage.
@@ -54,14 +54,16 @@ impl<T: Transcode> ElementPlace<'_, '_, T> {
     }
 }
 
-impl<'a, T: Element<'a>, F: Fn(T, ElementPlace<'_, '_, T>) -> WrittenElement + Sync> Source for EncodeWith<'a, T, F> {
+impl<'a, T: Element<'a>, F: Fn(T, ElementPlace<'_, '_, T>) -> WrittenElement + Sync> Generator
+    for EncodeWith<'a, T, F>
+{
     fn len(&self) -> usize {
         self.array.len()
     }
 
-    fn run(&self, pass: &mut Pass<'_>) {
+    fn run(&self, sink: &mut ElementSink<'_>) {
         for element in self.array {
-            let WrittenElement(()) = (self.change)(element, ElementPlace { array: ArrayWriter::new(pass) });
+            let WrittenElement(()) = (self.change)(element, ElementPlace { array: ArrayWriter::new(sink) });
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Arrays whose elements come from a closure.
 
-use super::{Items, Pass, Source, Transcode};
+use super::{ElementSink, Generator, Items, Transcode};
 use core::marker::PhantomData;
 
 /// Makes an array from a closure that pushes the elements. A reference to the result becomes [`Items`] by `into()`.
@@ -31,9 +31,9 @@ pub fn array_from_fn<V, F>(push_elements: F) -> ArrayFromFn<V, F>
 where
     F: Fn(&mut ArrayWriter<'_, '_, V>) + Sync,
 {
-    let mut pass = Pass::counting();
-    push_elements(&mut ArrayWriter::new(&mut pass));
-    ArrayFromFn { push_elements, len: pass.len(), of: PhantomData }
+    let mut sink = ElementSink::counting();
+    push_elements(&mut ArrayWriter::new(&mut sink));
+    ArrayFromFn { push_elements, len: sink.len(), of: PhantomData }
 }
 
 /// An array whose elements come from a closure. [`array_from_fn`] returns it, and [`ArrayWriter`] explains `V`.
@@ -44,13 +44,13 @@ pub struct ArrayFromFn<V, F> {
     of: PhantomData<fn() -> V>,
 }
 
-impl<V, F: Fn(&mut ArrayWriter<'_, '_, V>) + Sync> Source for ArrayFromFn<V, F> {
+impl<V, F: Fn(&mut ArrayWriter<'_, '_, V>) + Sync> Generator for ArrayFromFn<V, F> {
     fn len(&self) -> usize {
         self.len
     }
 
-    fn run(&self, pass: &mut Pass<'_>) {
-        (self.push_elements)(&mut ArrayWriter::new(pass));
+    fn run(&self, sink: &mut ElementSink<'_>) {
+        (self.push_elements)(&mut ArrayWriter::new(sink));
     }
 }
 
@@ -72,13 +72,13 @@ show!([V, F] ArrayFromFn<V, F>, |array| { len });
 /// `V` is the view of an element, such as `FetchTopicView<'static>`, `Str<'static>` or `i32`. The compiler infers it from the
 /// field that gets the array.
 pub struct ArrayWriter<'w, 'b, V> {
-    pass: &'w mut Pass<'b>,
+    sink: &'w mut ElementSink<'b>,
     of: PhantomData<fn() -> V>,
 }
 
 impl<'w, 'b, V> ArrayWriter<'w, 'b, V> {
-    pub(super) fn new(pass: &'w mut Pass<'b>) -> Self {
-        ArrayWriter { pass, of: PhantomData }
+    pub(super) fn new(sink: &'w mut ElementSink<'b>) -> Self {
+        ArrayWriter { sink, of: PhantomData }
     }
 }
 
@@ -86,8 +86,8 @@ impl<V: Transcode> ArrayWriter<'_, '_, V> {
     /// Appends an element, such as a `FetchTopic`. If it cannot be encoded, the function that encodes the message fails.
     #[inline]
     pub fn push(&mut self, element: V::Value<'_>) {
-        self.pass.push(&element);
+        self.sink.push(&element);
     }
 }
 
-show!([V] ArrayWriter<'_, '_, V>, |array| { len: array.pass.len() });
+show!([V] ArrayWriter<'_, '_, V>, |array| { len: array.sink.len() });

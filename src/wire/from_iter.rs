@@ -1,6 +1,6 @@
 //! Arrays whose elements come from an iterator.
 
-use super::{Items, Pass, Source, Transcode, Write};
+use super::{ElementSink, Generator, Items, Transcode, Write};
 use core::marker::PhantomData;
 
 /// Makes an array from an iterator, without storing its elements. A reference to the result becomes [`Items`] by `into()`.
@@ -42,15 +42,15 @@ pub struct ArrayFromIter<T, I> {
     of: PhantomData<fn() -> T>,
 }
 
-impl<T: Write, I: Iterator<Item: Into<T>> + Clone + Sync> Source for ArrayFromIter<T, I> {
+impl<T: Write, I: Iterator<Item: Into<T>> + Clone + Sync> Generator for ArrayFromIter<T, I> {
     fn len(&self) -> usize {
         self.len
     }
 
     #[inline(always)]
-    fn run(&self, pass: &mut Pass<'_>) {
+    fn run(&self, sink: &mut ElementSink<'_>) {
         for element in self.elements.clone() {
-            pass.push(&element.into());
+            sink.push(&element.into());
         }
     }
 }

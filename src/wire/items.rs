@@ -1,7 +1,8 @@
 //! Arrays in values.
 
 use super::{
-    Array, Read, Reader, Search, Source, Transcode, Write, Writer, debug_list, element::transcode, source::DynSource,
+    Array, Generator, Read, Reader, Search, Transcode, Write, Writer, debug_list, element::transcode,
+    generator::DynGenerator,
 };
 use crate::error::clamp;
 use core::panic::{RefUnwindSafe, UnwindSafe};
@@ -32,7 +33,7 @@ use core::{fmt, marker::PhantomData};
 /// elements while the message is encoded, so the elements need no storage.
 ///
 /// - The iterator or closure may run several times, and should yield the same elements each time. If it does not, you get either
-///   a well-formed message or [`SourceChanged`](crate::EncodeErrorKind::SourceChanged).
+///   a well-formed message or [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
 /// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.
 /// - [`len`](Self::len) counts the elements, but [`iter`](Self::iter) and `Debug` omit them. Unless the array is empty, it is
 ///   equal only to itself.
@@ -51,7 +52,7 @@ enum Untyped<'a> {
     /// decoded.
     Decoded { array: Array<'a, ()>, transcode: fn(Reader<'_>, u32, &mut Writer<'_>) },
     /// At least one element.
-    Generated { count: u32, source: &'a dyn DynSource },
+    Generated { count: u32, source: &'a dyn DynGenerator },
 }
 
 impl<'a, T, V> Items<'a, T, V> {
@@ -66,7 +67,7 @@ impl<'a, T, V> Items<'a, T, V> {
     }
 
     /// The elements of a source, which must push values of the type `T`.
-    pub(crate) fn generated(source: &'a impl Source) -> Self {
+    pub(crate) fn generated(source: &'a impl Generator) -> Self {
         match clamp(source.len()) {
             // An empty array must equal the default, or a tagged struct around it would not be left out.
             0 => Self::default(),
@@ -74,7 +75,7 @@ impl<'a, T, V> Items<'a, T, V> {
         }
     }
 
-    fn source(&self) -> Option<&'a dyn DynSource> {
+    fn source(&self) -> Option<&'a dyn DynGenerator> {
         match self.0 {
             Elements::Untyped(Untyped::Generated { source, .. }, _) => Some(source),
             _ => None,

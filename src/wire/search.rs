@@ -2,7 +2,7 @@
 
 /// What a request looks for in the elements of its arrays.
 ///
-/// The elements of a [`Source`](super::Source) exist only behind a trait object that does not name their type, so no closure
+/// The elements of a [`Generator`](super::Generator) exist only behind a trait object that does not name their type, so no closure
 /// can inspect them. Instead, each element answers a search in [`Write::is_found_by`](super::Write::is_found_by).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Search {

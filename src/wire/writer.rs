@@ -471,7 +471,7 @@ impl<'b> Writer<'b> {
             let end = w.position().saturating_add(counter.over);
             value(w);
             if MAY_CHANGE && w.position() != end {
-                w.fail(Kind::SourceChanged);
+                w.fail(Kind::ElementsChanged);
             }
         });
     }

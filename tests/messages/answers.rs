@@ -1,10 +1,10 @@
 //! One closure answers OffsetFetch in every version. `tests/kafka/answers.rs` compares the bytes with Kafka's.
 
-use crate::offset_server::{Groups, Topic, serve};
+use crate::offset_server::{Groups, Topic, respond, serve};
 use crate::support::servers::{TOPIC_ID, offset_fetch_request};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::offset_fetch::{OffsetFetchResponsePartitions as Partition, *};
-use kafka_view::{Decode, Encode, EncodeErrorKind, ErrorCode, ErrorScope, frame};
+use kafka_view::{Decode, Encode, EncodeErrorKind, ErrorCode, ErrorScope, Uuid, frame};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -42,6 +42,20 @@ fn an_error_replaces_the_topics_and_reads_back_in_every_version() {
 }
 
 #[test]
+fn the_example_answers_an_unknown_topic_as_kafka_does() {
+    let other = Topic { name: "other".into(), id: Uuid::ZERO, offsets: [(0, 5)].into() };
+    let groups = Groups::from([("g".into(), vec![other])]);
+    for (version, error_code) in [(9, ErrorCode::NONE), (10, ErrorCode::UNKNOWN_TOPIC_ID)] {
+        let mut out = [0; 100];
+        let len = respond(&groups, &offset_fetch_request(version, &["g"], Some(1)), &mut out).unwrap();
+        let (_, response) = frame::decode_response::<OffsetFetchRequest>(&out[frame::PREFIX..len], version).unwrap();
+        let partitions = response.groups.iter().flat_map(|group| group.topics).flat_map(|topic| topic.partitions);
+        let found: Vec<_> = partitions.map(|partition| (partition.committed_offset, partition.error_code)).collect();
+        assert_eq!(found, [(-1, error_code)]);
+    }
+}
+
+#[test]
 fn every_version_gets_the_fields_that_it_has() {
     for version in OffsetFetchRequest::SCHEMA.versions() {
         let mut answer = request(version, &["g"], Some(2)).answer(|_, topics| {
@@ -72,7 +86,7 @@ fn an_error_in_the_second_run_is_not_lost() {
             topics.push("orders", TOPIC_ID, []);
             if has_moved.swap(true, Ordering::Relaxed) { Err(ErrorCode::NOT_COORDINATOR) } else { Ok(()) }
         });
-        assert_eq!(answer.encode(version, &mut [0; 99]).unwrap_err().kind, EncodeErrorKind::SourceChanged);
+        assert_eq!(answer.encode(version, &mut [0; 99]).unwrap_err().kind, EncodeErrorKind::ElementsChanged);
     }
 }
 

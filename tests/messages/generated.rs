@@ -157,7 +157,7 @@ fn an_erratic_source_gives_an_error_or_a_well_formed_message() {
                     assert_eq!(view.responses.iter().last().map(Into::into), Some(topics[2]));
                     successes[way] += 1;
                 }
-                Err(error) => assert_eq!(error.kind, EncodeErrorKind::SourceChanged),
+                Err(error) => assert_eq!(error.kind, EncodeErrorKind::ElementsChanged),
             }
         }
     }
@@ -187,7 +187,7 @@ fn appending_gives_up_on_a_source_that_keeps_growing() {
     let mut out = vec![1, 2];
     assert_eq!(
         OffsetFetchRequest::new(&groups).append_to(9, &mut out).unwrap_err().kind,
-        EncodeErrorKind::SourceChanged
+        EncodeErrorKind::ElementsChanged
     );
     assert_eq!(out, [1, 2]);
 }
@@ -209,7 +209,7 @@ fn a_tagged_struct_is_left_out_or_has_the_size_of_its_array() {
         encoded(&ConsumerGroupMemberMetadataValue { classic_member_metadata: Some(classic), ..Default::default() }, 0)
     };
     assert_eq!(member(0, 0), encoded(&ConsumerGroupMemberMetadataValue::default(), 0));
-    assert_eq!(member(1, 1).unwrap_err().kind, EncodeErrorKind::SourceChanged);
+    assert_eq!(member(1, 1).unwrap_err().kind, EncodeErrorKind::ElementsChanged);
     let bytes = member(2, 0).unwrap();
     let view = ConsumerGroupMemberMetadataValueView::decode(&bytes, 0).unwrap();
     assert_eq!(view.classic_member_metadata.unwrap().supported_protocols.len(), 2);

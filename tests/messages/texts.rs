@@ -76,7 +76,7 @@ fn errors_have_texts() {
         E::TagOrder,
         E::TagsNotInVersion,
         E::WrongType,
-        E::SourceChanged,
+        E::ElementsChanged,
     ];
     assert_texts(kinds);
     assert_texts(kinds.map(encode_error));

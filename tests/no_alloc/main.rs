@@ -835,7 +835,7 @@ fn validating_and_padding_in_chunks_do_not_allocate() {
     let body = &heartbeat[14..];
     let schema = Message::from_name("HeartbeatRequest").unwrap().schema();
     armed(|| {
-        let mut select = schema::ChunkedSelect::new(schema, body.len(), 0, Entity::NAMES).unwrap();
+        let mut select = kafka_view::schema::ChunkedSelect::new(schema, body.len(), 0, Entity::NAMES).unwrap();
         assert_eq!(select.read(&body[..4], body.len(), |_| Ok::<_, kafka_view::DecodeError>(())), Ok(3));
         assert!(select.remaining(Entity::NAMES).is_zero() && !select.is_complete());
 

@@ -5,7 +5,7 @@ use super::{
     OffsetFetchResponsePartition, OffsetFetchResponsePartitions, OffsetFetchResponseTopic, OffsetFetchResponseTopics,
     RequestedGroup,
 };
-use crate::wire::{Pass, Source, Write, Writer};
+use crate::wire::{ElementSink, Generator, Write, Writer};
 use crate::{ApiKey, Array, Encode, ErrorCode, Items, Names, Response, Schema, Str, Uuid, array_from_iter};
 
 /// The first version with an error code for the whole group, and with requests for all topics (KIP-88).
@@ -51,7 +51,7 @@ impl<'a> OffsetFetchRequestView<'a> {
     /// [generated elements](Items#generated-elements) apply.
     pub fn answer<F>(&self, look_up: F) -> OffsetFetchAnswer<'a, F>
     where
-        F: Fn(RequestedGroup<'a>, &mut TopicWriter<'_, '_>) -> Result<(), ErrorCode> + Sync,
+        F: Fn(RequestedGroup<'a>, &mut TopicsWriter<'_, '_>) -> Result<(), ErrorCode> + Sync,
     {
         OffsetFetchAnswer { throttle_time_ms: 0, request: *self, look_up }
     }
@@ -78,9 +78,9 @@ pub struct OffsetFetchAnswer<'a, F> {
 }
 
 /// The closure of [`OffsetFetchRequestView::answer`].
-trait LookUp<'a>: Fn(RequestedGroup<'a>, &mut TopicWriter<'_, '_>) -> Result<(), ErrorCode> + Sync {}
+trait LookUp<'a>: Fn(RequestedGroup<'a>, &mut TopicsWriter<'_, '_>) -> Result<(), ErrorCode> + Sync {}
 
-impl<'a, F: Fn(RequestedGroup<'a>, &mut TopicWriter<'_, '_>) -> Result<(), ErrorCode> + Sync> LookUp<'a> for F {}
+impl<'a, F: Fn(RequestedGroup<'a>, &mut TopicsWriter<'_, '_>) -> Result<(), ErrorCode> + Sync> LookUp<'a> for F {}
 
 impl<'a, F: LookUp<'a>> Write for OffsetFetchAnswer<'a, F> {
     fn write(&self, w: &mut Writer<'_>) {
@@ -101,15 +101,15 @@ impl<'a, F: LookUp<'a>> Write for OffsetFetchAnswer<'a, F> {
 }
 
 /// Yields the groups, from version 8.
-impl<'a, F: LookUp<'a>> Source for OffsetFetchAnswer<'a, F> {
+impl<'a, F: LookUp<'a>> Generator for OffsetFetchAnswer<'a, F> {
     fn len(&self) -> usize {
         self.request.groups.len()
     }
 
-    fn run(&self, pass: &mut Pass<'_>) {
+    fn run(&self, sink: &mut ElementSink<'_>) {
         for group in self.request.requested_groups() {
             let topics = GroupTopics::count(group, &self.look_up, self.request.groups.version());
-            pass.push(&OffsetFetchResponseGroup {
+            sink.push(&OffsetFetchResponseGroup {
                 group_id: group.group_id,
                 topics: Items::generated(&topics),
                 error_code: topics.error_code(),
@@ -119,24 +119,30 @@ impl<'a, F: LookUp<'a>> Source for OffsetFetchAnswer<'a, F> {
     }
 }
 
-impl<'a, F: LookUp<'a>> Encode for OffsetFetchAnswer<'a, F> {
+impl<'a, F> Encode for OffsetFetchAnswer<'a, F>
+where
+    F: Fn(RequestedGroup<'a>, &mut TopicsWriter<'_, '_>) -> Result<(), ErrorCode> + Sync,
+{
     const SCHEMA: &'static Schema = OffsetFetchResponse::SCHEMA;
     const NAMES: &'static Names = OffsetFetchResponse::NAMES;
 }
 
-impl<'a, F: LookUp<'a>> Response for OffsetFetchAnswer<'a, F> {
+impl<'a, F> Response for OffsetFetchAnswer<'a, F>
+where
+    F: Fn(RequestedGroup<'a>, &mut TopicsWriter<'_, '_>) -> Result<(), ErrorCode> + Sync,
+{
     const API_KEY: ApiKey = ApiKey::OFFSET_FETCH;
 }
 
 show!([F] OffsetFetchAnswer<'_, F>, |answer| { throttle_time_ms });
 
 /// Receives the topics of one group in [`OffsetFetchRequestView::answer`].
-pub struct TopicWriter<'w, 'b> {
-    pass: &'w mut Pass<'b>,
+pub struct TopicsWriter<'w, 'b> {
+    sink: &'w mut ElementSink<'b>,
     version: i16,
 }
 
-impl TopicWriter<'_, '_> {
+impl TopicsWriter<'_, '_> {
     /// Appends a topic with its partitions. The response has the `name` up to version 9, and the `topic_id` from version 10.
     ///
     /// For a requested topic, pass the request's name and ID. A server without topic IDs must not offer version 10.
@@ -149,7 +155,7 @@ impl TopicWriter<'_, '_> {
         let name = name.into();
         if self.version >= FIRST_BATCHED {
             let partitions = &array_from_iter(partitions);
-            self.pass.push(&OffsetFetchResponseTopics {
+            self.sink.push(&OffsetFetchResponseTopics {
                 name,
                 topic_id,
                 partitions: partitions.into(),
@@ -157,12 +163,12 @@ impl TopicWriter<'_, '_> {
             });
         } else {
             let partitions = &array_from_iter(partitions.into_iter().map(OffsetFetchResponsePartitions::single));
-            self.pass.push(&OffsetFetchResponseTopic { name, partitions: partitions.into(), ..Default::default() });
+            self.sink.push(&OffsetFetchResponseTopic { name, partitions: partitions.into(), ..Default::default() });
         }
     }
 }
 
-show!(TopicWriter<'_, '_>, |topics| { version, len: topics.pass.len() });
+show!(TopicsWriter<'_, '_>, |topics| { version, len: topics.sink.len() });
 
 impl<'a> OffsetFetchResponsePartitions<'a> {
     /// A partition with its committed offset, or with `None` if the group has committed none.
@@ -206,9 +212,9 @@ struct GroupTopics<'f, 'a, F> {
 
 impl<'f, 'a, F: LookUp<'a>> GroupTopics<'f, 'a, F> {
     fn count(group: RequestedGroup<'a>, look_up: &'f F, version: i16) -> Self {
-        let mut pass = Pass::counting();
-        let counted = match look_up(group, &mut TopicWriter { pass: &mut pass, version }) {
-            Ok(()) => Ok(pass.len()),
+        let mut sink = ElementSink::counting();
+        let counted = match look_up(group, &mut TopicsWriter { sink: &mut sink, version }) {
+            Ok(()) => Ok(sink.len()),
             Err(ErrorCode::NONE) => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             Err(error_code) => Err(error_code),
         };
@@ -228,20 +234,20 @@ impl<'f, 'a, F: LookUp<'a>> GroupTopics<'f, 'a, F> {
     }
 }
 
-impl<'a, F: LookUp<'a>> Source for GroupTopics<'_, 'a, F> {
+impl<'a, F: LookUp<'a>> Generator for GroupTopics<'_, 'a, F> {
     fn len(&self) -> usize {
         self.counted.unwrap_or_else(|_| self.topics_for_error().len())
     }
 
-    fn run(&self, pass: &mut Pass<'_>) {
-        let mut topics = TopicWriter { pass, version: self.version };
+    fn run(&self, sink: &mut ElementSink<'_>) {
+        let mut topics = TopicsWriter { sink, version: self.version };
         if let Err(error_code) = self.counted {
             let failed = |index| OffsetFetchResponsePartitions::failed(index, error_code);
             for topic in self.topics_for_error() {
                 topics.push(topic.name, Uuid::ZERO, topic.partition_indexes.iter().map(failed));
             }
         } else if (self.look_up)(self.group, &mut topics).is_err() {
-            pass.report_change();
+            sink.report_change();
         }
     }
 }

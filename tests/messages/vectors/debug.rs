@@ -319,7 +319,7 @@ fn debug_of_all_other_types() {
         Selected: group;
         RewriteError: too_small;
         ChunkedRewrite: chunked;
-        PaddedRewrite: padded.unwrap();
+        PaddedRewrite: padded.as_ref().unwrap();
         Remaining: chunked_select.remaining(schema::Entity::NAMES);
         ChunkedSelect: chunked_select;
         Piece: rewrite::Piece::Send(&payload);
@@ -357,7 +357,7 @@ fn generating_types(text: Str<'_>) -> Vec<(&'static str, Vec<String>)> {
     });
     let answer = OffsetFetchRequestView::default().answer(|_, topics| {
         topics.push(text, Uuid::ZERO, []);
-        writers.lock().unwrap().extend(shown! { TopicWriter: *topics; });
+        writers.lock().unwrap().extend(shown! { TopicsWriter: *topics; });
         Err(ErrorCode::NOT_COORDINATOR)
     });
     answer.encoded_len(0).unwrap();

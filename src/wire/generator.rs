@@ -4,16 +4,16 @@ use super::{Search, Write, Writer};
 use crate::error::EncodeErrorKind;
 
 /// Yields the elements of an array, as often as it is asked.
-pub(crate) trait Source: Sync {
+pub(crate) trait Generator: Sync {
     /// The number of elements that every pass must yield.
     fn len(&self) -> usize;
 
     /// Pushes all elements.
-    fn run(&self, pass: &mut Pass<'_>);
+    fn run(&self, sink: &mut ElementSink<'_>);
 }
 
-/// A [`Source`] as a trait object. The passes and their checks are behind it, so a program without a source links none of them.
-pub(super) trait DynSource: Sync {
+/// A [`Generator`] as a trait object. The passes and their checks are behind it, so a program without a generator links none of them.
+pub(super) trait DynGenerator: Sync {
     /// Writes the elements, whose count has been written.
     fn write(&self, w: &mut Writer<'_>);
 
@@ -21,32 +21,32 @@ pub(super) trait DynSource: Sync {
     fn contains(&self, search: Search) -> bool;
 }
 
-impl<S: Source> DynSource for S {
+impl<G: Generator> DynGenerator for G {
     fn write(&self, w: &mut Writer<'_>) {
         if w.failed() {
             return;
         }
         let array_field = w.field();
-        let mut pass = Pass::new(Purpose::Write(w.take()));
-        self.run(&mut pass);
-        if let Purpose::Write(writer) = pass.purpose {
+        let mut sink = ElementSink::new(Purpose::Write(w.take()));
+        self.run(&mut sink);
+        if let Purpose::Write(writer) = sink.purpose {
             *w = writer;
         }
         w.at(array_field.struct_id, array_field.field);
-        if pass.len != self.len() {
-            w.fail(EncodeErrorKind::SourceChanged);
+        if sink.len != self.len() {
+            w.fail(EncodeErrorKind::ElementsChanged);
         }
     }
 
     fn contains(&self, search: Search) -> bool {
-        let mut pass = Pass::new(Purpose::Search(search));
-        self.run(&mut pass);
-        matches!(pass.purpose, Purpose::Found)
+        let mut sink = ElementSink::new(Purpose::Search(search));
+        self.run(&mut sink);
+        matches!(sink.purpose, Purpose::Found)
     }
 }
 
-/// One pass over the elements of a source.
-pub(crate) struct Pass<'b> {
+/// Receives the elements of a generator in one pass.
+pub(crate) struct ElementSink<'b> {
     purpose: Purpose<'b>,
     len: usize,
 }
@@ -60,16 +60,16 @@ enum Purpose<'b> {
     Found,
 }
 
-impl<'b> Pass<'b> {
+impl<'b> ElementSink<'b> {
     #[inline]
     fn new(purpose: Purpose<'b>) -> Self {
-        Pass { purpose, len: 0 }
+        ElementSink { purpose, len: 0 }
     }
 
-    /// A pass that only counts. It does not look into the elements, so it runs none of the sources inside them.
+    /// A pass that only counts. It does not look into the elements, so it runs none of the generators inside them.
     #[inline]
     pub(crate) fn counting() -> Self {
-        Pass::new(Purpose::Count)
+        ElementSink::new(Purpose::Count)
     }
 
     /// The number of elements so far.
@@ -88,11 +88,11 @@ impl<'b> Pass<'b> {
         }
     }
 
-    /// Fails the encoding, because the source has noticed that its data differs from an earlier pass.
+    /// Fails the encoding, because the generator has noticed that its data differs from an earlier pass.
     #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out OffsetFetch"))]
     pub(crate) fn report_change(&mut self) {
         if let Purpose::Write(w) = &mut self.purpose {
-            w.fail(EncodeErrorKind::SourceChanged);
+            w.fail(EncodeErrorKind::ElementsChanged);
         }
     }
 }
