@@ -6,7 +6,7 @@ use super::batch_header::{
     TimestampType, UNCOUNTED,
 };
 use super::build_error::BuildError;
-use super::control::{ControlRecord, ControlType};
+use super::control::{ControlRecord, ControlType, SOURCE_CHANGED};
 use super::new_record::NewRecord;
 use crate::checksum::crc32c;
 use crate::codec::Codec;
@@ -325,15 +325,28 @@ impl Field for Option<&[u8]> {
     }
 }
 
-impl Field for &ControlRecord<'_> {
+/// The value of a control record, which must keep its size although it may contain generated arrays.
+#[derive(Clone, Copy)]
+struct ControlValue<'a> {
+    record: &'a ControlRecord<'a>,
+    size: usize,
+}
+
+impl<'a> ControlValue<'a> {
+    fn measure(record: &'a ControlRecord<'a>) -> Result<Self, BuildError> {
+        let size = record.write_value(&mut Writer::new(&mut [], 0, false)).map_err(BuildError::Message)?;
+        Ok(ControlValue { record, size })
+    }
+}
+
+impl Field for ControlValue<'_> {
     fn size(self) -> Result<usize, BuildError> {
-        let mut counter = Writer::new(&mut [], 0, false);
-        self.write(&mut counter)?;
-        counter.count().map_err(|_| BuildError::TooLarge)
+        Ok(varint_size(length(self.size)?).wrapping_add(self.size))
     }
 
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError> {
-        self.write_value(w).map_err(BuildError::Message)
+        let size = self.record.write_value(w).map_err(BuildError::Message)?;
+        if size == self.size { Ok(()) } else { Err(BuildError::Message(SOURCE_CHANGED)) }
     }
 }
 
@@ -503,7 +516,7 @@ impl<'b> RecordBatchBuilder<'b> {
     pub fn size_with_control(&self, timestamp: i64, control: &ControlRecord<'_>) -> Result<usize, BuildError> {
         let key = control.key();
         let record = self.settings.control_record(timestamp, &key)?;
-        Ok(self.totals.with(&self.settings, &record, control)?.1.size)
+        Ok(self.totals.with(&self.settings, &record, ControlValue::measure(control)?)?.1.size)
     }
 
     /// Adds a record. In a control batch, its key must contain a control type: use [`push_control`](Self::push_control) for new
@@ -538,7 +551,7 @@ impl<'b> RecordBatchBuilder<'b> {
     pub fn push_control(&mut self, timestamp: i64, control: &ControlRecord<'_>) -> Result<(), BuildError> {
         let key = control.key();
         let record = self.settings.control_record(timestamp, &key)?;
-        self.write(&record, control)
+        self.write(&record, ControlValue::measure(control)?)
     }
 
     #[cfg_attr(not(kafka_view_small), inline(always))]

@@ -1,7 +1,7 @@
 //! Control records, which Kafka writes between those of applications.
 
 use super::record::Record;
-use crate::error::{DecodeError, DecodeErrorKind as Kind, EncodeError};
+use crate::error::{DecodeError, DecodeErrorKind as Kind, EncodeError, EncodeErrorKind, FieldId};
 use crate::message::{Decode, Encode};
 use crate::messages::control_record::{
     EndTxnMarker, EndTxnMarkerView, KRaftVersionRecord, KRaftVersionRecordView, SnapshotFooterRecord,
@@ -233,7 +233,8 @@ impl<'a> ControlRecord<'a> {
     }
 
     /// Writes the length of the value, and the value in the version that the message states. Markers have version 0.
-    pub(super) fn write_value(&self, w: &mut Writer<'_>) -> Result<(), EncodeError> {
+    /// Returns that length.
+    pub(super) fn write_value(&self, w: &mut Writer<'_>) -> Result<usize, EncodeError> {
         match self {
             Self::Abort(marker) | Self::Commit(marker) => write_sized(&[0, 0], marker, 0, w),
             Self::LeaderChange(message) => write_sized(&[], message, message.version, w),
@@ -245,14 +246,22 @@ impl<'a> ControlRecord<'a> {
     }
 }
 
-/// Writes the length of `front` and a message, and then both.
-fn write_sized(front: &[u8], message: &impl Encode, version: i16, w: &mut Writer<'_>) -> Result<(), EncodeError> {
+/// The error for a message whose size differs between two passes.
+pub(super) const SOURCE_CHANGED: EncodeError =
+    EncodeError { kind: EncodeErrorKind::ElementsChanged, field: FieldId { struct_id: 0, field: 0 }, offset: 0 };
+
+/// Writes the length of `front` and a message, and then both. Returns that length.
+fn write_sized(front: &[u8], message: &impl Encode, version: i16, w: &mut Writer<'_>) -> Result<usize, EncodeError> {
     let len = message.encoded_len(version)?;
     // The builder counts a record before it writes it, and rejects more than 2^31 - 1 bytes.
     w.varint(i32::try_from(len.saturating_add(front.len())).unwrap_or(i32::MAX));
     w.raw(front);
-    w.place(len, |place| message.encode(version, place)).transpose()?;
-    Ok(())
+    match w.place(len, |place| message.encode(version, place)) {
+        Some(Ok(written)) if written != len => Err(SOURCE_CHANGED),
+        Some(Err(error)) if error.needed().is_some() => Err(SOURCE_CHANGED),
+        Some(Err(error)) => Err(error),
+        Some(Ok(_)) | None => Ok(len.saturating_add(front.len())),
+    }
 }
 
 #[cfg(test)]

@@ -253,3 +253,30 @@ fn generated_items_have_a_length_and_equal_only_themselves() {
     assert_ne!(items, (&other).into());
     assert_ne!(items, Items::default());
 }
+
+#[test]
+fn a_control_record_that_changes_its_size_is_refused() {
+    use kafka_view::messages::voters_record::{Endpoint, Voter, VotersRecord};
+    use kafka_view::records::{BatchSettings, BuildError, ControlRecord, RecordBatchBuilder};
+
+    for lens in [[5, 5, 5], [5, 4, 4], [5, 6, 6], [5, 9, 9], [5, 5, 4], [5, 5, 6]] {
+        let run = AtomicUsize::new(0);
+        let endpoint =
+            |_| Endpoint { host: "localhost"[..lens[run.fetch_add(1, Relaxed)]].into(), ..Default::default() };
+        let endpoints = array_from_iter((0..1).map(endpoint));
+        let voters = [Voter { endpoints: (&endpoints).into(), ..Default::default() }];
+        let record = ControlRecord::KRaftVoters(VotersRecord { voters: (&voters).into(), ..Default::default() });
+        let mut buf = [0; 200];
+        let mut builder =
+            RecordBatchBuilder::new(&mut buf, BatchSettings { is_control: true, ..Default::default() }).unwrap();
+        let result = builder.push_control(0, &record);
+        if lens == [5; 3] {
+            assert_eq!(builder.finish().unwrap().records().unwrap().map(Result::unwrap).count(), 1);
+        } else {
+            assert!(
+                matches!(result, Err(BuildError::Message(error)) if error.kind == EncodeErrorKind::ElementsChanged),
+                "{lens:?}"
+            );
+        }
+    }
+}
