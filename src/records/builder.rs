@@ -6,7 +6,7 @@ use super::batch_header::{
     TimestampType, UNCOUNTED,
 };
 use super::build_error::BuildError;
-use super::control::{ControlRecord, ControlType, SOURCE_CHANGED};
+use super::control::{ControlRecord, ControlType, ELEMENTS_CHANGED};
 use super::new_record::NewRecord;
 use crate::checksum::crc32c;
 use crate::codec::Codec;
@@ -346,7 +346,7 @@ impl Field for ControlValue<'_> {
 
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError> {
         let size = self.record.write_value(w).map_err(BuildError::Message)?;
-        if size == self.size { Ok(()) } else { Err(BuildError::Message(SOURCE_CHANGED)) }
+        if size == self.size { Ok(()) } else { Err(BuildError::Message(ELEMENTS_CHANGED)) }
     }
 }
 

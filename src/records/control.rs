@@ -247,7 +247,7 @@ impl<'a> ControlRecord<'a> {
 }
 
 /// The error for a message whose size differs between two passes.
-pub(super) const SOURCE_CHANGED: EncodeError =
+pub(super) const ELEMENTS_CHANGED: EncodeError =
     EncodeError { kind: EncodeErrorKind::ElementsChanged, field: FieldId { struct_id: 0, field: 0 }, offset: 0 };
 
 /// Writes the length of `front` and a message, and then both. Returns that length.
@@ -257,8 +257,8 @@ fn write_sized(front: &[u8], message: &impl Encode, version: i16, w: &mut Writer
     w.varint(i32::try_from(len.saturating_add(front.len())).unwrap_or(i32::MAX));
     w.raw(front);
     match w.place(len, |place| message.encode(version, place)) {
-        Some(Ok(written)) if written != len => Err(SOURCE_CHANGED),
-        Some(Err(error)) if error.needed().is_some() => Err(SOURCE_CHANGED),
+        Some(Ok(written)) if written != len => Err(ELEMENTS_CHANGED),
+        Some(Err(error)) if error.needed().is_some() => Err(ELEMENTS_CHANGED),
         Some(Err(error)) => Err(error),
         Some(Ok(_)) | None => Ok(len.saturating_add(front.len())),
     }

@@ -121,17 +121,19 @@ impl<'a> Record<'a> {
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers
         let deltas = RecordDeltas::read_short(r)?;
+        let numbers = deltas.resolve(base);
         let key = r.sized()?;
         let value = r.sized()?;
         let headers = RecordHeaders::read_short(r)?;
         reader.at = r.bytes.len();
-        Some(deltas.resolve(base).with(key, value, headers))
+        // A microcontroller has too few registers to keep the numbers, so it computes them only now.
+        let numbers = if crate::wire::SMALL { deltas.resolve(base) } else { numbers };
+        Some(numbers.with(key, value, headers))
     }
 }
 
 /// The numbers of a record as they are on the wire.
-///
-/// Adding the batch's bases only after the rest of the record has been read keeps 32-bit processors from spilling registers.
+#[derive(Clone, Copy)]
 pub(super) struct RecordDeltas {
     attributes: u8,
     timestamp: i64,
