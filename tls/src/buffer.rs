@@ -21,6 +21,9 @@ pub(crate) const MAX_RECORD_LEN: usize = (1 << 14) + 256;
 /// The part of a buffer in which records are encrypted. Longer writes are split, but a handshake message has to fit.
 pub(crate) const SEND_LEN: usize = 2048;
 
+/// `reassembly.rs` needs the length of the receiving part to fit into a record's header.
+const MAX_RECEIVE_LEN: usize = u16::MAX as usize;
+
 /// The states of a buffer, as stored in its first byte.
 const FREE: u8 = 0;
 const LENT: u8 = 1;
@@ -41,12 +44,18 @@ impl<'a> SocketBuffer<'a> {
         }
         let (state, rest) = bytes.split_first_mut()?;
         let (send, receive) = rest.split_at_mut_checked(SEND_LEN)?;
+        let receive_len = receive.len().min(MAX_RECEIVE_LEN);
+        let receive = receive.get_mut(..receive_len)?;
         *state = FREE;
         Some(SocketBuffer {
             state: Cell::from_mut(state),
             send: Cell::from_mut(send),
             receive: Cell::from_mut(receive),
         })
+    }
+
+    pub fn receive_len(&self) -> usize {
+        self.receive.as_ptr().len()
     }
 
     /// Creates a connection in this buffer. Returns `None` while the previous connection exists.

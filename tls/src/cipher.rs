@@ -7,20 +7,15 @@
 //! embedded-tls creates a new cipher for each record, so the cipher cannot remember that the handshake is over. The transport
 //! says so in each record's header, which the cipher receives as the associated data.
 
+use crate::reassembly::Reassembly;
+use crate::record::{self, ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
 use crate::transcript::{TranscriptHash, hide_lists};
 use aes_gcm::aead::{Buffer, Nonce, Result, Tag};
 use aes_gcm::{AeadCore, AeadInPlace, Aes128Gcm, Error, Key, KeyInit, KeySizeUser};
 use embedded_tls::alert::AlertDescription;
 use embedded_tls::{Aes128GcmSha256, TlsCipherSuite};
 
-pub(crate) const ALERT: u8 = 21;
-pub(crate) const HANDSHAKE: u8 = 22;
-
-/// The content type of application data, and the outer type of every encrypted record.
-pub(crate) const APPLICATION_DATA: u8 = 23;
-
-/// Each of the two bytes of the version in an encrypted record's header.
-pub(crate) const LEGACY_VERSION: u8 = 3;
+const TAG_LEN: usize = 16;
 
 /// Replaces the first byte of the version in the header of a record that arrives after the handshake.
 pub(crate) const AFTER_HANDSHAKE: u8 = 0xff;
@@ -39,21 +34,55 @@ impl TlsCipherSuite for CipherSuite {
 
 pub(crate) struct Cipher(Aes128Gcm);
 
+impl Cipher {
+    /// Decrypts the body of a record in place, and returns its plaintext.
+    fn decrypt_body<'a>(&self, nonce: &Nonce<Self>, body: &'a mut [u8]) -> Result<&'a [u8]> {
+        // The transport has checked that the server sent exactly this header.
+        let header = record::header(APPLICATION_DATA, body.len()).ok_or(Error)?;
+        let (text, tag) = body.split_last_chunk_mut::<TAG_LEN>().ok_or(Error)?;
+        self.0.decrypt_in_place_detached(nonce, &header, text, &(*tag).into())?;
+        Ok(text)
+    }
+
+    /// Decrypts the latest record of a [`Reassembly`], and shortens the buffer to the plaintext that embedded-tls should see.
+    ///
+    /// embedded-tls reports every encrypted alert as `InvalidRecord`. So only the alerts about algorithms pass. Any other alert
+    /// fails here, as a damaged record does, and the client tries again.
+    fn decrypt_during_handshake(&self, nonce: &Nonce<Self>, buffer: &mut dyn Buffer) -> Result<()> {
+        let mut reassembly = Reassembly::resume(buffer.as_mut()).ok_or(Error)?;
+        let plaintext = self.decrypt_body(nonce, reassembly.record().ok_or(Error)?)?;
+        match split_plaintext(plaintext) {
+            Some((HANDSHAKE, fragment @ [_, ..])) => {
+                let fragment_len = fragment.len();
+                let messages = reassembly.accept_fragment(fragment_len).ok_or(Error)?;
+                hide_lists(messages);
+                let len_with_content_type = messages.len() + 1;
+                buffer.truncate(len_with_content_type);
+                Ok(())
+            }
+            Some((ALERT, &[level, description])) if is_about_algorithms(description) => {
+                buffer.truncate(0);
+                buffer.extend_from_slice(&[level, description, ALERT])
+            }
+            _ => Err(Error),
+        }
+    }
+
+    fn decrypt_after_handshake(&self, nonce: &Nonce<Self>, record: &mut dyn Buffer) -> Result<()> {
+        let len = self.decrypt_body(nonce, record.as_mut())?.len();
+        if len == 0 {
+            return Err(Error); // the content type is missing
+        }
+        record.truncate(len);
+        record.extend_from_slice(&[APPLICATION_DATA]) // it takes the place of the tag
+    }
+}
+
 impl AeadInPlace for Cipher {
-    fn decrypt_in_place(&self, nonce: &Nonce<Self>, header: &[u8], record: &mut dyn Buffer) -> Result<()> {
-        let mut header: [u8; 5] = header.try_into().map_err(|_| Error)?;
-        let is_after_handshake = header[1] == AFTER_HANDSHAKE;
-        if is_after_handshake {
-            header[1] = LEGACY_VERSION;
-        }
-        self.0.decrypt_in_place(nonce, &header, record)?;
-        if record.is_empty() {
-            return Err(Error); // embedded-tls would panic, because the content type is missing
-        }
-        if is_after_handshake {
-            record.extend_from_slice(&[APPLICATION_DATA]) // it takes the place of the tag
-        } else {
-            filter_handshake_record(record.as_mut())
+    fn decrypt_in_place(&self, nonce: &Nonce<Self>, header: &[u8], buffer: &mut dyn Buffer) -> Result<()> {
+        match header {
+            [_, AFTER_HANDSHAKE, ..] => self.decrypt_after_handshake(nonce, buffer),
+            _ => self.decrypt_during_handshake(nonce, buffer),
         }
     }
 
@@ -88,30 +117,7 @@ impl KeyInit for Cipher {
     }
 }
 
-/// Prepares a plaintext that arrives during the handshake.
-///
-/// embedded-tls reports every encrypted alert as `InvalidRecord`. So only the alerts about algorithms pass. Any other record fails
-/// here, as a damaged one does, and the client tries again.
-fn filter_handshake_record(plaintext: &mut [u8]) -> Result<()> {
-    match split_plaintext(plaintext) {
-        Some((HANDSHAKE, messages)) => {
-            let len = messages.len();
-            hide_lists(plaintext.get_mut(..len).ok_or(Error)?);
-            Ok(())
-        }
-        Some((ALERT, &[_, description])) => match AlertDescription::of(description) {
-            Some(AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity) => Ok(()),
-            _ => Err(Error),
-        },
-        _ => Err(Error),
-    }
-}
-
-/// Returns the content type and the content of a plaintext, which ends with its content type and any number of zeros.
-pub(crate) fn split_plaintext(mut plaintext: &[u8]) -> Option<(u8, &[u8])> {
-    while let [rest @ .., 0] = plaintext {
-        plaintext = rest;
-    }
-    let (content_type, content) = plaintext.split_last()?;
-    Some((*content_type, content))
+fn is_about_algorithms(description: u8) -> bool {
+    use AlertDescription::{HandshakeFailure, InsufficientSecurity};
+    matches!(AlertDescription::of(description), Some(HandshakeFailure | InsufficientSecurity))
 }

@@ -31,8 +31,8 @@ impl<'a, C: Connector, K: Clock, R: FnMut(&mut [u8]), const SOCKETS: usize> TlsC
     ///
     /// - `clock` supplies the date, against which certificates are checked.
     /// - `random` fills a slice from a cryptographically secure generator. The secrecy of every connection depends on it.
-    /// - `buffers` has one buffer for each socket. [`BUFFER_LEN`](crate::BUFFER_LEN) bytes suffice for any broker. A producer
-    ///   may use less, as long as the broker's certificate chain and each of its responses fit.
+    /// - `buffers` has one buffer for each socket. [`BUFFER_LEN`](crate::BUFFER_LEN) bytes hold any record. A producer
+    ///   may use less, as long as the broker's handshake and each of its responses fit.
     ///
     /// # Errors
     ///
@@ -86,7 +86,7 @@ where
         let requirements = Requirements { roots: self.config.roots, name, date: self.date()? };
 
         let buffer = self.buffers.get(socket).ok_or(NetworkError::Other)?;
-        let transport = Transport::new(self.inner.connect(socket, address).await?);
+        let transport = Transport::new(self.inner.connect(socket, address).await?, buffer.receive_len());
         let mut connection = buffer.lend(transport).ok_or(NetworkError::Other)?;
 
         let mut provider = Provider::new(&mut self.random, Verifier::new(requirements), self.config.identity);

@@ -53,6 +53,8 @@ pub(crate) enum TransportError {
     TimedOut,
     /// The peer has sent something other than a TLS record of the expected type.
     InvalidRecord,
+    /// The handshake does not fit into the receive buffer.
+    BufferTooSmall,
     /// embedded-tls does not read records in the way that the transport relies on.
     UnexpectedRead,
 }
@@ -77,6 +79,7 @@ impl embedded_io_async::Error for TransportError {
             TransportError::Closed => ErrorKind::ConnectionReset,
             TransportError::TimedOut => ErrorKind::TimedOut,
             TransportError::InvalidRecord => ErrorKind::InvalidData,
+            TransportError::BufferTooSmall => ErrorKind::OutOfMemory,
             TransportError::UnexpectedRead => ErrorKind::Unsupported,
         }
     }
@@ -87,7 +90,7 @@ pub(crate) fn handshake_cause(error: TlsError) -> NetworkError {
     match error {
         TlsError::Io(ErrorKind::ConnectionReset) => NetworkError::TlsInterrupted,
         TlsError::Io(ErrorKind::TimedOut) => NetworkError::TimedOut,
-        TlsError::InsufficientSpace => NetworkError::TlsBufferTooSmall,
+        TlsError::InsufficientSpace | TlsError::Io(ErrorKind::OutOfMemory) => NetworkError::TlsBufferTooSmall,
         TlsError::HandshakeAborted(_, description) => match description {
             AlertDescription::ProtocolVersion => NetworkError::TlsVersion,
             AlertDescription::HandshakeFailure | AlertDescription::InsufficientSecurity => NetworkError::TlsAlgorithm,

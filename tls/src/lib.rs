@@ -41,8 +41,8 @@
 //! The key exchange always uses P-256, and the cipher is AES-128-GCM.
 
 // embedded-tls runs the protocol, rustls-webpki verifies certificates, and RustCrypto's crates do the arithmetic. A received
-// record passes through `transport`, embedded-tls with the `cipher`, and `stream`. Those three modules and `transcript` keep
-// from embedded-tls whatever it would mishandle.
+// record passes through `transport`, embedded-tls with the `cipher`, and `stream`. Those three modules, `reassembly` and
+// `transcript` keep from embedded-tls whatever it would mishandle.
 
 #![no_std]
 #![warn(
@@ -64,6 +64,8 @@ mod config;
 mod connector;
 mod error;
 mod provider;
+mod reassembly;
+mod record;
 mod stream;
 mod transcript;
 mod transport;

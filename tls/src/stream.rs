@@ -1,8 +1,8 @@
 //! A connection after its handshake.
 
 use crate::buffer::LentConnection;
-use crate::cipher::{ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
 use crate::error::{alert_cause, stream_cause};
+use crate::record::{ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
 use crate::transport::Transport;
 use core::fmt;
 use embedded_io_async::{ErrorType, Read, Write};

@@ -5,6 +5,7 @@
 //! by default. But embedded-tls does skip an unknown extension. So the cipher gives each list's extension a private type, and the
 //! hash restores the real type. If the two ever disagreed, the server's signature would not match.
 
+use crate::record::message_len;
 use sha2::Sha256;
 use sha2::digest::core_api::BlockSizeUser;
 use sha2::digest::{FixedOutput, HashMarker, Output, OutputSizeUser, Reset, Update};
@@ -20,7 +21,7 @@ const SIGNATURE_ALGORITHMS: u8 = 13;
 const VISIBLE: u8 = 0;
 const HIDDEN: u8 = 0xff;
 
-/// Hides the lists in the handshake messages of one record. Anything malformed is left for embedded-tls to refuse.
+/// Hides the lists in a series of handshake messages. Anything malformed is left for embedded-tls to refuse.
 pub(crate) fn hide_lists(mut messages: &mut [u8]) {
     while let Some(len) = message_len(messages) {
         let Some((message, rest)) = messages.split_at_mut_checked(len) else { return };
@@ -29,12 +30,6 @@ pub(crate) fn hide_lists(mut messages: &mut [u8]) {
         }
         messages = rest;
     }
-}
-
-/// The length of the handshake message at the start of `bytes`, with its header.
-fn message_len(bytes: &[u8]) -> Option<usize> {
-    let &[_, high, middle, low] = bytes.first_chunk()?;
-    usize::try_from(4 + u32::from_be_bytes([0, high, middle, low])).ok()
 }
 
 /// The offset of the list's extension, if `message` is one whole message, and the extension's type starts with `first_byte`.

@@ -3,7 +3,7 @@
 use crate::link::{Date, Device, Link};
 use crate::pki::{Entity, HOST, Key, Pki};
 use crate::scripted::Message::{Certificate, CertificateVerify, EmptyCertificate, EncryptedExtensions, Finished};
-use crate::scripted::{HONEST, Scripted};
+use crate::scripted::{Framing, HONEST, Scripted};
 use crate::server::{Echo, Server, rustls_verdict};
 use kafka_view_client::NetworkError::{self, *};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, NameConstraints, date_time_ymd};
@@ -134,7 +134,7 @@ fn messages_in_one_record_need_authentication_too() {
         &[EncryptedExtensions, Certificate, CertificateVerify, Finished, Certificate],
     ] {
         let mut server = Scripted::new(&pki, messages);
-        server.is_coalescing = true;
+        server.framing = Framing::Coalesced;
         assert_eq!(Device::trusting(&[&pki.root()]).ping(server), Err(TlsUnauthenticated), "{messages:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::link::{Device, Link, receive};
 use crate::pki::{Entity, HOST, Key, Pki};
-use crate::scripted::{ALERT, APPLICATION_DATA, HONEST, Message, Scripted};
+use crate::scripted::{ALERT, APPLICATION_DATA, Framing, HONEST, Message, Scripted};
 use crate::server::{Echo, Server, builder, provider, root_store};
 use kafka_view_client::Error;
 use kafka_view_client::NetworkError::{self, *};
@@ -124,13 +124,13 @@ fn unknown_groups_and_signature_schemes_are_ignored() {
         &[EncryptedExtensions, UnknownSchemes, Certificate, CertificateVerify, Finished],
         &[UnknownGroups, UnknownSchemes, Certificate, CertificateVerify, Finished],
     ] {
-        for is_coalescing in [false, true] {
+        for framing in [Framing::RecordPerMessage, Framing::Coalesced] {
             let mut server = Scripted::new(&pki, messages);
-            server.is_coalescing = is_coalescing;
+            server.framing = framing.clone();
             server.afterwards = vec![vec![7, APPLICATION_DATA]];
             let mut device = Device::trusting(&roots);
             let received = device.connect(&Link::to(server)).and_then(|mut stream| receive(&mut stream));
-            assert_eq!(received, Ok(vec![7]), "{messages:?}, {is_coalescing}");
+            assert_eq!(received, Ok(vec![7]), "{messages:?}, {framing:?}");
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod chains;
 mod config;
+mod fragments;
 mod handshakes;
 mod hostile;
 mod link;

@@ -1,6 +1,6 @@
 //! A TLS 1.3 server that sends whatever a test wants, correctly encrypted.
 
-use crate::pki::Pki;
+use crate::pki::{Entity, Pki};
 use crate::server::Server;
 use ring::{aead, agreement, digest, hkdf, hmac, rand::SystemRandom};
 use rustls::SignatureScheme;
@@ -33,10 +33,37 @@ pub const HONEST: &[Message] =
 /// Changes the plaintext of a record, which ends with its content type. The first argument counts the records of the handshake.
 type Tamper = Box<dyn Fn(usize, &mut Vec<u8>)>;
 
+/// Where the records of the handshake end. One always ends after the ServerHello.
+#[derive(Clone, Debug)]
+pub enum Framing {
+    RecordPerMessage,
+    Coalesced,
+    /// At these positions, in ascending order, which count the bytes of all messages from the start of the ServerHello.
+    SplitAt(Vec<usize>),
+}
+
+impl Framing {
+    /// Divides messages into the contents of records. `start` is the position of the first message.
+    fn fragments(&self, start: usize, messages: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        let positions = match self {
+            Framing::RecordPerMessage => return messages,
+            Framing::Coalesced => return vec![messages.concat()],
+            Framing::SplitAt(positions) => positions,
+        };
+        let mut fragments: Vec<Vec<u8>> = Vec::new();
+        for (position, byte) in (start..).zip(messages.concat()) {
+            if position == start || positions.binary_search(&position).is_ok() {
+                fragments.push(Vec::new());
+            }
+            fragments.last_mut().unwrap().push(byte);
+        }
+        fragments
+    }
+}
+
 pub struct Scripted {
     pub messages: Vec<Message>,
-    /// Whether the encrypted messages of the handshake share one record.
-    pub is_coalescing: bool,
+    pub framing: Framing,
     pub tamper: Tamper,
     /// The plaintexts of the records after the handshake.
     pub afterwards: Vec<Vec<u8>>,
@@ -49,13 +76,25 @@ impl Scripted {
     pub fn new(pki: &Pki, messages: &[Message]) -> Self {
         Scripted {
             messages: messages.to_vec(),
-            is_coalescing: false,
+            framing: Framing::RecordPerMessage,
             tamper: Box::new(|_, _| ()),
             afterwards: Vec::new(),
             chain: pki.chain(),
             key: any_supported_type(&pki.leaf().private_key()).unwrap(),
             transcript: Vec::new(),
         }
+    }
+
+    pub fn signing_as(mut self, signer: &Entity) -> Self {
+        self.key = any_supported_type(&signer.private_key()).unwrap();
+        self
+    }
+
+    /// An upper bound for the length of all messages, whose signatures vary by a few bytes.
+    pub fn max_handshake_len(&self) -> usize {
+        const MAX_SERVER_HELLO_LEN: usize = 155;
+        let lengths = self.messages.iter().map(|message| self.encode(*message, &[0; 32]).len() + 4);
+        MAX_SERVER_HELLO_LEN + lengths.sum::<usize>()
     }
 
     pub fn encode(&self, message: Message, secret: &[u8]) -> Vec<u8> {
@@ -100,21 +139,20 @@ impl Server for Scripted {
         let (mut server_hello, shared_secret) = exchange_keys(client_hello);
         (self.tamper)(0, &mut server_hello);
         self.transcript = [client_hello, &server_hello].concat();
-        let mut answer = record(HANDSHAKE, &server_hello);
+        let fragments = self.framing.fragments(0, vec![server_hello.clone()]);
+        let mut answer: Vec<u8> = fragments.iter().flat_map(|fragment| record(HANDSHAKE, fragment)).collect();
 
         let next_secret =
             |secret: &[u8], input: &[u8]| hmac_sha256(&expand(secret, "derived", &sha256(&[]), 32), input);
         let handshake_secret = next_secret(&hmac_sha256(&[0; 32], &[0; 32]), &shared_secret);
         let secret = expand(&handshake_secret, "s hs traffic", &sha256(&self.transcript), 32);
-        let messages = self.messages.clone();
-        let messages_per_record = if self.is_coalescing { messages.len() } else { 1 };
-        for (sequence, messages) in messages.chunks(messages_per_record).enumerate() {
-            let mut plaintext = Vec::new();
-            for message in messages {
-                let encoded = self.encode(*message, &secret);
-                self.transcript.extend(&encoded);
-                plaintext.extend(encoded);
-            }
+        let mut messages = Vec::new();
+        for message in &self.messages {
+            let encoded = self.encode(*message, &secret);
+            self.transcript.extend(&encoded);
+            messages.push(encoded);
+        }
+        for (sequence, mut plaintext) in self.framing.fragments(server_hello.len(), messages).into_iter().enumerate() {
             plaintext.push(HANDSHAKE);
             (self.tamper)(1 + sequence, &mut plaintext);
             answer.extend(encrypt(&secret, sequence, &plaintext));
@@ -146,7 +184,9 @@ fn exchange_keys(client_hello: &[u8]) -> (Vec<u8>, Vec<u8>) {
 fn encrypt(secret: &[u8], sequence: usize, plaintext: &[u8]) -> Vec<u8> {
     let key = aead::UnboundKey::new(&aead::AES_128_GCM, &expand(secret, "key", &[], 16)).unwrap();
     let mut nonce = expand(secret, "iv", &[], 12);
-    nonce[11] ^= u8::try_from(sequence).unwrap();
+    let [high, low] = u16::try_from(sequence).unwrap().to_be_bytes();
+    nonce[10] ^= high;
+    nonce[11] ^= low;
     let nonce = aead::Nonce::try_assume_unique_for_key(&nonce).unwrap();
     let header = record(APPLICATION_DATA, &vec![0; plaintext.len() + 16])[..5].to_vec();
     let mut body = plaintext.to_vec();

@@ -43,6 +43,10 @@ impl Echo {
     ) -> Self {
         let key = sign::any_supported_type(&signer.private_key()).unwrap();
         let config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))));
+        Echo::with_config(config)
+    }
+
+    pub fn with_config(config: ServerConfig) -> Self {
         let mut connection = ServerConnection::new(Arc::new(config)).unwrap();
         connection.set_buffer_limit(None);
         Echo(Rc::new(RefCell::new(connection)))
