@@ -147,12 +147,15 @@ pub enum NetworkError {
     TlsUnauthenticated,
     /// The peer requires a client certificate, and the device has none that the peer accepts.
     TlsClientCertificate,
+    /// The peer asked for a client certificate, and the connection ended before the peer sent anything more. A refusal looks like
+    /// this if its alert is lost. So does a broken link, so another attempt may succeed.
+    TlsClientAuthInterrupted,
 }
 
 impl NetworkError {
     const fn is_retriable(self) -> bool {
-        use NetworkError::{Closed, Other, Refused, Resolve, TimedOut, TlsInterrupted};
-        matches!(self, Resolve | Refused | Closed | TimedOut | Other | TlsInterrupted)
+        use NetworkError::{Closed, Other, Refused, Resolve, TimedOut, TlsClientAuthInterrupted, TlsInterrupted};
+        matches!(self, Resolve | Refused | Closed | TimedOut | Other | TlsInterrupted | TlsClientAuthInterrupted)
     }
 }
 
@@ -167,7 +170,9 @@ impl fmt::Display for NetworkError {
             NetworkError::Other => "the connection failed",
             NetworkError::TlsInterrupted => "the TLS handshake was cut off; if it always is, the port may not use TLS",
             NetworkError::TlsVersion => "the broker does not offer TLS 1.3",
-            NetworkError::TlsAlgorithm => "the broker's TLS needs another algorithm; try the features rsa and p384",
+            NetworkError::TlsAlgorithm => {
+                "the broker's TLS needs another algorithm; features add RSA and P-384, but not P-521, Ed25519 or SHA-1"
+            }
             NetworkError::TlsBufferTooSmall => "the TLS buffer is too small for the broker's records",
             NetworkError::TlsUnknownCa => "the broker's certificate is from an unknown CA",
             NetworkError::TlsWrongName => "the broker's certificate is for another name",
@@ -177,6 +182,9 @@ impl fmt::Display for NetworkError {
             NetworkError::TlsInvalidCertificate => "the broker's certificate chain is invalid",
             NetworkError::TlsUnauthenticated => "the broker has not proved its identity",
             NetworkError::TlsClientCertificate => "the broker requires a client certificate that it trusts",
+            NetworkError::TlsClientAuthInterrupted => {
+                "TLS was cut off at the client certificate; if it always is, the broker requires one that it trusts"
+            }
         })
     }
 }

@@ -3,22 +3,24 @@
 use core::fmt;
 use embedded_tls::SignatureScheme;
 use rustls_pki_types::{AlgorithmIdentifier, InvalidSignature, SignatureVerificationAlgorithm, alg_id};
-#[cfg(any(feature = "p384", feature = "rsa"))]
-use sha2::Sha384;
-#[cfg(feature = "rsa")]
-use sha2::Sha512;
 use sha2::{Digest, Sha256};
+#[cfg(any(feature = "p384", feature = "rsa"))]
+use sha2::{Sha384, Sha512};
 
 /// The algorithms with which a CA may sign certificates.
 pub(crate) const FOR_CERTIFICATES: &[&dyn SignatureVerificationAlgorithm] = &[
     &P256_SHA256,
-    // SHA-384 would cost flash that a chain of P-256 keys rarely needs.
+    // SHA-384 and SHA-512 would cost flash that a chain of P-256 keys rarely needs.
     #[cfg(any(feature = "p384", feature = "rsa"))]
     &Algorithm { key: alg_id::ECDSA_P256, signature: alg_id::ECDSA_SHA384, verify: verify_p256::<Sha384> },
+    #[cfg(any(feature = "p384", feature = "rsa"))]
+    &Algorithm { key: alg_id::ECDSA_P256, signature: alg_id::ECDSA_SHA512, verify: verify_p256::<Sha512> },
     #[cfg(feature = "p384")]
     &P384_SHA384,
     #[cfg(feature = "p384")]
     &Algorithm { key: alg_id::ECDSA_P384, signature: alg_id::ECDSA_SHA256, verify: verify_p384::<Sha256> },
+    #[cfg(feature = "p384")]
+    &Algorithm { key: alg_id::ECDSA_P384, signature: alg_id::ECDSA_SHA512, verify: verify_p384::<Sha512> },
     #[cfg(feature = "rsa")]
     &rsa_algorithm(alg_id::RSA_PKCS1_SHA256, verify_rsa_pkcs1::<Sha256>),
     #[cfg(feature = "rsa")]

@@ -91,11 +91,12 @@ where
 
         let mut provider = Provider::new(&mut self.random, Verifier::new(requirements), self.config.identity);
         let result = connection.as_mut().open(TlsContext::new(&hello, &mut provider)).await;
+        let client_auth = provider.client_auth();
         let verifier = provider.into_verifier();
         match result {
-            Ok(()) if verifier.is_authenticated() => Ok(TlsStream::new(connection)),
+            Ok(()) if verifier.is_authenticated() => Ok(TlsStream::new(connection, client_auth)),
             Ok(()) => Err(NetworkError::TlsUnauthenticated),
-            Err(error) => Err(verifier.failure().unwrap_or(handshake_cause(error))),
+            Err(error) => Err(verifier.failure().unwrap_or(client_auth.explain(handshake_cause(error)))),
         }
     }
 

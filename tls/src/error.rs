@@ -85,6 +85,28 @@ impl embedded_io_async::Error for TransportError {
     }
 }
 
+/// Whether the server may still refuse the client's certificate, or the lack of one.
+#[derive(Clone, Copy)]
+pub(crate) enum ClientAuth {
+    /// The server has asked for a certificate, and has sent neither a session ticket nor data since.
+    AwaitingVerdict,
+    /// The server has not asked, or it has accepted the answer.
+    Settled,
+}
+
+impl ClientAuth {
+    /// Refines the cause of a lost connection. A server that refuses a certificate closes the connection at once, so a slow
+    /// device often fails to write before it gets to read the alert.
+    pub fn explain(self, cause: NetworkError) -> NetworkError {
+        match (self, cause) {
+            (ClientAuth::AwaitingVerdict, NetworkError::Closed | NetworkError::TlsInterrupted) => {
+                NetworkError::TlsClientAuthInterrupted
+            }
+            _ => cause,
+        }
+    }
+}
+
 /// The cause of a failed handshake, unless the verifier knows a better one.
 pub(crate) fn handshake_cause(error: TlsError) -> NetworkError {
     match error {

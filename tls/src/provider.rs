@@ -2,6 +2,7 @@
 
 use crate::cipher::CipherSuite;
 use crate::config::ClientIdentity;
+use crate::error::ClientAuth;
 use crate::verifier::Verifier;
 use embedded_tls::{Certificate, CryptoProvider, SignatureScheme, TlsError, TlsVerifier};
 use p256::ecdsa::DerSignature;
@@ -12,6 +13,7 @@ pub(crate) struct Provider<'a> {
     random: &'a mut dyn FnMut(&mut [u8]),
     verifier: Verifier<'a>,
     identity: Option<ClientIdentity<'a>>,
+    client_auth: ClientAuth,
 }
 
 impl<'a> Provider<'a> {
@@ -20,7 +22,11 @@ impl<'a> Provider<'a> {
         verifier: Verifier<'a>,
         identity: Option<ClientIdentity<'a>>,
     ) -> Self {
-        Provider { random, verifier, identity }
+        Provider { random, verifier, identity, client_auth: ClientAuth::Settled }
+    }
+
+    pub fn client_auth(&self) -> ClientAuth {
+        self.client_auth
     }
 
     pub fn into_verifier(self) -> Verifier<'a> {
@@ -42,8 +48,11 @@ impl CryptoProvider for Provider<'_> {
 
     fn client_cert(&mut self) -> Option<Certificate<impl AsRef<[u8]>>> {
         // A server that has skipped its own authentication must not learn who the client is.
-        let identity = self.identity.filter(|_| self.verifier.is_authenticated())?;
-        Some(Certificate::X509(identity.certificate))
+        if !self.verifier.is_authenticated() {
+            return None;
+        }
+        self.client_auth = ClientAuth::AwaitingVerdict;
+        Some(Certificate::X509(self.identity?.certificate))
     }
 
     fn signer(&mut self) -> Result<(impl SignerMut<DerSignature>, SignatureScheme), TlsError> {

@@ -1,7 +1,7 @@
 //! A connection after its handshake.
 
 use crate::buffer::LentConnection;
-use crate::error::{alert_cause, stream_cause};
+use crate::error::{ClientAuth, alert_cause, stream_cause};
 use crate::record::{ALERT, APPLICATION_DATA, HANDSHAKE, split_plaintext};
 use crate::transport::Transport;
 use core::fmt;
@@ -19,11 +19,12 @@ pub struct TlsStream<'a, C: Connector + 'a> {
     /// An error once the connection has ended. It is also an error during each write, in case the write is canceled: embedded-tls
     /// would then encrypt the next record with the same nonce.
     health: Result<(), NetworkError>,
+    client_auth: ClientAuth,
 }
 
 impl<'a, C: Connector> TlsStream<'a, C> {
-    pub(crate) fn new(connection: LentConnection<'a, Transport<C>>) -> Self {
-        TlsStream { connection, health: Ok(()) }
+    pub(crate) fn new(connection: LentConnection<'a, Transport<C>>, client_auth: ClientAuth) -> Self {
+        TlsStream { connection, health: Ok(()), client_auth }
     }
 
     /// Sends `close_notify`, and returns the stream below. A failed connection is only dropped.
@@ -37,6 +38,9 @@ impl<'a, C: Connector> TlsStream<'a, C> {
             // This is what remains of one record's plaintext, with its content type and padding. `cipher.rs` explains why.
             let mut plaintext = self.connection.as_mut().read_buffered().await.map_err(stream_cause)?;
             let (content_type, content) = split_plaintext(plaintext.peek_all()).ok_or(NetworkError::Closed)?;
+            if content_type != ALERT {
+                self.client_auth = ClientAuth::Settled;
+            }
             match content_type {
                 APPLICATION_DATA if !content.is_empty() => {
                     let len = out.len().min(content.len());
@@ -58,7 +62,7 @@ impl<'a, C: Connector> TlsStream<'a, C> {
     }
 
     fn end_write<T>(&mut self, result: Result<T, TlsError>) -> Result<T, NetworkError> {
-        let result = result.map_err(stream_cause);
+        let result = result.map_err(|error| self.client_auth.explain(stream_cause(error)));
         self.health = result.as_ref().map(|_| ()).map_err(|error| *error);
         result
     }
@@ -74,7 +78,7 @@ impl<C: Connector> Read for TlsStream<'_, C> {
         if out.is_empty() {
             return Ok(0);
         }
-        let result = self.read_application_data(out).await;
+        let result = self.read_application_data(out).await.map_err(|cause| self.client_auth.explain(cause));
         result.inspect_err(|error| self.health = Err(*error))
     }
 }

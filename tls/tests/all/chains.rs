@@ -192,6 +192,26 @@ fn rsa_works_with_each_hash_and_with_the_longest_key() {
     }
 }
 
+/// ring cannot sign in this way, so the chains come from `openssl req -x509 -sha512`.
+#[test]
+fn ecdsa_works_with_sha_512() {
+    let mut broker = Entity::leaf(Key::P256, &[HOST]);
+    broker.key = rcgen::KeyPair::try_from(&include_bytes!("sha512/broker-key.der")[..]).unwrap();
+    for (root, leaf) in [
+        (&include_bytes!("sha512/p256-root.der")[..], &include_bytes!("sha512/p256-broker.der")[..]),
+        (include_bytes!("sha512/p384-root.der"), include_bytes!("sha512/p384-broker.der")),
+    ] {
+        let date = Date(Some(date_time_ymd(2030, 1, 1).unix_timestamp() * 1000));
+        let ping = |leaf: Vec<u8>| {
+            Device { date, ..Device::trusting(&[root]) }.ping(Echo::presenting(vec![leaf.into()], &broker))
+        };
+        assert_eq!(ping(leaf.to_vec()), Ok(()));
+        let mut forged = leaf.to_vec();
+        *forged.last_mut().unwrap() ^= 1;
+        assert_eq!(ping(forged), Err(TlsInvalidCertificate));
+    }
+}
+
 #[test]
 fn an_unsupported_algorithm_is_named() {
     for (leaf, ca) in [(Key::Ed25519, Key::P256), (Key::P256, Key::Ed25519)] {

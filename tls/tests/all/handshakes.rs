@@ -1,8 +1,8 @@
 //! SNI, client certificates, and servers that do not fit.
 
-use crate::link::{Device, Link, receive};
+use crate::link::{Device, Link, receive, send};
 use crate::pki::{Entity, HOST, Key, Pki};
-use crate::scripted::{ALERT, APPLICATION_DATA, Framing, HONEST, Message, Scripted};
+use crate::scripted::{ALERT, APPLICATION_DATA, Framing, HANDSHAKE, HONEST, Message, Scripted};
 use crate::server::{Echo, Server, builder, provider, root_store};
 use kafka_view_client::Error;
 use kafka_view_client::NetworkError::{self, *};
@@ -55,6 +55,40 @@ fn a_client_certificate_is_presented_and_a_refusal_is_named() {
     assert_eq!(ping_as(Some(&client), &ca), Ok(()));
     assert_eq!(ping_as(Some(&client), &Entity::ca("Other devices", Key::P256)), Err(TlsClientCertificate));
     assert_eq!(ping_as(None, &ca), Err(TlsClientCertificate));
+}
+
+/// Java closes the connection as soon as it has the certificate, while a device is still signing the handshake.
+#[test]
+fn a_refusal_whose_alert_is_lost_points_to_the_client_certificate() {
+    use Message::*;
+    let pki = Pki::private_ca();
+    let entity = Entity::leaf(Key::P256, &["sensor-1"]);
+    let certificate = entity.self_signed();
+    let client = ClientCertificate::new(&certificate, &entity.key.serialize_der()).unwrap();
+    let root = pki.root();
+    let roots = [&root[..]];
+    let exchange = |server: Scripted, writes| {
+        let mut device = Device::trusting(&roots);
+        device.config = device.config.with_client_certificate(&client);
+        let link = Link::to(server);
+        link.state().writes_until_reset = writes;
+        let mut stream = device.connect(&link)?;
+        send(&mut stream, b"ping")?;
+        receive(&mut stream)
+    };
+    let asking =
+        || Scripted::new(&pki, &[EncryptedExtensions, CertificateRequest, Certificate, CertificateVerify, Finished]);
+    // The device writes ClientHello, Certificate, CertificateVerify, Finished and its data.
+    for writes in 1..=5 {
+        assert_eq!(exchange(asking(), writes), Err(TlsClientAuthInterrupted), "{writes}");
+    }
+    assert!(Error::Network(TlsClientAuthInterrupted).is_retriable());
+
+    let mut with_ticket = asking();
+    with_ticket.afterwards = vec![vec![4, 0, 0, 0, HANDSHAKE]];
+    assert_eq!(exchange(with_ticket, 5), Err(Closed));
+    assert_eq!(exchange(Scripted::new(&pki, HONEST), 1), Err(TlsInterrupted));
+    assert_eq!(exchange(Scripted::new(&pki, HONEST), 2), Err(Closed));
 }
 
 #[test]

@@ -22,6 +22,8 @@ pub struct LinkState {
     pub readable: usize,
     /// How many more bytes the device can write before it has to wait.
     pub writable: usize,
+    /// How many more writes succeed before the connection is reset.
+    pub writes_until_reset: usize,
     pub from_device: Vec<u8>,
     pub flushes: usize,
     /// The calls by which the device has ended the connection.
@@ -39,6 +41,7 @@ impl Link {
             to_device: VecDeque::new(),
             readable: usize::MAX,
             writable: usize::MAX,
+            writes_until_reset: usize::MAX,
             from_device: Vec::new(),
             flushes: 0,
             endings: Vec::new(),
@@ -89,6 +92,7 @@ impl Write for Link {
             return pending().await;
         }
         let mut state = self.state();
+        state.writes_until_reset = state.writes_until_reset.checked_sub(1).ok_or(ErrorKind::ConnectionReset)?;
         state.writable -= len;
         state.from_device.extend(&bytes[..len]);
         let answer = state.server.answer(&bytes[..len]);
