@@ -14,7 +14,7 @@ host=broker.kafka.test
 unset KAFKA_BOOTSTRAP KAFKA_ROOT_CA "${!SENSOR_@}"
 export KAFKA_MECHANISM=PLAIN KAFKA_USER=sensor KAFKA_PASSWORD=sensor-secret
 
-for tool in dnsmasq ip java openssl qemu-system-arm unshare; do
+for tool in dnsmasq ip java openssl python3 qemu-system-arm unshare; do
   command -v $tool >/dev/null || fail "$tool is not installed"
 done
 
@@ -69,26 +69,30 @@ make_chains() {
   make_chain p384_below_rsa 4096 P-384 P-384
 }
 
-# The port of each chain's listener. The listener `relayed` has the chain `p256`, and advertises the port of a relay.
+# The port of each chain's listener. The listener `relayed` has the chain `p256`, and advertises the port of a relay. The listener
+# `mutual` has that chain too, and requires a client certificate.
 declare -A ports=(
   [p256]=$((port + 2)) [rsa]=$((port + 3)) [p256_below_p384]=$((port + 4)) [p384_below_rsa]=$((port + 5)) [relayed]=$((port + 6))
+  [mutual]=$((port + 8))
 )
 relay_port=$((port + 7))
 
 # Starts a broker with these listeners, and a plaintext one for the tools.
 start_broker() {
-  local listeners=PLAINTEXT://127.0.0.1:$port protocols=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT name properties=()
+  local listeners=PLAINTEXT://127.0.0.1:$port protocols=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT name chain properties=()
   local advertised=$listeners security=org.apache.kafka.common.security
   for name in "${!ports[@]}"; do
     listeners+=,${name^^}://127.0.0.1:${ports[$name]}
     advertised+=,${name^^}://$host:$([ "$name" = relayed ] && echo $relay_port || echo "${ports[$name]}")
     protocols+=,${name^^}:SASL_SSL
+    chain=${name/relayed/p256}
     properties+=(
-      "listener.name.$name.ssl.keystore.location=$out/${name/relayed/p256}.pem"
+      "listener.name.$name.ssl.keystore.location=$out/${chain/mutual/p256}.pem"
       "listener.name.$name.plain.sasl.jaas.config=$security.plain.PlainLoginModule required user_sensor=\"sensor-secret\";"
       "listener.name.$name.scram-sha-"{256,512}".sasl.jaas.config=$security.scram.ScramLoginModule required;"
     )
   done
+  properties+=(listener.name.mutual.ssl.{client.auth=required,truststore.type=PEM,"truststore.location=$out/p256-root.crt"})
   start_cluster "$port" 1 "listeners=$listeners,CONTROLLER://127.0.0.1:@CONTROLLER" "advertised.listeners=$advertised" \
     "listener.security.protocol.map=$protocols" sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512 \
     ssl.keystore.type=PEM "${properties[@]}"

@@ -5,4 +5,18 @@ MEMORY {
   RAM   : ORIGIN = 0x20000000, LENGTH = 264K
 }
 
+/* The multiplication of P-384 is larger than the flash cache of 16 KiB, so it runs several times faster from RAM. A call between
+   RAM and flash needs a veneer, so the 64-bit multiplication moves too, along with its other frequent callers.
+   cortex-m-rt copies this section at reset, together with .data. ../boards checks that the names still match. */
+SECTIONS {
+  .ram_text : ALIGN(4) {
+    *(.text.*fiat_p384_mul*)
+    *(.text.*p384*FieldElement*square*)
+    *(.text.*p256*fe_mul*)
+    *(.text.*num_bigint_dig*montgomery*)
+    *(.text.*__aeabi_lmul*)
+    . = ALIGN(4);
+  } > RAM AT> FLASH
+} INSERT AFTER .data;
+
 ASSERT(ORIGIN(RAM) + LENGTH(RAM) - __sheap >= 96K, "the statics leave less than 96 KiB for the stack");

@@ -4,8 +4,10 @@
 #![no_std]
 
 mod board;
+mod date;
 mod failure;
-mod report;
+mod forward;
+mod reading;
 mod sensor;
 mod settings;
 
@@ -14,8 +16,10 @@ pub use failure::Failure;
 pub use sensor::run;
 pub use settings::{Settings, sasl};
 
-/// The sockets that the stack needs: DHCP, DNS and Kafka.
-pub const SOCKETS: usize = 3;
+/// The sockets that the stack needs: DHCP, DNS, SNTP and Kafka.
+pub const SOCKETS: usize = 4;
+
+const _: () = assert!(embassy_net::DNS_MAX_SERVER_COUNT >= 3, "Cargo.toml must name embassy-net's version of smoltcp");
 
 /// A heap that is large enough to verify RSA signatures of up to 4,096 bits.
 pub const RSA_HEAP_LEN: usize = 32 << 10;

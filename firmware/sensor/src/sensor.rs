@@ -1,9 +1,11 @@
 //! The sensor: it wakes, stores a reading, sometimes forwards, and sleeps.
 
-use crate::{Board, Failure, Settings, report};
+use crate::board::{Board, sleep};
+use crate::date::ReadingClock;
+use crate::forward::forward;
+use crate::{Failure, Settings, reading};
 use core::convert::Infallible;
 use embassy_net::{Stack, tcp::TcpSocket};
-use embassy_time::{Timer, with_timeout};
 use embedded_storage::nor_flash::NorFlash;
 use kafka_view_client::adapters::{BlockingFlash, EmbassyConnector, EmbeddedNetwork, Outbox};
 use kafka_view_client::outbox::OutboxError;
@@ -32,29 +34,20 @@ pub async fn run<F: NorFlash>(
     let config = settings.outbox_config();
     let mut memory = Memory::<_>::new([0; 4096]);
     let mut outbox = Outbox::open(flash, network, &config, &mut memory).await?;
+    let mut clock = ReadingClock::new(stack, settings);
 
     loop {
         for wake in 0..settings.wakes_per_forward.get() {
-            let number = outbox.status().accepted;
-            let value = heapless::format!(64; r#"{{"number":{number},"millicelsius":{}}}"#, board.millicelsius());
-            let value = value.expect("it fits");
+            let value = reading::to_json(outbox.status().accepted, board.millicelsius(), clock.unix_ms());
             match outbox.try_send(&Record::new(settings.topic, value.as_bytes()).key(settings.name.as_bytes())).await {
                 Ok(()) => outbox.sync().await.inspect(|()| log::info!("confirmed {} {value}", settings.name))?,
                 Err(OutboxError::Full) => log::warn!("the flash is full, so a reading is skipped"),
                 Err(error) => return Err(error.into()),
             }
             if wake == 0 {
-                let forward = async || {
-                    if with_timeout(settings.join_timeout, stack.wait_config_up()).await.is_err() {
-                        return log::warn!("not forwarded: the link is down, or DHCP does not answer");
-                    }
-                    let outcome = outbox.flush_timeout(settings.flush_timeout.into()).await;
-                    report::forward(outcome, &outbox.status());
-                    outbox.disconnect().await;
-                };
-                board.with_link(forward).await;
+                board.with_link(async || forward(&mut outbox, &mut clock, stack, settings).await).await;
             }
-            Timer::after(settings.interval).await;
+            sleep(&mut board, settings.interval).await;
         }
     }
 }

@@ -2,6 +2,8 @@
 #![no_std]
 #![no_main]
 
+mod watchdog;
+
 use core::future::pending;
 use core::ops::Range;
 use core::pin::pin;
@@ -15,6 +17,7 @@ use embassy_rp::flash::{self, Flash};
 use embassy_rp::gpio::{Level, Output};
 use embassy_rp::peripherals::{DMA_CH0, PIO0, USB};
 use embassy_rp::pio::{self, Pio};
+use embassy_rp::watchdog::Watchdog;
 use embassy_rp::{bind_interrupts, clocks::RoscRng, dma, usb};
 use embassy_time::{Duration, Timer, block_for};
 use kafka_view_client::adapters::BlockingFlash;
@@ -22,9 +25,9 @@ use sensor::{Board, Settings};
 use sha2::{Digest, Sha256};
 use static_cell::StaticCell;
 
-/// A handshake can take several seconds on a Cortex-M0+, so the time limits are longer than by default.
+/// A handshake can take more than ten seconds on a Cortex-M0+, so the time limits are longer than by default.
 const SETTINGS: Settings<'_> =
-    Settings { connect_timeout_ms: 30_000, flush_timeout: Duration::from_secs(60), ..sensor::settings_from_env!() };
+    Settings { connect_timeout_ms: 60_000, flush_timeout: Duration::from_secs(90), ..sensor::settings_from_env!() };
 const SSID: &str = env!("WIFI_SSID", "set WIFI_SSID to the name of the Wi-Fi network");
 const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password of the Wi-Fi network");
 
@@ -62,6 +65,7 @@ async fn main(spawner: Spawner) {
         embedded_alloc::init!(HEAP, sensor::RSA_HEAP_LEN);
     }
     let chip = embassy_rp::init(Default::default());
+    watchdog::start(Watchdog::new(chip.WATCHDOG), SETTINGS.watchdog_timeout());
     spawner.spawn(run_logger(usb::Driver::new(chip.USB, Irqs)).expect("spawned once"));
 
     let power = Output::new(chip.PIN_23, Level::Low);
@@ -90,6 +94,7 @@ async fn main(spawner: Spawner) {
     let seed = board.random_seed();
     // Without `pin!`, the compiler copies the future through 16 KB of stack.
     let Err(error) = pin!(sensor::run(board, stack, storage, seed, &SETTINGS)).await;
+    // The watchdog ends this loop.
     loop {
         log::error!("the sensor gives up: {error}");
         Timer::after_secs(10).await;
@@ -158,6 +163,10 @@ impl Board for PicoW {
     async fn with_link(&mut self, work: impl AsyncFnOnce()) {
         select(work(), join(&mut self.radio)).await;
         self.radio.leave().await;
+    }
+
+    fn feed_watchdog(&mut self) {
+        watchdog::feed();
     }
 }
 

@@ -119,6 +119,9 @@ impl Board for Qemu {
         }
         self.forwards_left = self.forwards_left.map(|left| left - 1);
     }
+
+    /// QEMU runs without a watchdog, because a reset would hide a hang from the tests.
+    fn feed_watchdog(&mut self) {}
 }
 
 /// Prints the log. Each line starts with the milliseconds for which the processor has been busy.

@@ -1,0 +1,54 @@
+//! What the sensor does while its link is on.
+
+use crate::Settings;
+use crate::date::ReadingClock;
+use core::fmt::Display;
+use embassy_futures::join::join;
+use embassy_net::Stack;
+use embassy_time::with_timeout;
+use embedded_storage::nor_flash::NorFlash;
+use kafka_view_client::adapters::{BlockingFlash, Network, Outbox};
+use kafka_view_client::outbox::{OutboxError, Status};
+use kafka_view_client::producer::Flushed;
+use kafka_view_client::{Error, Invalid};
+use log::{info, warn};
+
+/// Waits for the network, forwards the backlog, and sets the clock if that is due.
+pub async fn forward(
+    outbox: &mut Outbox<'_, BlockingFlash<impl NorFlash>, impl Network>,
+    clock: &mut ReadingClock<'_>,
+    stack: Stack<'_>,
+    settings: &Settings<'_>,
+) {
+    if with_timeout(settings.join_timeout, stack.wait_config_up()).await.is_err() {
+        return warn!("not forwarded: the link is down, or DHCP does not answer");
+    }
+    let deliver = async {
+        let outcome = outbox.flush_timeout(settings.flush_timeout.into()).await;
+        report(outcome, &outbox.status());
+        outbox.disconnect().await;
+    };
+    // The two DNS lookups overlap, so a dead DNS server costs its timeout only once. The SNTP request comes afterwards, because
+    // a handshake would block the executor and distort the round trip.
+    if let ((), Some(server)) = join(deliver, clock.server_if_due(settings.flush_timeout)).await {
+        clock.synchronize(server).await;
+    }
+}
+
+/// Logs why readings still wait, if they do, and the outbox's counters.
+fn report(outcome: Result<Flushed, OutboxError<impl Display>>, status: &Status) {
+    match (outcome, status.obstacle) {
+        (Ok(Flushed::All), _) => {}
+        (Err(OutboxError::Client(Error::Invalid(Invalid::LogAppendTime))), _) => {
+            let which = if status.records == 0 { "forwarded" } else { "partly forwarded, and" };
+            warn!("{which} without timestamps: set message.timestamp.type=LogAppendTime on the topic");
+        }
+        (Err(error), _) => warn!("not forwarded: {error}"),
+        (Ok(Flushed::TimedOut), Some(obstacle)) => warn!("not forwarded: {obstacle}"),
+        (Ok(Flushed::TimedOut), None) => warn!("not forwarded: the time is up"),
+    }
+    let Status { accepted, records, possible_duplicates, refused, damaged, .. } = status;
+    info!(
+        "outbox: {accepted} accepted, {records} waiting, {possible_duplicates} possible duplicates, {refused} refused, {damaged} damaged"
+    );
+}
