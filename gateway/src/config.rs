@@ -74,6 +74,8 @@ impl Config {
             let (host, port) = (listener.advertised_host(), Some(listener.advertised_port()));
             listener.advertise = Some(Advertised { host, port });
         }
+        config.limits.connect_seconds = Some(self.limits.connect().as_secs());
+        config.limits.handshake_seconds = Some(self.limits.handshake().as_secs());
         Ok(toml::to_string(&config)?)
     }
 }

@@ -7,6 +7,11 @@ use std::time::Duration;
 /// Memory for a message that streams, or half as much with TLS. Larger messages that have to be seen whole take a share of the pool.
 pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
 
+const DEFAULT_CONNECT_SECONDS: u64 = 10;
+
+/// A Cortex-M0 can take tens of seconds to verify a certificate chain.
+const DEFAULT_HANDSHAKE_SECONDS: u64 = 60;
+
 /// The defaults suit a machine with 64 MB and small socket buffers.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
@@ -22,9 +27,12 @@ pub struct Limits {
     /// Maximum size of a message, in bytes.
     #[serde(deserialize_with = "forms::size::<usize, _, _>")]
     pub message: usize,
-    /// The seconds to connect to the cluster and log in, and those for a client's TLS handshake and for the start of its first request.
+    /// The seconds to connect to the cluster and log in, and those for a client's first byte and for the start of its first request.
     #[serde(deserialize_with = "forms::seconds")]
-    pub connect_seconds: u64,
+    pub connect_seconds: Option<u64>,
+    /// The seconds from accepting a connection to the end of its TLS handshake. It defaults to `connect_seconds` if that is set.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub handshake_seconds: Option<u64>,
     /// The seconds after which a peer that takes no bytes, or stops within a message, is disconnected.
     #[serde(deserialize_with = "forms::seconds")]
     pub stall_seconds: u64,
@@ -40,7 +48,8 @@ impl Default for Limits {
             buffer: 2 << 20,
             memory: 24 << 20,
             message: 100 << 20,
-            connect_seconds: 10,
+            connect_seconds: None,
+            handshake_seconds: None,
             stall_seconds: 600,
             shutdown_seconds: 10,
         }
@@ -54,7 +63,11 @@ impl Limits {
     }
 
     pub fn connect(&self) -> Duration {
-        Duration::from_secs(self.connect_seconds)
+        Duration::from_secs(self.connect_seconds.unwrap_or(DEFAULT_CONNECT_SECONDS))
+    }
+
+    pub fn handshake(&self) -> Duration {
+        Duration::from_secs(self.handshake_seconds.or(self.connect_seconds).unwrap_or(DEFAULT_HANDSHAKE_SECONDS))
     }
 
     pub fn stall(&self) -> Duration {

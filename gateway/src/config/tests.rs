@@ -21,6 +21,24 @@ fn the_example_is_valid() {
 }
 
 #[test]
+fn an_explicit_connect_timeout_is_the_default_for_handshakes() {
+    for (limits, expected) in [
+        ("", [10, 60]),
+        ("connect_seconds = 10", [10, 10]),
+        ("connect_seconds = 90", [90, 90]),
+        ("handshake_seconds = 5", [10, 5]),
+        ("connect_seconds = 3\nhandshake_seconds = '40s'", [3, 40]),
+    ] {
+        let text = format!("[upstream]\nbootstrap = 'a:1'\n[[listener]]\nlisten = '127.0.0.1:2'\n[limits]\n{limits}");
+        let written = Config::parse(&text).unwrap();
+        let printed = Config::parse(&written.effective().unwrap()).unwrap();
+        for config in [written, printed] {
+            assert_eq!([config.limits.connect().as_secs(), config.limits.handshake().as_secs()], expected, "{limits}");
+        }
+    }
+}
+
+#[test]
 fn errors_are_one_line_and_say_where() {
     let listener = |port: u16, rest: &str| format!("[[listener]]\nlisten = \"127.0.0.1:{port}\"\n{rest}\n");
     let one = listener(9092, "prefix = \"a.\"");
@@ -43,6 +61,7 @@ fn errors_are_one_line_and_say_where() {
         (&listener(9092, "advertise = \"\""), "is not host:port"),
         ("[[listener]]\nlisten = \"gateway:9092\"", "line 4: it must be an IP address and a port"),
         (&format!("{one}[limits]\nconnect_seconds = 0"), "limits.connect_seconds must be at least 1"),
+        (&format!("{one}[limits]\nhandshake_seconds = 0"), "limits.handshake_seconds must be at least 1"),
         (&format!("{one}[limits]\nstall_seconds = 0"), "limits.stall_seconds must be at least 1"),
         (&format!("{one}{}", listener(9093, "")), "ports up to 9192, which overlap"),
         (&format!("{one}{}", listener(19092, "prefix = \"a.b.\"")), "starts with the other"),

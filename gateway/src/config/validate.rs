@@ -109,7 +109,8 @@ fn check_limits(limits: &Limits) -> Result<(), Invalid> {
     at_least(1, "limits.connections", limits.connections as u64)?;
     at_least(MIN_SIZE, "limits.buffer", limits.buffer as u64)?;
     at_least(MIN_SIZE, "limits.message", limits.message as u64)?;
-    at_least(1, "limits.connect_seconds", limits.connect_seconds)?;
+    at_least(1, "limits.connect_seconds", limits.connect().as_secs())?;
+    at_least(1, "limits.handshake_seconds", limits.handshake().as_secs())?;
     at_least(1, "limits.stall_seconds", limits.stall_seconds)?;
     // Half of the memory is for requests, and half for responses. Each half has to hold one message of the largest size.
     let least = limits.max_share().saturating_mul(2);

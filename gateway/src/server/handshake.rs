@@ -41,19 +41,21 @@ pub async fn handshake(
     client: &mut Client,
 ) -> Result<(Connection, Option<i32>), Error> {
     let start = Instant::now();
-    let left = || listener.limits().connect().saturating_sub(start.elapsed());
-    let first = peek(&stream, left()).await?;
+    let limits = listener.limits();
+    let left = |limit: Duration| limit.saturating_sub(start.elapsed());
+    let first = peek(&stream, left(limits.connect())).await?;
     if listener.config.proxy_protocol {
-        let header = timeout(left(), proxy::read_header(&mut stream)).await;
+        let header = timeout(left(limits.connect()), proxy::read_header(&mut stream)).await;
         client.address = header.map_err(|_| Error::TimedOut("PROXY header"))??.unwrap_or(client.address);
-        peek(&stream, left()).await?;
+        peek(&stream, left(limits.connect())).await?;
     } else if proxy::is_header(&first) {
         return Err(proxy::Error::Unexpected.into());
     }
     set_up(&stream)?;
     let Some(tls) = tls else { return Ok((plain(stream), None)) };
-    let accepted = timeout(left(), Box::pin(tls.accept(stream, &mut client.certificate))).await;
-    let stream = accepted.map_err(|_| Error::TimedOut("TLS handshake"))?.map_err(Error::Tls)?;
+    let accepted = timeout(left(limits.handshake()), Box::pin(tls.accept(stream, &mut client.certificate))).await;
+    let stream =
+        accepted.map_err(|_| Error::TimedOut("TLS handshake within limits.handshake_seconds"))?.map_err(Error::Tls)?;
     let node = stream.server_name().and_then(|name| lock(&listener.endpoint).node_named(name));
     Ok((wrapped(stream), node))
 }

@@ -8,6 +8,8 @@ use kafka_view::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned, version};
 
@@ -119,5 +121,54 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
             largest
         });
         assert_eq!(largest, expected, "{setting}");
+    }
+}
+
+/// Starts a gateway with TLS and these `[limits]`. Also returns a TLS client that trusts it.
+fn start_with_limits(broker: &Broker, limits: &str) -> (Gateway, ClientConnection) {
+    let identity = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
+    let scratch = Scratch::new();
+    scratch.write("pem", identity.cert.pem() + &identity.signing_key.serialize_pem());
+    let settings = format!("[listener.tls]\ncertificate = {0:?}\nkey = {0:?}\n[limits]\n{limits}", scratch.path("pem"));
+    let mut roots = RootCertStore::empty();
+    roots.add(identity.cert.der().clone()).unwrap();
+    let config = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
+    let config = config.with_root_certificates(roots).with_no_client_auth();
+    let connection = ClientConnection::new(config.into(), "gateway.test".try_into().unwrap()).unwrap();
+    (Gateway::start(&broker.address, &settings), connection)
+}
+
+#[test]
+fn a_slow_handshake_outlasts_a_silent_client_and_counts_as_a_connection() {
+    let broker = Broker::start();
+    let limits = "connections = 2\nconnect_seconds = 3\nhandshake_seconds = 600";
+    let (gateway, mut connection) = start_with_limits(&broker, limits);
+    let mut slow = gateway.client().stream;
+    connection.write_tls(&mut slow).unwrap();
+    let mut silent = gateway.client().stream;
+    let _refused = gateway.client();
+    gateway.wait_for("limits.connections is 2");
+
+    assert_eq!(silent.read(&mut [0]).unwrap(), 0);
+    sleep(Duration::from_millis(200));
+    Client::new(StreamOwned::new(connection, slow)).call(&HeartbeatRequest::default(), 4, |_| ());
+}
+
+#[test]
+fn progress_does_not_extend_the_deadline_of_a_handshake() {
+    let broker = Broker::start();
+    for limits in ["handshake_seconds = 1\nconnect_seconds = 600", "connect_seconds = 1"] {
+        let (gateway, mut connection) = start_with_limits(&broker, limits);
+        let mut hello = Vec::new();
+        connection.write_tls(&mut hello).unwrap();
+        let start = Instant::now();
+        let mut stream = gateway.client().stream;
+        let sent = hello.chunks(1).try_for_each(|byte| {
+            sleep(Duration::from_millis(100));
+            stream.write_all(byte)
+        });
+        assert!(sent.is_err(), "{limits}");
+        assert!(start.elapsed() >= Duration::from_secs(1), "{limits}");
+        gateway.wait_for("did not finish the TLS handshake within limits.handshake_seconds");
     }
 }
