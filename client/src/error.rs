@@ -147,8 +147,8 @@ pub enum NetworkError {
     TlsUnauthenticated,
     /// The peer requires a client certificate, and the device has none that the peer accepts.
     TlsClientCertificate,
-    /// The peer asked for a client certificate, and the connection ended before the peer sent anything more. A refusal looks like
-    /// this if its alert is lost. So does a broken link, so another attempt may succeed.
+    /// The peer asked for a client certificate, and the connection ended before the peer accepted or refused it. A refusal looks
+    /// like this if its alert is lost. So does a broken link, so another attempt may succeed.
     TlsClientAuthInterrupted,
 }
 
@@ -171,7 +171,7 @@ impl fmt::Display for NetworkError {
             NetworkError::TlsInterrupted => "the TLS handshake was cut off; if it always is, the port may not use TLS",
             NetworkError::TlsVersion => "the broker does not offer TLS 1.3",
             NetworkError::TlsAlgorithm => {
-                "the broker's TLS needs another algorithm; features add RSA and P-384, but not P-521, Ed25519 or SHA-1"
+                "the broker's TLS needs another algorithm; rsa and p384 are features, and P-521, Ed25519 and SHA-1 are unsupported"
             }
             NetworkError::TlsBufferTooSmall => "the TLS buffer is too small for the broker's records",
             NetworkError::TlsUnknownCa => "the broker's certificate is from an unknown CA",
@@ -183,7 +183,7 @@ impl fmt::Display for NetworkError {
             NetworkError::TlsUnauthenticated => "the broker has not proved its identity",
             NetworkError::TlsClientCertificate => "the broker requires a client certificate that it trusts",
             NetworkError::TlsClientAuthInterrupted => {
-                "TLS was cut off at the client certificate; if it always is, the broker requires one that it trusts"
+                "TLS was cut off at the client certificate; if it always is, the broker may be refusing it"
             }
         })
     }

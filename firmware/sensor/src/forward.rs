@@ -1,9 +1,8 @@
 //! What the sensor does while its link is on.
 
 use crate::Settings;
-use crate::date::ReadingClock;
+use crate::clock::ReadingClock;
 use core::fmt::Display;
-use embassy_futures::join::join;
 use embassy_net::Stack;
 use embassy_time::with_timeout;
 use embedded_storage::nor_flash::NorFlash;
@@ -23,16 +22,11 @@ pub async fn forward(
     if with_timeout(settings.join_timeout, stack.wait_config_up()).await.is_err() {
         return warn!("not forwarded: the link is down, or DHCP does not answer");
     }
-    let deliver = async {
-        let outcome = outbox.flush_timeout(settings.flush_timeout.into()).await;
-        report(outcome, &outbox.status());
-        outbox.disconnect().await;
-    };
-    // The two DNS lookups overlap, so a dead DNS server costs its timeout only once. The SNTP request comes afterwards, because
-    // a handshake would block the executor and distort the round trip.
-    if let ((), Some(server)) = join(deliver, clock.server_if_due(settings.flush_timeout)).await {
-        clock.synchronize(server).await;
-    }
+    let outcome = outbox.flush_timeout(settings.flush_timeout.into()).await;
+    report(outcome, &outbox.status());
+    outbox.disconnect().await;
+    // SNTP comes last. smoltcp rate-limits ARP, so a lookup at a dead DNS server would delay the connection to the broker.
+    clock.synchronize_if_due(settings.lookup_timeout()).await;
 }
 
 /// Logs why readings still wait, if they do, and the outbox's counters.

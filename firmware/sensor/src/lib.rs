@@ -4,7 +4,7 @@
 #![no_std]
 
 mod board;
-mod date;
+mod clock;
 mod failure;
 mod forward;
 mod reading;

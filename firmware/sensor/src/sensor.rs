@@ -1,7 +1,7 @@
 //! The sensor: it wakes, stores a reading, sometimes forwards, and sleeps.
 
 use crate::board::{Board, sleep};
-use crate::date::ReadingClock;
+use crate::clock::ReadingClock;
 use crate::forward::forward;
 use crate::{Failure, Settings, reading};
 use core::convert::Infallible;

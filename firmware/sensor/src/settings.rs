@@ -24,14 +24,14 @@ pub struct Settings<'a> {
     /// With `None`, the expiry of certificates goes unchecked, and the topic needs `message.timestamp.type=LogAppendTime`.
     pub wall_clock: Option<EmbassyClock>,
     /// The SNTP server that dates the readings if there is no `wall_clock`. Default: `pool.ntp.org`.
-    pub time_server: Option<&'a str>,
+    pub sntp_server: Option<&'a str>,
     /// The time between two readings. Default: 10 s.
     pub interval: Duration,
     /// The sensor forwards at its first wake, and then once in this many. Default: 6.
     pub wakes_per_forward: NonZeroU32,
     /// How long joining the network may take, with DHCP. Default: 30 s.
     pub join_timeout: Duration,
-    /// How long forwarding may take after that. Default: 60 s.
+    /// How long forwarding may take after that, including connecting to the bootstrap server and to the leader. Default: 60 s.
     pub flush_timeout: Duration,
     /// How long DNS, TCP and the TLS handshake may take together. Each dead DNS server takes up to 15 s. Default: 40 s.
     pub connect_timeout_ms: u32,
@@ -47,7 +47,7 @@ impl<'a> Settings<'a> {
             topic: "readings",
             name: "sensor-1",
             wall_clock: None,
-            time_server: Some("pool.ntp.org"),
+            sntp_server: Some("pool.ntp.org"),
             interval: Duration::from_secs(10),
             wakes_per_forward: NonZeroU32::new(6).expect("it is not 0"),
             join_timeout: Duration::from_secs(30),
@@ -60,7 +60,12 @@ impl<'a> Settings<'a> {
     ///
     /// No timeout interrupts a handshake's arithmetic, so this allows a minute for one that starts at the last moment.
     pub fn watchdog_timeout(&self) -> Duration {
-        self.join_timeout + self.flush_timeout + Duration::from_secs(60)
+        self.join_timeout + self.flush_timeout + self.lookup_timeout() + Duration::from_secs(60)
+    }
+
+    /// How long resolving the name of the SNTP server may take.
+    pub(crate) fn lookup_timeout(&self) -> Duration {
+        Duration::from_millis(self.connect_timeout_ms.into())
     }
 
     pub(crate) fn clock(&self) -> EmbassyClock {

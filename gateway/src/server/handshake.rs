@@ -43,11 +43,12 @@ pub async fn handshake(
     let start = Instant::now();
     let limits = listener.limits();
     let left = |limit: Duration| limit.saturating_sub(start.elapsed());
-    let first = peek(&stream, left(limits.connect())).await?;
+    let first_byte_timeout = if tls.is_some() { limits.connect().min(limits.handshake()) } else { limits.connect() };
+    let first = peek(&stream, left(first_byte_timeout)).await?;
     if listener.config.proxy_protocol {
-        let header = timeout(left(limits.connect()), proxy::read_header(&mut stream)).await;
+        let header = timeout(left(first_byte_timeout), proxy::read_header(&mut stream)).await;
         client.address = header.map_err(|_| Error::TimedOut("PROXY header"))??.unwrap_or(client.address);
-        peek(&stream, left(limits.connect())).await?;
+        peek(&stream, left(first_byte_timeout)).await?;
     } else if proxy::is_header(&first) {
         return Err(proxy::Error::Unexpected.into());
     }

@@ -33,7 +33,7 @@ const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password 
 /// boards cannot authenticate above 16 dBm.
 const TX_POWER_DBM: i8 = 15;
 
-/// If the radio fails to start this many times in a row, the board resets.
+/// The sensor keeps taking readings while the radio does not start, and resets the board only after this many attempts.
 const MAX_FAILED_STARTS: u8 = 3;
 
 #[esp_rtos::main]

@@ -16,7 +16,7 @@ pub struct Arguments {
     password: String<100>,
     topic: String<64>,
     name: String<32>,
-    time_server: String<100>,
+    sntp_server: String<100>,
     root_ca: [u8; 2048],
     root_ca_len: usize,
 }
@@ -36,7 +36,7 @@ impl Arguments {
             password: argument(4, "KAFKA_PASSWORD: at most 100 bytes"),
             topic: argument(7, "SENSOR_TOPIC: at most 64 bytes"),
             name: argument(8, "SENSOR_NAME: at most 32 bytes"),
-            time_server: argument(14, "SENSOR_SNTP: at most 100 bytes"),
+            sntp_server: argument(14, "SENSOR_SNTP: at most 100 bytes"),
             root_ca,
             root_ca_len,
         }
@@ -60,7 +60,7 @@ impl Arguments {
             topic: &self.topic,
             name: &self.name,
             wall_clock,
-            time_server: Some(self.time_server.as_str()).filter(|host| *host != "none"),
+            sntp_server: Some(self.sntp_server.as_str()).filter(|host| *host != "none"),
             interval: Duration::from_millis(argument::<u32>(10, "SENSOR_INTERVAL: milliseconds").into()),
             wakes_per_forward: argument(11, "SENSOR_WAKES: a number above 0"),
             join_timeout: timeout,

@@ -29,7 +29,7 @@ pub struct ReadingClock<'a> {
 
 impl<'a> ReadingClock<'a> {
     pub fn new(stack: Stack<'a>, settings: &Settings<'a>) -> Self {
-        let server = settings.time_server.filter(|_| settings.wall_clock.is_none());
+        let server = settings.sntp_server.filter(|_| settings.wall_clock.is_none());
         ReadingClock { stack, clock: settings.clock(), server, next_request: Instant::MIN }
     }
 
@@ -38,18 +38,14 @@ impl<'a> ReadingClock<'a> {
         self.clock.now().unix_ms
     }
 
-    /// Resolves the name of the SNTP server, if it is time to ask that server.
-    pub async fn server_if_due(&self, timeout: Duration) -> Option<SocketAddr> {
-        let host = self.server.filter(|_| Instant::now() >= self.next_request)?;
-        let Ok(Ok(addresses)) = with_timeout(timeout, self.stack.dns_query(host, DnsQueryType::A)).await else {
-            warn!("no time from SNTP: {host} cannot be resolved");
-            return None;
+    /// Asks the SNTP server once, if it is time to. After a failure, the clock keeps running as it was.
+    pub async fn synchronize_if_due(&mut self, lookup_timeout: Duration) {
+        let Some(host) = self.server.filter(|_| Instant::now() >= self.next_request) else { return };
+        let lookup = with_timeout(lookup_timeout, self.stack.dns_query(host, DnsQueryType::A)).await;
+        let Some(address) = lookup.ok().and_then(|addresses| addresses.ok()?.first().copied()) else {
+            return warn!("no time from SNTP: {host} cannot be resolved");
         };
-        Some(SocketAddr::new((*addresses.first()?).into(), NTP_PORT))
-    }
-
-    /// Asks the server once. After a failure, the clock keeps running as it was.
-    pub async fn synchronize(&mut self, server: SocketAddr) {
+        let server = SocketAddr::new(address.into(), NTP_PORT);
         match with_timeout(RESPONSE_TIMEOUT, request_unix_ms(self.stack, server)).await {
             Ok(Ok(unix_ms)) => {
                 self.clock = EmbassyClock::with_date(unix_ms);
