@@ -15,8 +15,10 @@ pub trait Board {
     /// switched on, `work` is skipped.
     async fn with_link(&mut self, work: impl AsyncFnOnce());
 
-    /// Postpones the reset by [`Settings::watchdog_timeout`](crate::Settings::watchdog_timeout).
-    fn feed_watchdog(&mut self);
+    /// Restarts the watchdog's countdown of [`Settings::watchdog_timeout`](crate::Settings::watchdog_timeout).
+    ///
+    /// The default is for a board without a watchdog.
+    fn feed_watchdog(&mut self) {}
 }
 
 /// Sleeps, and keeps the watchdog fed, so that its timeout need not depend on the time between two readings.

@@ -23,7 +23,8 @@ pub struct Settings<'a> {
     ///
     /// With `None`, the expiry of certificates goes unchecked, and the topic needs `message.timestamp.type=LogAppendTime`.
     pub wall_clock: Option<EmbassyClock>,
-    /// The SNTP server that dates the readings if there is no `wall_clock`. Default: `pool.ntp.org`.
+    /// The SNTP server that dates the readings if there is no `wall_clock`. It needs one of the [`SOCKETS`](crate::SOCKETS).
+    /// Default: `None`.
     pub sntp_server: Option<&'a str>,
     /// The time between two readings. Default: 10 s.
     pub interval: Duration,
@@ -47,7 +48,7 @@ impl<'a> Settings<'a> {
             topic: "readings",
             name: "sensor-1",
             wall_clock: None,
-            sntp_server: Some("pool.ntp.org"),
+            sntp_server: None,
             interval: Duration::from_secs(10),
             wakes_per_forward: NonZeroU32::new(6).expect("it is not 0"),
             join_timeout: Duration::from_secs(30),

@@ -25,7 +25,7 @@ use static_cell::StaticCell;
 
 esp_bootloader_esp_idf::esp_app_desc!();
 
-const SETTINGS: Settings<'_> = sensor::settings_from_env!();
+const SETTINGS: Settings<'_> = Settings { sntp_server: Some("pool.ntp.org"), ..sensor::settings_from_env!() };
 const SSID: &str = env!("WIFI_SSID", "set WIFI_SSID to the name of the Wi-Fi network");
 const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password of the Wi-Fi network");
 

@@ -26,8 +26,12 @@ use sha2::{Digest, Sha256};
 use static_cell::StaticCell;
 
 /// A handshake can take more than ten seconds on a Cortex-M0+, so the time limits are longer than by default.
-const SETTINGS: Settings<'_> =
-    Settings { connect_timeout_ms: 60_000, flush_timeout: Duration::from_secs(90), ..sensor::settings_from_env!() };
+const SETTINGS: Settings<'_> = Settings {
+    sntp_server: Some("pool.ntp.org"),
+    connect_timeout_ms: 60_000,
+    flush_timeout: Duration::from_secs(90),
+    ..sensor::settings_from_env!()
+};
 const SSID: &str = env!("WIFI_SSID", "set WIFI_SSID to the name of the Wi-Fi network");
 const PASSWORD: &str = env!("WIFI_PASSWORD", "set WIFI_PASSWORD to the password of the Wi-Fi network");
 
