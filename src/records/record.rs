@@ -121,14 +121,13 @@ impl<'a> Record<'a> {
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers
         let deltas = RecordDeltas::read_short(r)?;
-        let numbers = deltas.resolve(base);
+        // A microcontroller has too few registers to keep the numbers, so it computes them last.
+        let numbers = if crate::wire::SMALL { None } else { Some(deltas.resolve(base)) };
         let key = r.sized()?;
         let value = r.sized()?;
         let headers = RecordHeaders::read_short(r)?;
         reader.at = r.bytes.len();
-        // A microcontroller has too few registers to keep the numbers, so it computes them only now.
-        let numbers = if crate::wire::SMALL { deltas.resolve(base) } else { numbers };
-        Some(numbers.with(key, value, headers))
+        Some(numbers.unwrap_or_else(|| deltas.resolve(base)).with(key, value, headers))
     }
 }
 
