@@ -5,5 +5,4 @@ mod docs;
 mod fuzz_seeds;
 mod layers;
 mod proofs;
-mod setup;
 mod toolchain;
