@@ -1,24 +1,17 @@
 //! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
-use crate::{armed, is_heap_free};
+use crate::{armed, is_heap_free, show};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
-use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
-use kafka_view::{Decode, Request, Str, Uuid, Window};
-use std::fmt::Debug;
+use kafka_view::{Decode, Request, Uuid, Window};
 use std::hint::black_box;
-use std::io::Write as _;
 use test_support::chunks::{Chunks, Peer};
 use test_support::vectors::{bodies, bytes_of, rows, version_of};
 
-fn show(value: impl Debug) {
-    write!(&mut [0; 16 << 10][..], "{value:?}").unwrap();
-}
-
-fn send(request: impl Request) {
+pub fn send(request: impl Request) {
     request.best_version(0..=99).unwrap();
 }
 
@@ -116,40 +109,5 @@ fn offsets_coordinators_and_versions_do_not_allocate() {
 
 #[test]
 fn constructors_do_not_allocate() {
-    let (name, version) = (Str::from("name"), 4);
-    armed(|| {
-        let level = IsolationLevel::READ_COMMITTED;
-        send(api_versions::ApiVersionsRequest::new(name, name));
-        send(create_partitions::CreatePartitionsRequest::new(&[create_partitions::CreatePartitionsTopic::new(
-            name, 2,
-        )]));
-        send(delete_records::DeleteRecordsRequest::new(&[]));
-        send(delete_topics::DeleteTopicsRequest::by_name(&[name]));
-        send(describe_acls::DescribeAclsRequest::all());
-        send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
-        send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
-        show(describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup::all_topics(name));
-        send(elect_leaders::ElectLeadersRequest::all_partitions());
-        send(fetch::FetchRequest::new(level, &[]));
-        show(fetch::FetchPartition::new(0, 0));
-        send(find_coordinator::FindCoordinatorRequest::single_key(
-            find_coordinator::CoordinatorType::GROUP,
-            &name,
-            version,
-        ));
-        send(init_producer_id::InitProducerIdRequest::idempotent());
-        send(init_producer_id::InitProducerIdRequest::transactional(name));
-        send(list_offsets::ListOffsetsRequest::new(level, &[]));
-        show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
-        send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::by_name(name)]));
-        send(metadata::MetadataRequest::all_topics());
-        send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
-        send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));
-        send(offset_fetch::OffsetFetchRequest::single_group(name, None, version));
-        send(offset_for_leader_epoch::OffsetForLeaderEpochRequest::new(&[]));
-        send(produce::ProduceRequest::new(&[]));
-        send(alter_partition::AlterPartitionRequest::default());
-        send(offset_commit::OffsetCommitRequest::default());
-        send(txn_offset_commit::TxnOffsetCommitRequest::default());
-    });
+    armed(|| crate::calls::requests("name".into(), 4));
 }

@@ -1,4 +1,4 @@
-//! Proves that nothing allocates: the allocator aborts the process if decoding, encoding or iterating calls it.
+//! Shows at run time that nothing allocates: the allocator aborts the process if decoding, encoding or iterating calls it.
 //!
 //! | entry points | where |
 //! |---|---|
@@ -14,10 +14,12 @@
 //! | arrays from iterators and closures, `examples/offset_server.rs` | `generated` |
 //! | accessors of values, views and readers | `round_trip` |
 //!
-//! `tests/repo/proofs.rs` checks that these tests call every public function that needs no `alloc`, except the
-//! asynchronous ones. Only a call inside `armed` proves anything.
+//! `tests/panic-free` calls every function in a program without an allocator. These tests add what it leaves out: the real
+//! codecs, and a library that has the feature `alloc`. Only a call inside `armed` shows anything.
 #![allow(unsafe_code, reason = "an allocator needs unsafe code")]
 
+#[path = "../panic-free/src/calls.rs"]
+mod calls;
 mod clients;
 mod editing;
 mod generated;
@@ -44,8 +46,8 @@ use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, Piece, Rew
 use kafka_view::schema::{Entity, FieldType, MessageKind, Select, Strict, Value, Walk, first_error, locate, skip};
 use kafka_view::storage::{Store, Topic};
 use kafka_view::{
-    ApiKey, Decode, Encode, ErrorAction, ErrorCode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visitor,
-    Window, frame, varint,
+    ApiKey, Decode, Encode, ErrorCode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visitor, Window, frame,
+    varint,
 };
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -137,6 +139,14 @@ impl std::fmt::Write for Nowhere {
     fn write_str(&mut self, _: &str) -> std::fmt::Result {
         Ok(())
     }
+}
+
+fn show(value: impl std::fmt::Debug) {
+    write!(Nowhere, "{value:?}").unwrap();
+}
+
+fn output<T>(value: T) {
+    std::hint::black_box(value);
 }
 
 /// Reads a message in chunks of seven bytes, through a window that is large enough for each part of the vectors.
@@ -319,21 +329,12 @@ fn facts_and_frames_do_not_allocate() {
     armed(|| {
         for message in Message::all() {
             let (schema, names) = (message.schema(), message.names());
-            sum.add(schema.flexible_from().unwrap_or_default());
+            schema.versions().for_each(|version| calls::facts(schema, names, version));
             assert!(schema.api_key.is_none_or(|api| Message::of(api, schema.kind) == Some(message)));
             for node in schema.struct_ids() {
-                sum.add(names.struct_info(node).map_or(0, |node| node.name.len()));
-                for (field, number) in schema.fields(node).iter().zip(0..) {
+                for (_, number) in schema.fields(node).iter().zip(0..) {
                     let id = kafka_view::FieldId { struct_id: node, field: number };
                     assert!(schema.field(id).is_some() && names.field_info(id).is_some() && names.field(id).is_some());
-                    sum.add(field.field_type().width() + usize::from(field.struct_id().unwrap_or_default()));
-                    sum.add(field.tag().unwrap_or_default());
-                    for version in schema.versions() {
-                        sum.add(field.is_in(version) && field.is_nullable_in(version) && schema.is_flexible(version));
-                    }
-                    sum.add(field.is_array() && field.versions().1.is_some() && field.nullable_versions().is_some());
-                    sum.add(field.entity().is_some());
-                    sum.add(field.field_type().name().len());
                 }
             }
             assert!(!schema.has_version(-1));
@@ -343,16 +344,7 @@ fn facts_and_frames_do_not_allocate() {
         for number in 0..100 {
             let (api, code) = (ApiKey(number), ErrorCode(number));
             sum.add(api.name().and_then(ApiKey::from_name).map_or(0, |api| api.0));
-            sum.add(api.versions().map_or(0, |versions| *versions.end()));
-            sum.add(api.common_version(0, number).unwrap_or_default());
-            sum.add(api.common_versions(0, number).is_some() && api.has_version(number));
-            sum.add(api.kafka_versions().map_or(0, |versions| *versions.end()));
-            sum.add(api.flexible_from().unwrap_or_default());
-            sum.add(api.request_header_version(5).unwrap_or_default());
-            sum.add(api.response_header_version(5).unwrap_or_default());
-            sum.add(code.name().map_or(0, str::len));
-            sum.add(code.is_ok() || code.is_retriable() || code.action() == ErrorAction::GiveUp);
-            write!(Nowhere, "{api} {api:?} {code} {code:?}").unwrap();
+            calls::api_key_and_error_code(api, code, 5);
         }
         assert!(Message::of(ApiKey::FETCH, MessageKind::Header).is_none());
         for kind in [frame::FrameKind::Request, frame::FrameKind::Response, frame::FrameKind::Raw] {
@@ -624,30 +616,6 @@ fn a_record_reader_does_not_allocate() {
     }
 }
 
-/// Sums up all fields of a batch's header.
-fn look(batch: &RecordBatch<'_>) -> u64 {
-    let header = batch.header();
-    let mut sum = Sum::default();
-    sum.add(header.batch_length());
-    sum.add(header.partition_leader_epoch());
-    sum.add(header.crc() ^ batch.compute_crc());
-    sum.add(header.attributes());
-    sum.add(header.last_offset_delta());
-    sum.add(header.base_timestamp() ^ header.max_timestamp());
-    sum.add(header.producer_id());
-    sum.add(header.producer_epoch());
-    sum.add(header.base_sequence());
-    sum.add(header.next_sequence().unwrap_or_default());
-    sum.add(header.records_count().unwrap_or_default());
-    sum.add(header.timestamp_type() == TimestampType::LogAppend && header.is_transactional());
-    sum.add(header.delete_horizon().unwrap_or_default());
-    sum.add(header.next_offset() - header.last_offset());
-    sum.add(header.start() + header.size() + batch.crc_bytes().len() + batch.as_bytes().len());
-    sum.add(header.base_offset());
-    sum.add(header.magic() == 2 && header.is_control());
-    sum.0
-}
-
 /// Every magic, control records, the builder, changes in place, records through a window, and their errors.
 #[test]
 fn records_do_not_allocate() {
@@ -661,7 +629,8 @@ fn records_do_not_allocate() {
             for batch in Batches::new(&bytes).flatten() {
                 batch.verify_crc_with(kafka_view::records::crc32c).or(batch.verify_crc()).unwrap();
                 write!(Nowhere, "{batch:?} {:?}", batch.records()).unwrap();
-                looks += usize::from(look(&batch) > 0);
+                calls::look(&batch);
+                looks += 1;
                 if batch.magic() < 2 && batch.codec() != Codec::None {
                     for record in batch.records_in(&inner).into_iter().flatten() {
                         write!(Nowhere, "{record:?}").unwrap();

@@ -1,5 +1,4 @@
-//! Checks that every public function is called in both proofs: `tests/panic-free` and `tests/no_alloc`.
-//! For the client, `tests/panic-free/client` is both in one.
+//! Checks that `tests/panic-free` calls every public function of the library and of the client.
 //!
 //! Only the compiler knows which `next` a call means, so this test asks it. In a copy of the project, each function of
 //! the library loses its documentation and is deprecated, with its file and line as the note. Then `missing_docs` lists
@@ -28,16 +27,13 @@ const CALLBACKS: [&str; 6] = [
 const EXEMPT: [&str; 3] = ["src/compat", "client/src/adapters", "client/src/blocking"];
 
 #[test]
-#[ignore = "needs two builds of the library: .ci/run runs it"]
-fn both_proofs_call_every_public_function() {
+#[ignore = "needs another build of the library: .ci/run runs it"]
+fn the_proofs_call_every_public_function() {
     let (root, copy) = (Path::new(env!("CARGO_MANIFEST_DIR")), Path::new(env!("CARGO_TARGET_TMPDIR")).join("proofs"));
     copy_project(root, &copy);
-    let check = |args: &[&str]| {
-        let mut cargo = Command::new(env!("CARGO"));
-        warnings(cargo.current_dir(&copy).args(["check", "--message-format=short", "--target-dir=target"]).args(args))
-    };
-    let panic_free = check(&["--manifest-path=tests/panic-free/Cargo.toml", "--package=panic-free*"]);
-    let no_alloc = check(&["--package=kafka-view", "--test=no_alloc"]);
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(&copy).args(["check", "--message-format=short", "--target-dir=target"]);
+    let panic_free = warnings(cargo.args(["--manifest-path=tests/panic-free/Cargo.toml", "--package=panic-free*"]));
 
     // The panic proof is a workspace of its own: its paths are relative, and the library's are absolute.
     let public = public_functions(&panic_free, &format!("{}/", copy.canonicalize().unwrap().display()));
@@ -48,7 +44,6 @@ fn both_proofs_call_every_public_function() {
     let mut missing = String::new();
     for (proof, public, called) in [
         ("panic-free", &library, calls(&panic_free, "src/")),
-        ("no_alloc", &library, calls(&no_alloc, "tests/no_alloc/")),
         ("panic-free/client", &client, calls(&panic_free, "client/src/")),
     ] {
         for place in public.difference(&called) {
@@ -59,7 +54,7 @@ fn both_proofs_call_every_public_function() {
         }
     }
     assert!(missing.is_empty(), "\n{missing}");
-    println!("both proofs call all {} public functions", public.len());
+    println!("the proofs call all {} public functions", public.len());
 }
 
 /// Shows that the check can fail.

@@ -1,16 +1,16 @@
 //! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
+use crate::calls::requests;
 use crate::{Text, input, number, output, show};
 use core::error::Error;
 use core::fmt::{Debug, Write as _};
 use core::hint::black_box;
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
-use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
-use kafka_view::{Decode, Request, Str, Uuid, Window};
+use kafka_view::{Decode, Request, Uuid, Window};
 
 pub fn run() {
     acquired();
@@ -89,40 +89,6 @@ fn responses() {
     }
 }
 
-fn send(request: impl Request) {
+pub fn send(request: impl Request) {
     report(black_box(request).best_version(number()..=number()));
-}
-
-fn requests(name: Str<'_>, version: i16) {
-    let level = IsolationLevel::READ_COMMITTED;
-    send(api_versions::ApiVersionsRequest::new(name, name));
-    send(create_partitions::CreatePartitionsRequest::new(&[create_partitions::CreatePartitionsTopic::new(name, 2)]));
-    send(delete_records::DeleteRecordsRequest::new(&[]));
-    send(delete_topics::DeleteTopicsRequest::by_name(&[name]));
-    send(describe_acls::DescribeAclsRequest::all());
-    send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
-    send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
-    show(describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup::all_topics(name));
-    send(elect_leaders::ElectLeadersRequest::all_partitions());
-    send(fetch::FetchRequest::new(level, &[]));
-    show(fetch::FetchPartition::new(0, 0));
-    send(find_coordinator::FindCoordinatorRequest::single_key(
-        find_coordinator::CoordinatorType::GROUP,
-        &name,
-        version,
-    ));
-    send(init_producer_id::InitProducerIdRequest::idempotent());
-    send(init_producer_id::InitProducerIdRequest::transactional(name));
-    send(list_offsets::ListOffsetsRequest::new(level, &[]));
-    show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
-    send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::by_name(name)]));
-    send(metadata::MetadataRequest::all_topics());
-    send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
-    send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));
-    send(offset_fetch::OffsetFetchRequest::single_group(name, None, version));
-    send(offset_for_leader_epoch::OffsetForLeaderEpochRequest::new(&[]));
-    send(produce::ProduceRequest::new(&[]));
-    send(alter_partition::AlterPartitionRequest::default());
-    send(offset_commit::OffsetCommitRequest::default());
-    send(txn_offset_commit::TxnOffsetCommitRequest::default());
 }

@@ -1,6 +1,6 @@
-//! Proves that nothing panics. The panic handler calls an undefined function, so this program links only if the
-//! optimizer finds that every panic is unreachable. Every entry point gets bytes that are unknown to the compiler, and
-//! its results are used.
+//! Proves that nothing panics or allocates. The panic handler calls an undefined function, so this program links only if
+//! the optimizer finds that every panic is unreachable. It has no allocator. Every entry point gets bytes that are unknown
+//! to the compiler, and its results are used.
 //!
 //! | entry points | where |
 //! |---|---|
@@ -27,10 +27,12 @@
 #![no_main]
 #![cfg_attr(feature = "bad", allow(dead_code, unused_imports, unused_macros))]
 
+mod calls;
 mod clients;
 mod editing;
 mod generated;
 
+use calls::{api_key_and_error_code, facts, look};
 use core::fmt::{self, Write as _};
 use core::hint::black_box;
 use kafka_view::compression::{Codec, Decompressor, compress, decompress};
@@ -47,7 +49,7 @@ use kafka_view::records::{
     RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordIter, RecordReader, TimestampType,
 };
 use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, RewriteError, Rewriter};
-use kafka_view::schema::{self, Entity, FieldInfo, FieldType, Names, Schema, Select, Strict, Tree, Value, Walk};
+use kafka_view::schema::{self, Entity, FieldInfo, FieldType, Select, Strict, Tree, Value, Walk};
 use kafka_view::storage::cluster_metadata::MetadataRecord;
 use kafka_view::storage::consumer_offsets::GroupKey;
 use kafka_view::storage::producer_snapshot;
@@ -117,25 +119,6 @@ impl Visitor for Fields {
     fn records(&mut self, value: Records<'_>) {
         records(value);
     }
-}
-
-/// Reads every field of a batch header.
-fn look(batch: &RecordBatch<'_>) {
-    let header = batch.header();
-    output((
-        header.base_offset(),
-        header.batch_length(),
-        header.partition_leader_epoch(),
-        header.magic(),
-        header.crc(),
-    ));
-    output((header.attributes(), header.last_offset_delta(), header.base_timestamp(), header.max_timestamp()));
-    output((header.producer_id(), header.producer_epoch(), header.base_sequence(), header.records_count()));
-    output(header.next_sequence());
-    output((header.timestamp_type(), header.is_transactional(), header.is_control(), header.start(), header.size()));
-    output((batch.as_bytes(), batch.crc_bytes(), batch.compute_crc()));
-    output((header.last_offset(), header.next_offset(), header.delete_horizon()));
-    output((header.codec().can_decompress(), header.codec().can_compress(), header.codec().id()));
 }
 
 fn records(field: Records<'_>) {
@@ -361,32 +344,6 @@ fn stored() {
         output(topic.has_keys());
         show((topic, topic.key(input()), topic.value(black_box(None), input())));
     }
-}
-
-/// Reads tables and names.
-fn facts(schema: &'static Schema, names: &'static Names) {
-    output((schema.versions(), schema.has_version(number()), schema.is_flexible(number()), schema.flexible_from()));
-    for node in schema.struct_ids() {
-        output((names.struct_info(node), names.message()));
-        for field in schema.fields(node) {
-            output((
-                field.field_type().width(),
-                field.field_type().name(),
-                field.is_array(),
-                field.struct_id(),
-                field.tag(),
-            ));
-            output((
-                field.is_in(number()),
-                field.is_nullable_in(number()),
-                field.versions(),
-                field.nullable_versions(),
-                field.entity(),
-            ));
-        }
-    }
-    let id = black_box(kafka_view::FieldId::default());
-    output((schema.field(id), names.field_info(id)));
 }
 
 fn look_at_error(error: DecodeError) {
@@ -679,7 +636,7 @@ extern "C" fn main() -> i32 {
                 show((level, level.name().len()));
             }
         }
-        facts(schema, names);
+        facts(schema, names, number());
         if let Err(error) = schema::skip(schema, input(), number()) {
             look_at_error(error);
         }
@@ -726,8 +683,7 @@ extern "C" fn main() -> i32 {
         output(split);
     }
     let (api_key, code) = (ApiKey(number()), ErrorCode(number()));
-    output(write!(Text, "{api_key} {api_key:?} {code} {code:?}"));
-    output((api_key.request_header_version(number()), api_key.response_header_version(number()), code.is_retriable()));
+    api_key_and_error_code(api_key, code, number());
     show(RequestHeaderView::preamble(input()));
     show(RequestHeaderView::split(input()));
     show(RequestHeaderView::of_any_version(input()));
@@ -743,9 +699,6 @@ extern "C" fn main() -> i32 {
         output(write!(Text, "{named} {named:?}"));
     }
     show((answer, ApiVersionsResponseView::answered_version(input(), number())));
-    output((api_key.name(), api_key.versions(), api_key.kafka_versions(), api_key.flexible_from()));
-    output((api_key.common_version(number(), number()), code.name(), code.is_ok(), code.action()));
-    output((api_key.common_versions(number(), number()), api_key.has_version(number())));
     if let Ok(text) = core::str::from_utf8(input()) {
         output((ApiKey::from_name(text), write!(Text, "{api_key:>20} {code:<40}")));
         let id = text.parse::<Uuid>();
