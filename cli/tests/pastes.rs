@@ -2,12 +2,12 @@
 
 use crate::common::cases::one_of;
 use crate::common::{Temporary, kafka_view, span};
+use command_support::inputs::{self, NOTATIONS, body, print, read};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
 use std::path::Path;
-use test_support::inputs::{self, NOTATIONS, body, print, read};
 
 const HEARTBEAT: &str = "00000016000c00040000000700016300026700000007026d0000";
 

@@ -3,11 +3,11 @@
 use crate::common::{Temporary, kafka_view};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use clap::Parser;
+use command_support::inputs::{body as framed, execute};
 use kafka_view::messages::Message;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view_cli::args::CommandLine;
 use serde_json::{Value, json};
-use test_support::inputs::{body as framed, execute};
 
 /// Any part of it is recognizable, at any alignment.
 const SECRET: &str = "ZZZZZZZZZZZZZZZZZZZZZZZZ";

@@ -2,7 +2,7 @@
 
 use crate::common::{Output, Temporary, kafka_view};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use test_support::inputs::print;
+use command_support::inputs::print;
 
 const VERSIONS: &str = "0000001600120003000000010003617070000564656d6f023100";
 const METADATA: &str = "0000001a000300040000000200036170700000000100066f726465727301";

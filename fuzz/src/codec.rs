@@ -1,6 +1,6 @@
 //! Fuzzes any codec: what the targets `gzip`, `lz4`, `snappy` and `zstd` have in common.
 
-use crate::with_buffers;
+use super::with_buffers;
 use kafka_view::compression::{Codec, DecompressErrorKind, Decompressor, decompress};
 
 /// The maximum size of the output.

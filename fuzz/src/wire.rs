@@ -1,6 +1,6 @@
 //! Writes Kafka's wire format without the library, for targets that compare the library with a model.
 
-use crate::Input;
+use super::Input;
 
 /// Appends an unsigned varint, padded to at least `min_len` bytes.
 pub fn push_varint(out: &mut Vec<u8>, mut value: u64, min_len: usize) {

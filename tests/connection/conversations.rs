@@ -3,6 +3,7 @@
 
 use crate::support::by_view;
 use crate::support::codecs::decompressed;
+use crate::support::json::Decoded;
 use crate::support::records_size::as_kafka_prints;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::compression::Codec;
@@ -12,7 +13,6 @@ use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::records::{RecordBatch, TimestampType};
 use kafka_view::schema::MessageKind;
 use kafka_view::{Records, frame};
-use kafka_view_cli::json::{self, Decoded};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -67,8 +67,7 @@ impl Connection {
             (request, response.version, header_version, response.context, body, MessageKind::Response)
         };
         let message = Message::of(request.api_key, kind).unwrap();
-        let decoded = json::decode(message, version, body).unwrap();
-        assert_eq!(by_view::decode(message, version, body).unwrap(), decoded);
+        let decoded = by_view::decode(message, version, body).unwrap();
         let mut json = decoded.json.clone();
         as_kafka_prints(&mut json);
         let mut line = json!({

@@ -13,11 +13,9 @@
 
 mod answers;
 mod differences;
-mod internal;
 mod kcat;
 mod launcher;
 mod records;
 mod remote_log;
 mod schemas;
-mod segments;
 mod share;

@@ -1,9 +1,8 @@
 //! Compares the records of the remote log with Kafka's `RemoteLogMetadataSerde`.
 
-use crate::support::java;
+use crate::support::{by_view, java};
 use kafka_view::storage::Topic;
 use kafka_view::storage::remote_log_metadata::RemoteLogRecord;
-use kafka_view_cli::json;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -21,7 +20,7 @@ fn kafka(lines: &[String]) -> [Vec<Value>; 2] {
 fn decoded(bytes: &[u8]) -> (&'static str, Value) {
     let stored = Topic::RemoteLogMetadata.value(None, bytes).unwrap();
     let message = stored.message.unwrap();
-    (message.name(), json::decode(message, stored.version, stored.body).unwrap().json)
+    (message.name(), by_view::decode(message, stored.version, stored.body).unwrap().json)
 }
 
 /// Decodes a record and encodes it again.

@@ -8,7 +8,6 @@ mod error_codes;
 mod facts;
 mod generated;
 mod headers;
-mod inputs;
 mod notes;
 mod padding;
 mod pieces;

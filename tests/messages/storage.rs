@@ -1,5 +1,6 @@
 //! Reads and writes stored records with the enums and with `Topic`: Kafka's own, unknown ones, and invalid ones.
 
+use crate::support::by_view;
 use crate::support::vectors::{OF_MESSAGES, version_of};
 use kafka_view::messages::producer_snapshot::ProducerSnapshot;
 use kafka_view::storage::cluster_metadata::MetadataRecord;
@@ -10,7 +11,6 @@ use kafka_view::storage::share_group_state::ShareKey;
 use kafka_view::storage::transaction_state::TransactionKey;
 use kafka_view::storage::{Store, Stored, Topic};
 use kafka_view::{DecodeError, DecodeErrorKind as Kind};
-use kafka_view_cli::json;
 use serde_json::Value;
 
 /// A row of a vector file.
@@ -128,7 +128,7 @@ fn kafkas_bytes_both_ways() {
         let message = stored.message.unwrap();
         assert_eq!((message.name(), stored.body), (v.message.as_str(), v.body.as_slice()), "{what}");
         assert_eq!((stored.record_type, stored.version), (record_type, v.version), "{what}");
-        assert_eq!(json::decode(message, stored.version, stored.body).unwrap().json, v.json, "{what}");
+        assert_eq!(by_view::decode(message, stored.version, stored.body).unwrap().json, v.json, "{what}");
         assert_eq!(v.framed[stored.body_start..], v.body, "{what}");
 
         // A stored record cannot grow, so one that is too short is invalid, not incomplete.

@@ -1,16 +1,16 @@
 //! Compares view, value, table and cursor on bytes from Kafka's serializers, generated values, and damaged bytes.
 //!
-//! The modules in `vectors/` use the same vectors.
+//! The modules in `vectors/` use the same vectors, and `cli/tests/vectors.rs` compares the command's JSON with them.
 
 use crate::support::by_view;
 use crate::support::cases;
+use crate::support::json::{Unknown, agree, sorted, unknown_of};
 use crate::support::strict::{assert_agrees, findings};
+use crate::support::tree::Node;
 use crate::support::vectors;
 use kafka_view::messages::Message;
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, schema};
-use kafka_view_cli::json::{self, Unknown};
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use test_support::any_message::AnyMessage;
 
@@ -52,30 +52,18 @@ static VECTORS: LazyLock<Vec<Vector>> = LazyLock::new(|| {
         if (*of_message - 1) % thinned() != 0 {
             continue;
         }
-        let unknown = row["unknown"].as_array().into_iter().flatten();
         vectors.push(Vector {
             message: *message,
             version: vectors::version_of(row),
             bytes: vectors::bytes_of(row),
             json: row["json"].clone(),
-            unknown: unknown
-                .map(|u| Unknown {
-                    path: u["path"].as_str().unwrap().to_owned(),
-                    tag: u32::try_from(u["tag"].as_u64().unwrap()).unwrap(),
-                    bytes: hex::decode(u["hex"].as_str().unwrap()).unwrap(),
-                })
-                .collect(),
+            unknown: unknown_of(row),
             line: line.chars().take(300).collect(),
         });
     }
     assert_eq!(seen.len(), Message::all().len(), "every message has vectors");
     vectors
 });
-
-fn sorted(mut unknown: Vec<Unknown>) -> Vec<Unknown> {
-    unknown.sort_by(|a, b| (&a.path, a.tag).cmp(&(&b.path, b.tag)));
-    unknown
-}
 
 /// Encodes the value of a body in another version, into a buffer of `len` bytes.
 fn encode(message: Message, bytes: &[u8], version: i16, other: i16, len: usize) -> Result<Vec<u8>, EncodeError> {
@@ -113,12 +101,7 @@ fn values_and_bytes() {
         assert_eq!(by_view.json, v.json, "{line}");
         assert_eq!(sorted(by_view.unknown.clone()), sorted(v.unknown.clone()), "{line}");
         assert_eq!(by_view.rest, 0, "{line}");
-        let by_table = json::decode(v.message, v.version, &v.bytes).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert_eq!((by_table.json, sorted(by_table.unknown)), (by_view.json, sorted(by_view.unknown)), "{line}");
         assert_eq!(by_table_alone(v.message, v.version, &v.bytes), Ok(v.bytes.len()), "{line}");
-        let encoded =
-            json::encode(v.message, v.version, &v.json, &v.unknown).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert_eq!(hex::encode(encoded), hex::encode(&v.bytes), "{line}");
         round_trip(v);
     }
     println!("{} vectors of {} messages", VECTORS.len(), Message::all().len());
@@ -147,13 +130,14 @@ fn round_trip(v: &Vector) {
         let error = encode(message, bytes, v.version, v.version, short).unwrap_err();
         assert_eq!(error.kind, EncodeErrorKind::BufferTooSmall { needed: len }, "{line}");
     }
+    let tree = Node::read(message, v.version, bytes).unwrap();
     for other in v.message.schema().versions() {
-        // Encoding the JSON through the table produces the same bytes, or the same error.
-        let by_table = json::encode(v.message, other, &v.json, &v.unknown);
+        // Encoding through the table produces the same bytes, or the same error.
+        let by_table = tree.encode(message, other);
         let len = match AnyMessage::from(message).encoded_len(bytes, v.version, other) {
             Ok(len) => len,
             Err(error) => {
-                assert_eq!(by_table.unwrap_err().kind, error.kind.into(), "{line} in {other}");
+                assert_eq!(by_table.unwrap_err().kind, error.kind, "{line} in {other}");
                 continue;
             }
         };
@@ -167,19 +151,10 @@ fn round_trip(v: &Vector) {
         assert_eq!(by_table.map(hex::encode), Ok(hex::encode(&encoded)), "{line} in {other}");
         assert_eq!(AnyMessage::from(message).decode(&encoded, other), Ok(()), "{line} in {other}");
         // Fields of both versions are equal. A field that one version lacks has its default.
-        let decoded = json::decode(v.message, other, &encoded).unwrap().json;
+        let decoded = by_view::decode(v.message, other, &encoded).unwrap().json;
         assert!(agree(&v.json, &decoded), "{line} in {other}: {decoded}");
     }
     debug_of(message, bytes, v.version).iter().for_each(|shown| debug::assert_bounded(shown));
-}
-
-/// Whether the fields that both have are equal.
-fn agree(a: &Value, b: &Value) -> bool {
-    match (a, b) {
-        (Value::Object(a), Value::Object(b)) => a.iter().all(|(name, a)| b.get(name).is_none_or(|b| agree(a, b))),
-        (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| agree(a, b)),
-        (a, b) => a == b,
-    }
 }
 
 #[test]
@@ -212,17 +187,12 @@ fn check_prefix(message: Message, version: i16, whole: &[u8], cut: usize) {
 fn every_byte_change_of_small_ones() {
     let (mut accepted, mut changes, one_of) = (0, 0, one_of(100));
     for v in VECTORS.iter().filter(|v| v.bytes.len() <= 64) {
-        for at in 0..v.bytes.len() {
-            // Flip each bit, and try the values around which a length changes its meaning.
-            let old = v.bytes[at];
-            let new = (0..8).map(|bit| old ^ 1 << bit).chain([old ^ 0x7f, !old, 0, 0x7f]);
-            for byte in new.filter(|byte| *byte != old).collect::<BTreeSet<_>>() {
-                changes += 1;
-                if changes % one_of == 0 {
-                    let mut bytes = v.bytes.clone();
-                    bytes[at] = byte;
-                    accepted += usize::from(check_any(v.message, v.version, &bytes));
-                }
+        for (at, byte) in vectors::byte_changes(&v.bytes) {
+            changes += 1;
+            if changes % one_of == 0 {
+                let mut bytes = v.bytes.clone();
+                bytes[at] = byte;
+                accepted += usize::from(check_any(v.message, v.version, &bytes));
             }
         }
     }
@@ -250,11 +220,6 @@ fn check_any(message: Message, version: i16, bytes: &[u8]) -> bool {
     if by_view.is_err() {
         return false;
     }
-    let [by_view, by_table] = [by_view::decode, json::decode].map(|decode| {
-        let decoded = decode(message, version, bytes).unwrap();
-        (decoded.json, sorted(decoded.unknown))
-    });
-    assert_eq!(by_view, by_table, "{}", what());
     // The value encodes to a body that decodes to an equal value.
     let len = typed.encoded_len(bytes, version, version).unwrap();
     let encoded = encode(message, bytes, version, version, len).unwrap();

@@ -5,5 +5,5 @@ use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|data: &[u8]| {
     let folder = std::env::temp_dir().join(format!("kafka-view-fuzz-{}", std::process::id()));
-    test_support::inputs::check(data, &folder);
+    command_support::inputs::check(data, &folder);
 });

@@ -1,11 +1,11 @@
 //! Fuzzes message bodies: view and table produce the same JSON, which encodes to an equal message.
 #![no_main]
 
+use command_support::by_view;
 use kafka_view::DecodeError;
 use kafka_view_cli::json;
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
-use test_support::by_view;
 
 fuzz_target!(|data: &[u8]| -> Corpus { to_json_and_back(data) });
 

@@ -1,9 +1,9 @@
 //! Checks `ChunkedAcquiredReader`.
 
-use crate::generate::Response;
-use crate::log::Record;
-use crate::model::{Model, Outcome};
-use crate::{AMPLE, acks, assert_broker_error};
+use super::generate::Response;
+use super::log::Record;
+use super::model::{Model, Outcome};
+use super::{AMPLE, acks, assert_broker_error};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
@@ -23,7 +23,7 @@ pub fn check<const N: usize>(
 ) {
     let is_window_ample = window.len() >= response.body.len();
     let mut window = Window::new(window);
-    let mut decompressor = Decompressor::new(memory, crate::OUTPUT_LIMIT);
+    let mut decompressor = Decompressor::new(memory, super::OUTPUT_LIMIT);
     let mut peer = Peer::new(&response.body, chunks);
     let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(response.body.len(), response.version)
         .expect("the version exists");

@@ -2,7 +2,7 @@
 //!
 //! A choice of 0 is the ordinary case, and only a few values of each choice cause a fault.
 
-use crate::log::{CONTROL, CRC_32, CRC_32C};
+use super::log::{CONTROL, CRC_32, CRC_32C};
 use kafka_view::compression::{self, Codec};
 use kafka_view_fuzz::{BodyWriter, Input, push_varint};
 

@@ -144,7 +144,7 @@ fn read_records(batch: &[u8], memory: &mut [u8], items: &mut Vec<Item>) -> Optio
 
 /// Appends the output up to the first fault, because a streaming reader returns the records before it.
 fn decompress(codec: Codec, mut payload: &[u8], memory: &mut [u8], out: &mut Vec<u8>) -> Option<()> {
-    let mut decompressor = Decompressor::new(memory, crate::OUTPUT_LIMIT);
+    let mut decompressor = Decompressor::new(memory, super::OUTPUT_LIMIT);
     decompressor.start(codec).ok()?;
     while decompressor.fill(&mut payload).ok()? {
         out.extend(decompressor.take(usize::MAX));

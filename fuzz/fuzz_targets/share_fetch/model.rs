@@ -1,8 +1,8 @@
 //! Predicts what a member finds in a partition, with a loop over its parsed batches and records.
 
-use crate::acks::{self, Ack};
-use crate::generate::{Acquired, Partition};
-use crate::log::{self, Batch, Item, Record};
+use super::acks::{self, Ack};
+use super::generate::{Acquired, Partition};
+use super::log::{self, Batch, Item, Record};
 use kafka_view::share::{AcknowledgeType as Type, ShareError};
 use kafka_view::{DecodeErrorKind, ReadError};
 use std::collections::VecDeque;

@@ -1,8 +1,8 @@
 //! Checks `AcquiredReader`.
 
-use crate::AMPLE;
-use crate::acks::{self, add_checked};
-use crate::model::{Fault, Model, Outcome};
+use super::AMPLE;
+use super::acks::{self, add_checked};
+use super::model::{Fault, Model, Outcome};
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::PartitionDataView;
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ShareError};

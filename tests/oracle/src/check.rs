@@ -3,12 +3,13 @@
 use crate::model::{self, Difference};
 use crate::mutate::Input;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use command_support::by_view;
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeError};
 use kafka_view_cli::json::{self, Decoded, Unknown};
 use serde_json::{Map, Value};
 use test_support::any_message::AnyMessage;
 use test_support::rng::Rng;
-use test_support::{by_view, streaming};
+use test_support::streaming;
 
 /// The result for one input.
 #[derive(Debug)]

@@ -1,11 +1,11 @@
 //! Converts messages to JSON through their views. `kafka_view_cli::json::decode` does the same through their tables.
 
 use super::any_message::AnyMessage;
+use super::json::{Decoded, Unknown, camel_case};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use kafka_view::schema::FieldType;
 use kafka_view::{DecodeError, Records, Str, TaggedFields, Uuid, Visitor};
-use kafka_view_cli::json::{Decoded, Unknown, camel_case};
 use serde_json::{Map, Number, Value};
 
 /// Decodes a message at the start of `bytes`.

@@ -5,7 +5,7 @@
 #[cfg(feature = "data")]
 pub mod any_capture;
 pub mod any_message;
-#[cfg(feature = "command")]
+#[cfg(feature = "data")]
 pub mod by_view;
 #[cfg(feature = "data")]
 pub mod capture;
@@ -17,13 +17,15 @@ pub mod codecs;
 pub mod content;
 #[cfg(feature = "data")]
 pub mod declarations;
-#[cfg(feature = "command")]
-pub mod inputs;
 pub mod java;
+#[cfg(feature = "data")]
+pub mod json;
 pub mod ports;
 #[cfg(feature = "data")]
 pub mod records_size;
 pub mod rng;
+#[cfg(feature = "data")]
+pub mod seeds;
 pub mod servers;
 pub mod streaming;
 pub mod strict;

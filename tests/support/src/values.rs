@@ -1,17 +1,60 @@
 //! Values of any message, generated from its table.
 
+use super::cases::one_of;
 use super::tree::Node;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Field, FieldInfo, FieldType};
 use kafka_view::{TaggedField, Uuid};
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
+use proptest::test_runner::{Config, RngSeed, TestRunner};
 use std::collections::BTreeMap;
 
 /// Any value of a message in a version.
 pub fn any(message: Message, version: i16) -> impl Strategy<Value = Node<'static>> {
     let lean = |lean| Of { message, version, lean }.structure(0);
     prop_oneof![3 => lean(Lean::Any), 1 => lean(Lean::Nulls), 1 => lean(Lean::Full)]
+}
+
+/// Tries up to `cases` values of every message and version, or the number in `PROPTEST_CASES`.
+pub fn every_message<S: Strategy>(
+    cases: u32,
+    given: impl Fn(Message, i16) -> S,
+    test: impl Fn(Message, i16, S::Value),
+) {
+    let cases = std::env::var("PROPTEST_CASES").map_or(cases.div_ceil(one_of(8)), |cases| cases.parse().unwrap());
+    let mut tried = 0;
+    for message in Message::all() {
+        for version in message.schema().versions() {
+            let rng_seed = RngSeed::Fixed(tried.into());
+            // A failure is printed, not kept in a file.
+            let mut runner =
+                TestRunner::new(Config { cases, rng_seed, failure_persistence: None, ..Config::default() });
+            let result = runner.run(&given(message, version), |value| {
+                test(message, version, value);
+                Ok(())
+            });
+            result.unwrap_or_else(|error| panic!("{message:?} {version}: {error}"));
+            tried += cases;
+        }
+    }
+    assert!(tried >= 750 * cases, "{tried}");
+}
+
+/// The body of any value, in six copies with one changed byte each. An empty body has no copies.
+pub fn changed_bodies(message: Message, version: i16) -> impl Strategy<Value = Vec<Vec<u8>>> {
+    let changes = proptest::arbitrary::any::<[(prop::sample::Index, u8); 6]>();
+    (any(message, version), changes).prop_map(move |(node, changes)| {
+        let body = node.encode(message, version).unwrap();
+        let changed = |(at, byte): (prop::sample::Index, u8)| {
+            let mut bytes = body.clone();
+            let at = at.index(bytes.len());
+            // Often a neighbour of the old byte, which changes a length, a count or a tag by one.
+            bytes[at] = if byte % 4 == 0 { bytes[at].wrapping_add(byte / 4 % 3).wrapping_sub(1) } else { byte };
+            bytes
+        };
+        changes.into_iter().filter(|_| !body.is_empty()).map(changed).collect()
+    })
 }
 
 /// The content of a value in which nothing is null or left out, and every array has elements.

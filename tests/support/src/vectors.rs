@@ -3,6 +3,7 @@
 use kafka_view::messages::Message;
 use kafka_view::records::Record;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
@@ -36,6 +37,14 @@ pub static OF_MESSAGES: LazyLock<Vec<(Message, Value, String)>> = LazyLock::new(
 /// The bodies of all messages, with their versions.
 pub fn bodies() -> Vec<(Message, i16, Vec<u8>)> {
     OF_MESSAGES.iter().map(|(message, row, _)| (*message, version_of(row), bytes_of(row))).collect()
+}
+
+/// Changes to a small body, as position and new byte: each flipped bit, and the values around which a length changes its meaning.
+pub fn byte_changes(body: &[u8]) -> impl Iterator<Item = (usize, u8)> {
+    body.iter().enumerate().flat_map(|(at, &old)| {
+        let new: BTreeSet<u8> = (0..8).map(|bit| old ^ 1 << bit).chain([old ^ 0x7f, !old, 0, 0x7f]).collect();
+        new.into_iter().filter(move |byte| *byte != old).map(move |byte| (at, byte))
+    })
 }
 
 pub fn version_of(row: &Value) -> i16 {

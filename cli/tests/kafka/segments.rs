@@ -3,13 +3,13 @@
 //! Run it with `tests/kafka/run segments`, which starts a broker, fills topics, and sets `KAFKA_VIEW_DUMP` to the output of
 //! the dump tool.
 
-use crate::support::codecs::decompressed;
 use kafka_view::records::{Batches, ControlRecordView, TimestampType};
 use kafka_view_cli::args::{Command, CommandLine};
 use kafka_view_cli::text::Text;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
+use test_support::codecs::decompressed;
 
 /// The lines of `kafka-view records --json`, which must succeed.
 fn records(input: &str) -> Vec<Value> {

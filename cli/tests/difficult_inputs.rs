@@ -1,15 +1,13 @@
 //! Decodes difficult inputs.
 //!
-//! `data/bugs.jsonl` has inputs that broke other decoders, with the right result for each. The library and `kafka-view
-//! json --lines` must both return it. Rows about records are tested here with `--lines`, and in `records.rs` with the
+//! `tests/data/bugs.jsonl` has inputs that broke other decoders, with the right result for each. The library and `kafka-view
+//! json --lines` must both return it. Rows about records are tested here with `--lines`, and in `tests/records` with the
 //! library.
 //!
-//! `data/odd.jsonl` has unusual inputs with the result of Kafka 4.4's own reader. [`DIFFERENCES`] lists what differs on
+//! `tests/data/odd.jsonl` has unusual inputs with the result of Kafka 4.4's own reader. [`DIFFERENCES`] lists what differs on
 //! purpose.
 
-use crate::support::by_view;
-use crate::support::records_size::as_kafka_prints;
-use crate::support::vectors::{bytes_of, rows, version_of};
+use command_support::by_view;
 use kafka_view::in_flight::{InFlight, Sent};
 use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::*};
 use kafka_view::schema::skip;
@@ -17,6 +15,8 @@ use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, frame, varint};
 use kafka_view_cli::json::{self, Unknown};
 use kafka_view_cli::lines;
 use serde_json::{Value, json};
+use test_support::records_size::as_kafka_prints;
+use test_support::vectors::{bytes_of, rows, version_of};
 
 /// Inputs of `odd.jsonl` that only Kafka or only this crate accepts, and why.
 const DIFFERENCES: &[(&str, &str)] = &[

@@ -17,7 +17,7 @@ use kafka_view_client::adapters::{Connection, block_on};
 
 fn main() -> Result<(), device::FetchError> {
     let mut printer = Printer::default();
-    run(include_bytes!("../data/share-fetch-response.bin"), &mut printer)?;
+    run(include_bytes!("response.bin"), &mut printer)?;
     println!("{} records", printer.printed);
     Ok(())
 }

@@ -1,0 +1,130 @@
+//! Runs the fuzz targets on their seeds, without libFuzzer.
+//!
+//! The targets are modules of this one program, so they share the build of the other tests. This crate stands in for the
+//! crates that they import, and its `fuzz_target!` makes a test.
+#![allow(unused_attributes, reason = "each target says `no_main`")]
+
+extern crate self as kafka_view_fuzz;
+extern crate self as kafka_view_fuzz_command;
+extern crate self as libfuzzer_sys;
+
+#[path = "../../fuzz/command/src/lib.rs"]
+mod command_shared;
+#[path = "../../fuzz/src/lib.rs"]
+mod library_shared;
+
+#[path = "../../fuzz/fuzz_targets"]
+mod library {
+    mod builder;
+    mod chunks;
+    mod chunks_records;
+    mod committed;
+    mod compress;
+    mod debug;
+    mod decode;
+    mod edit;
+    mod framed;
+    mod frames;
+    mod gzip;
+    mod headers;
+    mod in_flight;
+    mod lz4;
+    mod offset_fetch;
+    mod reader;
+    mod records;
+    mod reencode;
+    mod rewrite;
+    #[path = "share_fetch/main.rs"]
+    mod share_fetch;
+    mod snappy;
+    mod storage;
+    mod strict;
+    mod text;
+    mod varints;
+    mod zstd;
+}
+
+#[path = "../../fuzz/command/fuzz_targets"]
+mod command {
+    mod capture;
+    mod conversation;
+    mod explain;
+    mod inputs;
+    mod json;
+    mod json_text;
+    mod lines;
+    mod segment;
+}
+
+#[path = "../../fuzz/client/fuzz_targets"]
+mod clients {
+    mod client;
+    mod outbox;
+}
+
+#[path = "../../fuzz/gateway/fuzz_targets/gateway.rs"]
+mod gateway;
+
+use command_shared::*;
+use library_shared::*;
+use std::collections::BTreeMap;
+use std::panic::catch_unwind;
+use std::sync::LazyLock;
+use test_support::cases::one_of;
+use test_support::rng::Rng;
+use test_support::seeds::{self, SAMPLED, UNSEEDED};
+
+/// Whether a target could use its input.
+#[derive(PartialEq)]
+enum Corpus {
+    Keep,
+    Reject,
+}
+
+impl From<()> for Corpus {
+    fn from((): ()) -> Self {
+        Corpus::Keep
+    }
+}
+
+macro_rules! fuzz_target {
+    ($target:expr) => {
+        #[test]
+        fn accepts_its_seeds() {
+            crate::replay(module_path!(), $target);
+        }
+    };
+}
+use fuzz_target;
+
+fn replay<T: Into<Corpus>>(module: &str, target: fn(&[u8]) -> T) {
+    let name = module.rsplit("::").next().unwrap();
+    let seeds = seeds_of(name);
+    let mut kept = 0;
+    for seed in seeds.iter().step_by(one_of(seeds.len().div_ceil(50))) {
+        let verdict = catch_unwind(|| target(seed)).unwrap_or_else(|_| panic!("{name} fails on {}", hex::encode(seed)));
+        kept += usize::from(verdict.into() == Corpus::Keep);
+    }
+    assert!(kept > 0, "{name} has rejected all of its seeds");
+}
+
+fn seeds_of(target: &str) -> Vec<Vec<u8>> {
+    static FROM_VECTORS: LazyLock<BTreeMap<String, Vec<Vec<u8>>>> = LazyLock::new(seeds::from_vectors);
+    if SAMPLED.contains(&target) {
+        return seeds::samples(target);
+    }
+    if UNSEEDED.contains(&target) {
+        let max_len = seeds::targets()[target];
+        let mut rng = Rng::new(1);
+        return (1..=100).map(|percent| rng.bytes(max_len * percent / 100)).collect();
+    }
+    FROM_VECTORS[target].clone()
+}
+
+/// `peer` is left to the fuzzer, because it needs another project's codec.
+#[test]
+fn every_target_is_a_module() {
+    let mut missing = seeds::targets();
+    missing.retain(|name, _| !include_str!("main.rs").contains(&format!("mod {name};")));
+    assert_eq!(Vec::from_iter(missing.keys()), ["peer"]);
+}
