@@ -2,6 +2,7 @@
 
 mod builder;
 mod busy_select;
+mod deadline;
 mod departure;
 mod mistakes;
 mod owned;

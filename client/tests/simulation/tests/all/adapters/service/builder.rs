@@ -1,5 +1,6 @@
 //! The clients that a `Client` creates, over real sockets.
 
+use super::deadline::{Deadline, until};
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{PASSWORD, TOKEN, Topic, USER};
@@ -138,9 +139,7 @@ async fn parse_into(numbers: Arc<Mutex<Vec<u32>>>, value: Vec<u8>) -> Result<(),
 }
 
 async fn until_len(numbers: &Mutex<Vec<u32>>, len: usize) {
-    while numbers.lock().unwrap().len() < len {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    until(|| numbers.lock().unwrap().len() >= len).await;
 }
 
 #[test]
@@ -211,14 +210,14 @@ async fn the_grace_period_lets_the_cluster_and_its_topic_appear() {
     let closed = ClosedPort::new();
     let client = Client::new(&closed.address).grace_period(Duration::MAX).tokio();
     let mut member = client.lazy().group_consumer("billing", &["late"]).await.unwrap();
+    let deadline = Deadline::start();
     while member.last_failure().is_none() {
+        deadline.check();
         assert!(tokio::time::timeout(Duration::from_millis(50), member.ready()).await.is_err());
     }
     let broker = closed.start_broker();
     let create_topic = async {
-        while broker.cluster().described.is_empty() {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+        until(|| !broker.cluster().described.is_empty()).await;
         broker.cluster().create(Topic::new("late", 1));
     };
     tokio::join!(member.ready(), create_topic).0.unwrap();

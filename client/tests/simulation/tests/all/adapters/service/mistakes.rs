@@ -1,5 +1,6 @@
 //! The messages for common mistakes. Each names the cause and the remedy.
 
+use super::deadline::Deadline;
 use super::tcp_broker::{ClosedPort, HOST, TcpBroker, TestFile, UNKNOWN_HOST, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{Fault, PASSWORD, Profile, USER};
@@ -375,7 +376,9 @@ fn an_outage_after_the_start_names_the_leader() {
     broker.cluster().nodes[0].port = closed.port;
     let mut producer = broker.client().lazy().producer().unwrap();
     producer.send(TOPIC, None, b"").unwrap();
+    let deadline = Deadline::start();
     while producer.last_failure().is_none() {
+        deadline.check();
         assert_eq!(producer.flush_timeout(Duration::from_millis(50)).unwrap(), Flushed::TimedOut);
     }
     assert_mentions(&producer.last_failure().unwrap(), &[&format!("broker 0 at {} refused", closed.address)]);

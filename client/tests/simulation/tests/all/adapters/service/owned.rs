@@ -1,5 +1,6 @@
 //! Owned clients and the shared producer, against the model.
 
+use super::deadline::{Deadline, PATIENCE, until};
 use crate::adapters::{TOPIC, answer, assert_stored, cluster};
 use client_simulation::model::{Cluster, Connection, PASSWORD, Topic, USER};
 use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
@@ -186,9 +187,7 @@ async fn closing_sends_lingering_records_and_refuses_more() {
     drop(producer);
     queued.await.unwrap();
     // The networks and their connections are gone.
-    while Arc::strong_count(&cluster) > 1 {
-        yield_now().await;
-    }
+    until(|| Arc::strong_count(&cluster) == 1).await;
 }
 
 #[tokio::test]
@@ -214,10 +213,11 @@ async fn a_task_that_waits_for_a_dead_leader_does_not_hold_up_the_others() {
     let (value, pause) = ([0; 2000], Duration::from_millis(300));
     let stuck = record(&value).partition(2);
     producer.send_record(&stuck).await.unwrap();
-    while producer.last_error().is_none() {
-        tokio::time::sleep(pause).await;
+    until(|| producer.last_error().is_some()).await;
+    let deadline = Deadline::start();
+    while timeout(pause, producer.send_record(&stuck)).await.is_ok() {
+        deadline.check();
     }
-    while timeout(pause, producer.send_record(&stuck)).await.is_ok() {}
     let healthy = async { producer.send_record(&record(b"healthy").partition(0)).await.unwrap().await };
     tokio::select! {
         biased;
@@ -254,7 +254,7 @@ async fn closing_without_a_delivery_timeout_ends_at_a_failed_login() {
     (config.client.sasl, config.delivery_timeout_ms) = (Some(Sasl::plain(USER, "wrong")), None);
     let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
     let (queued, cause) = (producer.send_record(&record(b"")).await.unwrap(), AuthError::Rejected.into());
-    let closed = timeout(Duration::from_secs(60), producer.close()).await.unwrap();
+    let closed = timeout(PATIENCE, producer.close()).await.unwrap();
     assert!(matches!(closed, Err(ProduceError::Undelivered { unknown: 1, .. })));
     assert_eq!((queued.await, producer.last_error().unwrap().error), (Err(DeliveryError::Unknown(cause)), cause));
 }

@@ -1,5 +1,6 @@
 //! The outbox that a `Client` creates, which runs on a thread of its own.
 
+use super::deadline::{Deadline, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile};
 use crate::adapters::TOPIC;
 use client_simulation::model::{Fault, Topic};
@@ -11,20 +12,10 @@ use kafka_view_client::owned::ErrorKind;
 use kafka_view_client::producer::{Flushed, Record};
 use std::io;
 use std::sync::mpsc::channel;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::task::JoinSet;
 
 const SIZE: u64 = 8 << 20;
-
-/// Waits for the outbox's thread.
-#[track_caller]
-fn wait_until(condition: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !condition() {
-        assert!(Instant::now() < deadline, "the outbox did not reach the expected state");
-        std::thread::sleep(Duration::from_millis(5));
-    }
-}
 
 #[tokio::test]
 async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
@@ -41,7 +32,9 @@ async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
     }
     tasks.join_all().await;
     assert_eq!(outbox.status().records, 100);
+    let deadline = Deadline::start();
     while outbox.last_failure().is_none() {
+        deadline.check();
         assert_eq!(outbox.flush_timeout(Duration::from_millis(20)).await.unwrap(), Flushed::TimedOut);
     }
     assert_eq!(outbox.last_failure().unwrap().address(), Some(closed.address.as_str()));
@@ -53,9 +46,7 @@ async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
     let outbox = client.outbox(&file.0).await.unwrap();
     let broker = closed.start_broker();
     // No call is needed for the records to leave.
-    while outbox.status().records > 0 {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    until(|| outbox.status().records == 0).await;
     assert_eq!(broker.values(), values);
     assert!(outbox.last_failure().is_none());
 }
@@ -203,7 +194,9 @@ fn a_flush_reports_that_records_were_dropped() {
     let outbox = client.outbox(&file.0).unwrap();
     outbox.disconnect().unwrap();
     let value = vec![b'x'; 500_000];
+    let deadline = Deadline::start();
     while outbox.status().dropped == 0 {
+        deadline.check();
         outbox.send(TOPIC, None, &value).unwrap();
     }
     let kind = outbox.flush().unwrap_err().kind();

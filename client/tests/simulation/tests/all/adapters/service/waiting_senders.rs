@@ -159,9 +159,10 @@ async fn closing_ends_every_wait() {
     let mut senders = JoinSet::new();
     for _ in 0..3 {
         let producer = producer.clone();
-        senders.spawn(async move { producer.send_record(&stuck.key(&LARGE)).await.err() });
+        let mut send = Box::pin(async move { producer.send_record(&stuck.key(&LARGE)).await.err() });
+        assert!(is_pending(&mut send) && is_pending(&mut send));
+        senders.spawn(send);
     }
-    tokio::time::sleep(Duration::from_millis(20)).await;
     assert!(is_pending(producer.close()));
     assert_eq!(timeout(PATIENCE, senders.join_all()).await.unwrap(), [Some(Invalid::Closed.into()); 3]);
 }
