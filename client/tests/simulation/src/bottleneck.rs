@@ -1,6 +1,7 @@
 //! A narrow link behind a modem or tunnel, which accepts any number of bytes at once and sends them slowly.
 
 use std::collections::VecDeque;
+use std::io::Read;
 
 const SEGMENT_LEN: usize = 1400;
 
@@ -106,7 +107,9 @@ impl Transmitter {
             self.carried += len;
             self.free_at_us += len as u64 * 1_000_000 / link.bytes_per_second;
             let arrival = self.free_at_us / 1000 + link.round_trip_ms / 2;
-            pipe.in_transit.push_back((arrival, pipe.waiting.drain(..len).collect()));
+            let mut segment = vec![0; len];
+            pipe.waiting.read_exact(&mut segment).unwrap();
+            pipe.in_transit.push_back((arrival, segment));
         }
         u64::MAX
     }

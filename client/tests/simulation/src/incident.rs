@@ -143,6 +143,7 @@ impl Incident {
             }
             Incident::Rebalance(partition) => cluster.group.withheld.push(partition),
             Incident::Rival { partition, skip, accepts } => {
+                cluster.has_share_consumers = true;
                 let (now, partition) = (cluster.now, &mut cluster.partitions[partition]);
                 let offset = partition.share.first_available() + skip;
                 if offset < partition.log.end() && partition.share.acquire(RIVAL, offset, now).is_some() && accepts {

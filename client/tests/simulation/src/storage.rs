@@ -44,6 +44,8 @@ pub struct Chip {
     /// Disk: what a power cut leaves, and the writes that it may take.
     durable: Vec<u8>,
     unsynced: Vec<(usize, Vec<u8>)>,
+    /// Disk: whether `bytes` may show writes that a failed sync has dropped.
+    is_cache_stale: bool,
     /// The sector whose header was written last.
     opened: u32,
     rng: Rng,
@@ -82,7 +84,10 @@ impl Drive {
     }
 
     pub fn with_image(geometry: Geometry, bytes: Vec<u8>, seed: u64) -> Self {
-        let cell = |unit: &[u8]| if unit.iter().all(|byte| *byte == 0xff) { Cell::Erased } else { Cell::Written };
+        let erased = vec![0xff; geometry.unit_len as usize];
+        let cell = |unit: &[u8]| if *unit == erased[..unit.len()] { Cell::Erased } else { Cell::Written };
+        let is_flash = geometry.medium == Medium::Flash;
+        let cells = if is_flash { bytes.chunks(geometry.unit_len as usize).map(cell).collect() } else { Vec::new() };
         Drive(Rc::new(RefCell::new(Chip {
             geometry,
             has_power: true,
@@ -96,10 +101,11 @@ impl Drive {
             bytes_read: 0,
             bytes_written: 0,
             syncs: 0,
-            cells: bytes.chunks(geometry.unit_len as usize).map(cell).collect(),
+            cells,
             weak: Vec::new(),
             durable: bytes.clone(),
             unsynced: Vec::new(),
+            is_cache_stale: false,
             opened: 0,
             rng: Rng::new(seed),
             bytes,
@@ -187,9 +193,13 @@ impl Chip {
     fn write_back(&mut self, is_complete: bool) {
         let odds = self.rng.choose(&[1, 2, 2, 8]);
         for (start, bytes) in std::mem::take(&mut self.unsynced) {
+            if is_complete {
+                self.durable[start..start + bytes.len()].copy_from_slice(&bytes);
+                continue;
+            }
             for (block, at) in bytes.chunks(BLOCK_LEN).zip((start..).step_by(BLOCK_LEN)) {
                 let durable = &mut self.durable[at..at + block.len()];
-                if is_complete || !self.rng.one_in(odds) {
+                if !self.rng.one_in(odds) {
                     durable.copy_from_slice(block);
                 } else if self.rng.one_in(3) {
                     durable.copy_from_slice(&self.rng.bytes(block.len()));
@@ -279,8 +289,11 @@ impl Chip {
                 }
             }
         }
+        if !is_torn {
+            return true;
+        }
         // Padding does not show that a torn write has come this far.
-        for at in (start..start + bytes.len()).step_by(unit_len).filter(|_| is_torn) {
+        for at in (start..start + bytes.len()).step_by(unit_len) {
             let cell = &mut self.cells[at / unit_len];
             let may_read_erased = |at| self.bytes[at] == 0xff || self.weak.contains(&(at, 0xff));
             if *cell == Cell::Written && (at..at + unit_len).all(may_read_erased) {
@@ -301,10 +314,14 @@ impl Chip {
         } else {
             Cell::Erased
         });
-        let odds = if is_torn { self.rng.choose(&[1, 2, 30, 1000]) } else { 0 };
+        if !is_torn {
+            self.bytes[range].fill(0xff);
+            return;
+        }
+        let odds = self.rng.choose(&[1, 2, 30, 1000]);
         for byte in &mut self.bytes[range] {
-            if odds == 0 || self.rng.one_in(odds) {
-                *byte = if odds <= 1 { 0xff } else { self.rng.choose(&[0, 0xff, *byte | 0x21]) };
+            if self.rng.one_in(odds) {
+                *byte = if odds == 1 { 0xff } else { self.rng.choose(&[0, 0xff, *byte | 0x21]) };
             }
         }
     }
@@ -368,9 +385,10 @@ impl Storage for Drive {
             chip.syncs += 1;
             if !chip.is_flash() {
                 chip.write_back(!ends_early);
-                if !ends_early {
+                if chip.is_cache_stale && !ends_early {
                     chip.bytes.clone_from(&chip.durable);
                 }
+                chip.is_cache_stale = ends_early;
             }
         };
         self.operate("cut in a sync", sync).await

@@ -21,6 +21,13 @@ pub fn enable() {
     log::set_max_level(log::LevelFilter::Trace);
 }
 
+/// Enables the trace if `KAFKA_VIEW_TRACE` is set. Formatting it takes too long to do so in every run of the tests.
+pub fn enable_on_request() {
+    if std::env::var_os("KAFKA_VIEW_TRACE").is_some() {
+        enable();
+    }
+}
+
 /// Takes the lines up to `level` that the client has logged on this thread since the trace was enabled.
 pub fn take_client_log(level: log::Level) -> Vec<String> {
     CLIENT_LOG.take().into_iter().filter(|line| line.0 <= level).map(|line| line.1).collect()

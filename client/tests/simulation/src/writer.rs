@@ -34,7 +34,11 @@ pub fn value(id: usize, len: usize) -> Vec<u8> {
 }
 
 pub fn id_of(entry: &Entry) -> usize {
-    u32::from_be_bytes(*entry.value.first_chunk().expect("a value should start with an ID")) as usize
+    id_in(&entry.value)
+}
+
+pub(crate) fn id_in(value: &[u8]) -> usize {
+    u32::from_be_bytes(*value.first_chunk().expect("a value should start with an ID")) as usize
 }
 
 /// Builds an uncompressed batch.
@@ -167,7 +171,7 @@ impl Writer {
     fn store(&mut self, world: &mut World, partition: usize, batch: Batch) {
         let is_aborted = self.open.get(&(partition, batch.view().producer_id())) == Some(&true);
         let log = &mut world.cluster.partitions[partition].log;
-        let mut previous = log.entries().last().map(id_of);
+        let mut previous = log.batches.iter().rev().find_map(|batch| batch.entries.last()).map(id_of);
         log.append(batch);
         log.replicate();
         let batch @ Batch { first, last, entries, bytes } = log.batches.last().unwrap();
@@ -190,6 +194,6 @@ fn transactional(producer_id: i64) -> BatchSettings {
     BatchSettings { producer_id, producer_epoch: 0, is_transactional: true, ..Default::default() }
 }
 
-fn compressed(batch: &RecordBatch<'_>, codec: Codec) -> Vec<u8> {
+pub(crate) fn compressed(batch: &RecordBatch<'_>, codec: Codec) -> Vec<u8> {
     batch.compress(codec, &mut vec![0; 2 * batch.size() + 200]).unwrap().as_bytes().to_vec()
 }

@@ -194,10 +194,12 @@ impl<'m> GroupApp<'_, 'm> {
     }
 
     /// The offsets of the records that the applications have to get. Retention may have deleted others after their delivery.
-    fn visible(&self, at: usize) -> impl Iterator<Item = i64> {
+    fn visible(&self, at: usize, from: i64) -> impl Iterator<Item = i64> {
         let is_hidden = |entry| self.config.consumer.read_committed && self.writer.records[id_of(entry)].is_aborted;
         let log = &self.world.cluster.partitions[at].log;
-        log.entries().filter(move |entry| entry.offset >= log.start && !is_hidden(entry)).map(|entry| entry.offset)
+        let from = from.max(log.start);
+        let entries = log.batches_from(from).iter().flat_map(|batch| &batch.entries);
+        entries.filter(move |entry| entry.offset >= from && !is_hidden(entry)).map(|entry| entry.offset)
     }
 
     fn check_commits(&mut self) {
@@ -206,7 +208,7 @@ impl<'m> GroupApp<'_, 'm> {
             let at = commit.partition;
             event!("commit", "{commit:?}");
             assert!(commit.is_by_owner, "p{at} was committed by a member that does not own it");
-            let mut covered = self.visible(at).take_while(|offset| *offset < commit.offset);
+            let mut covered = self.visible(at, 0).take_while(|offset| *offset < commit.offset);
             let missed = covered.find(|offset| !self.finished.contains(&(at, *offset)));
             assert!(missed.is_none(), "p{at} was committed at {}, but {missed:?} is not finished", commit.offset);
         }
@@ -223,7 +225,8 @@ impl<'m> GroupApp<'_, 'm> {
         let commits = cluster.partitions[at].commits.iter().map(|commit| commit.0);
         let starts = next.map_or_else(|| commits.chain([0]).collect(), |next| vec![next]);
         assert!(!(self.config.consumer.read_committed && written.is_aborted), "p{at} offset {offset} is aborted");
-        let leads_here = |start: &i64| *start <= offset && !self.visible(at).any(|it| (*start..offset).contains(&it));
+        let leads_here =
+            |start: &i64| *start <= offset && self.visible(at, *start).next().is_none_or(|it| it >= offset);
         assert!(starts.iter().any(leads_here), "p{at} offset {offset} skips or repeats, from {starts:?}");
 
         let (group, id) = (&cluster.consumer_group, member.consumer.member_id());

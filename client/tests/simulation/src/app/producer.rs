@@ -25,6 +25,8 @@ pub struct ProducerApp<'a, 'm> {
     config: &'m ProducerConfig<'m>,
     /// When each record was accepted.
     accepted_at: Vec<u64>,
+    /// All records before this ID have an outcome.
+    settled_count: usize,
     /// When the delivery timeouts may last have restarted: after an absence, or behind records that were sent again.
     restarted_at: u64,
     /// Until when the application has attended to the producer.
@@ -103,6 +105,7 @@ impl ProducerApp<'_, '_> {
             blocks,
             config,
             accepted_at: Vec::new(),
+            settled_count: 0,
             restarted_at: 0,
             attended_until: 0,
         };
@@ -198,7 +201,9 @@ impl ProducerApp<'_, '_> {
             self.restarted_at = now;
         }
         let Some(timeout) = self.config.delivery_timeout_ms else { return };
-        if let Some(id) = self.sent.iter().position(|sent| sent.outcome.is_none()) {
+        self.settled_count += self.sent[self.settled_count..].iter().take_while(|sent| sent.outcome.is_some()).count();
+        let id = self.settled_count;
+        if id < self.sent.len() {
             let deadline = self.accepted_at[id].max(self.restarted_at) + u64::from(timeout);
             assert!(now <= deadline, "record {id} has no outcome {} ms after its delivery timeout", now - deadline);
         }

@@ -9,7 +9,7 @@ use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::share_fetch::AcknowledgeType;
 use kafka_view_client::Error;
 use kafka_view_client::share::{ConsumeError, Memory, Receipt, ShareConfig, ShareConsumer};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub struct ShareApp<'a, 'm> {
     pub world: &'a mut World,
@@ -25,6 +25,8 @@ pub struct ShareApp<'a, 'm> {
     pub acks: Vec<Ack>,
     pub errors: Vec<ConsumeError>,
     held: Vec<(usize, i64, Receipt)>,
+    /// How often each element occurs in `received`.
+    received_counts: BTreeMap<(usize, i64, i16), usize>,
 }
 
 #[derive(Debug)]
@@ -88,6 +90,7 @@ impl ShareApp<'_, '_> {
             acks,
             errors,
             held,
+            received_counts: BTreeMap::new(),
         };
         script(&mut app);
         if app.world.is_honest() {
@@ -131,13 +134,13 @@ impl ShareApp<'_, '_> {
     }
 
     fn check_brokers(&self) {
+        let acks = BTreeSet::from_iter(self.acks.iter().map(|ack| (ack.partition, ack.offset, ack.kind.0)));
         for (at, partition) in self.world.cluster.partitions.iter().enumerate() {
             for &(offset, kind) in &partition.share.acknowledged {
                 let is_harmless = [AcknowledgeType::RELEASE, AcknowledgeType::RENEW].contains(&kind)
                     || partition.log.entry(offset).is_none();
                 assert!(
-                    is_harmless
-                        || self.acks.iter().any(|ack| (ack.partition, ack.offset, ack.kind) == (at, offset, kind)),
+                    is_harmless || acks.contains(&(at, offset, kind.0)),
                     "p{at} offset {offset} was finished as {kind:?} without the application"
                 );
             }
@@ -155,7 +158,7 @@ impl ShareApp<'_, '_> {
             let at = self.world.cluster.find(report.topic, report.partition).unwrap();
             let partition = &self.world.cluster.partitions[at];
             for offset in (report.first_offset..=report.last_offset).filter(|it| partition.log.entry(*it).is_some()) {
-                let is_applied = partition.share.acknowledged.contains(&(offset, report.kind));
+                let is_applied = partition.share.acknowledged.iter().rev().any(|it| *it == (offset, report.kind));
                 assert!(is_applied || report.result.is_err(), "no broker confirmed p{at} offset {offset}");
                 let ack = self
                     .acks
@@ -218,9 +221,10 @@ impl ShareApp<'_, '_> {
                     (&self.world.cluster.partitions[at], record.offset, record.delivery_count);
                 event!("record", "p{at} offset {offset}, delivery {count}");
                 assert_eq!(Some(&Entry::new(&record)), partition.log.entry(offset), "a record changed");
-                let acquired = partition.share.acquired.iter().filter(|it| **it == (offset, count)).count();
-                let received = self.received.iter().filter(|it| **it == (at, offset, count)).count();
-                assert!(received < acquired, "p{at} offset {offset} is not acquired");
+                let mut acquisitions = partition.share.acquired.iter().rev().filter(|it| **it == (offset, count));
+                let received = self.received_counts.entry((at, offset, count)).or_default();
+                assert!(acquisitions.nth(*received).is_some(), "p{at} offset {offset} is not acquired");
+                *received += 1;
                 self.received.push((at, offset, count));
                 self.held.push((at, offset, record.receipt));
             }

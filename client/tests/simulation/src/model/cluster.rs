@@ -43,6 +43,8 @@ pub struct Cluster {
     pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
+    /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
+    pub(crate) has_share_consumers: bool,
     /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
     pub reads_negative_as_unlimited: bool,
     /// Every request, with its node and the time at which it was read.
@@ -55,6 +57,8 @@ pub struct Cluster {
     pub obsolete_connections: usize,
     /// The node that fails InitProducerId and FindCoordinator, although any other would answer them.
     pub failing_node: Option<i32>,
+    /// The partition that refuses batches, because it has too few in-sync replicas.
+    pub under_replicated: Option<usize>,
     /// The next producer ID.
     pub producer_ids: i64,
     /// Where each topic's partitions started when it was created. It saves a search, unless a test has changed the topic.
@@ -128,12 +132,14 @@ impl Cluster {
             consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
+            has_share_consumers: false,
             reads_negative_as_unlimited: false,
             requests: Vec::new(),
             described: Vec::new(),
             changes: 0,
             obsolete_connections: 0,
             failing_node: None,
+            under_replicated: None,
             producer_ids: 0,
             first_by_name: HashMap::new(),
             first_by_id: HashMap::new(),
@@ -264,12 +270,18 @@ impl Cluster {
 
     /// The time at which the next acquisition lock expires.
     pub fn deadline(&self) -> u64 {
+        if !self.has_share_consumers {
+            return u64::MAX;
+        }
         self.partitions.iter().map(|partition| partition.share.deadline).min().unwrap_or(u64::MAX)
     }
 
     pub fn advance(&mut self, now: u64) {
         self.now = now;
         crate::trace::NOW.set(now);
+        if !self.has_share_consumers {
+            return;
+        }
         for partition in self.partitions.iter_mut().filter(|partition| partition.share.deadline <= now) {
             partition.share.expire_locks(now);
             self.changes += 1;

@@ -67,7 +67,8 @@ impl Log {
     }
 
     pub fn entry(&self, offset: i64) -> Option<&Entry> {
-        self.batches_from(offset).first()?.entries.iter().find(|entry| entry.offset == offset)
+        let entries = &self.batches_from(offset).first()?.entries;
+        entries.get(entries.binary_search_by_key(&offset, |entry| entry.offset).ok()?)
     }
 
     pub fn batches_from(&self, offset: i64) -> &[Batch] {

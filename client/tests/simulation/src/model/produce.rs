@@ -72,7 +72,9 @@ impl Cluster {
         let batch = Batch::new(&view);
         assert!(batch.entries.iter().map(|entry| entry.offset).eq(0..=batch.last), "offsets should count from 0");
 
-        let (now, admitted) = (self.unix_ms(), self.check_leader(request, at, -1));
+        let now = self.unix_ms();
+        let has_replicas = require(self.under_replicated != Some(at), ErrorCode::NOT_ENOUGH_REPLICAS);
+        let admitted = self.check_leader(request, at, -1).and(has_replicas);
         let partition = &mut self.partitions[at];
         let result = match (admitted, request.fault) {
             // Only a request that waits for the replicas notices after its append that the partition has moved.
@@ -118,10 +120,12 @@ impl Partition {
             require(!topic.is_compacted || entry.key.is_some(), ErrorCode::INVALID_RECORD)?;
             require(topic.log_append_time || entry.timestamp <= now + HOUR, ErrorCode::INVALID_TIMESTAMP)?;
         }
-        if self.log.check_sequence(&view) == Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
+        let repeated = self.log.check_sequence(&view);
+        if let Err(code @ ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) = repeated {
             self.log.note_out_of_order(&view);
+            return Err(code);
         }
-        if let Some(original) = self.log.check_sequence(&view)? {
+        if let Some(original) = repeated? {
             event!("duplicate recognized", "offset {}", original.first);
             // Kafka reports this timestamp even if the topic has CreateTime.
             return Ok((original.first, original.view().max_timestamp()));

@@ -30,9 +30,15 @@ impl<'a> Request<'a> {
     }
 
     pub fn reply(&self, response: &(impl Response + Debug)) -> Reply {
-        let mut frame = Vec::new();
-        frame::append_response(response, self.version, self.correlation_id, &mut frame)
-            .unwrap_or_else(|error| panic!("{error} in {response:?}"));
+        // `append_response` would zero the frame byte by byte in unoptimized code.
+        let encode = |frame: &mut [u8]| frame::encode_response(response, self.version, self.correlation_id, frame);
+        let mut frame = vec![0; 1024];
+        let mut result = encode(&mut frame);
+        if let Some(needed) = result.as_ref().err().and_then(|error| error.needed()) {
+            frame = vec![0; needed];
+            result = encode(&mut frame);
+        }
+        frame.truncate(result.unwrap_or_else(|error| panic!("{error} in {response:?}")));
         Reply::Frame(frame)
     }
 

@@ -60,6 +60,7 @@ impl Cluster {
     pub(super) fn share_fetch(&mut self, request: &Request<'_>, results: &mut Option<AcknowledgeResults>) -> Reply {
         let view: ShareFetchRequestView = request.decode();
         let member = view.member_id.unwrap().to_str().unwrap();
+        self.has_share_consumers = true;
         let results = match results {
             Some(results) => results,
             None => match self.update_session(request, &view, member) {

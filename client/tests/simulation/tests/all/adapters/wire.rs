@@ -54,8 +54,10 @@ impl Network for Wire<'_> {
         self.1.remove(&socket);
     }
 
-    async fn wait(&mut self, _: u64) {
-        pass(self.0, 5);
+    async fn wait(&mut self, deadline_ms: u64) {
+        let is_quiet = self.1.values().all(|(_, responses, _)| responses.is_empty());
+        let quiet_ms = if is_quiet { deadline_ms.saturating_sub(self.0.borrow().cluster.now) } else { 0 };
+        pass(self.0, quiet_ms.clamp(5, 1000).next_multiple_of(5));
     }
 }
 
