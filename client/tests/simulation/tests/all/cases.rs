@@ -27,13 +27,14 @@ use client_simulation::World;
 use client_simulation::app::Size;
 use client_simulation::model::Topic;
 use kafka_view::{ApiKey, ErrorCode};
+use test_support::cases::one_of;
 
 const ROOMY: Size = Size { sockets: 4, buffer_len: 1000 };
 const ONE_SOCKET: Size = Size { sockets: 1, ..ROOMY };
 
 /// Three nodes. Node N leads partition N of the topic `t`, and node 2 is the coordinator.
 fn world(partitions: i32) -> World {
-    client_simulation::trace::enable();
+    client_simulation::trace::enable_on_request();
     let mut world = World::new(0, 3);
     world.cluster.create(Topic::new("t", partitions));
     world
@@ -44,8 +45,9 @@ fn requests(world: &World, api: ApiKey) -> Vec<(i32, u64)> {
     world.cluster.requests.iter().filter(|request| request.0 == api).map(|request| (request.1, request.2)).collect()
 }
 
-/// Each API with each of Kafka's error codes, and with an unknown one.
+/// Each API with each of Kafka's error codes, and with an unknown one. Only a thorough run takes all codes.
 fn every_error(apis: &[ApiKey]) -> impl Iterator<Item = (ApiKey, ErrorCode)> {
-    let codes = || ErrorCode::ALL.iter().copied().filter(|code| !code.is_ok()).chain([ErrorCode(999)]);
+    let codes =
+        || ErrorCode::ALL.iter().copied().filter(|code| !code.is_ok()).step_by(one_of(11)).chain([ErrorCode(999)]);
     apis.iter().flat_map(move |api| codes().map(|code| (*api, code)))
 }

@@ -5,7 +5,7 @@ use test_support::cases::{is_thorough, one_of};
 
 /// A thorough run also checks that the schedules reach `events`, without which they would prove little.
 fn run(client: Client, events: &[&str]) {
-    let tally = schedule::run_all(client, 0..250 / one_of(5_u64)).unwrap_or_else(|failure| panic!("{failure}"));
+    let tally = schedule::run_all(client, 0..250 / one_of(20_u64)).unwrap_or_else(|failure| panic!("{failure}"));
     assert!(matches!(client, Client::Hostile) || !tally.contains_key("unsupported version"));
     // Fewer schedules can miss a rare event.
     if !is_thorough() {

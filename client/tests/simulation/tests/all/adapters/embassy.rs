@@ -21,6 +21,7 @@ use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
 use std::task::{Context, Waker};
 use std::time::Duration;
+use test_support::cases::one_of;
 
 const BOOT_UNIX_MS: i64 = 1_800_000_000_000;
 
@@ -263,7 +264,7 @@ fn the_modem_can_go_off_as_soon_as_disconnect_returns() {
 
 #[test]
 fn disconnect_follows_a_flush_that_ends_at_any_point() {
-    for timeout_ms in (0..200).step_by(5) {
+    for timeout_ms in (0..200).step_by(5 * one_of(5_usize)) {
         run_producer("broker-0", async |producer, host| {
             producer.try_send(&Record::new(TOPIC, &[0; 4]).partition(1)).unwrap();
             let _ = producer.flush_timeout(Duration::from_millis(timeout_ms)).await.unwrap();

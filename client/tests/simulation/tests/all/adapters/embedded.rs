@@ -18,6 +18,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
+use test_support::cases::one_of;
 use test_support::rng::Rng;
 
 struct Stack {
@@ -195,7 +196,7 @@ fn produce_with_cancellations<const SOCKETS: usize>(stack: &Stack) {
 
 #[test]
 fn canceling_a_producer_neither_loses_nor_repeats_records() {
-    for seed in 0..10 {
+    for seed in 0..10 / one_of(3_u64) {
         produce_with_cancellations::<1>(&Stack::new(seed, true));
         produce_with_cancellations::<3>(&Stack::new(seed, true));
         let plain = Stack::new(seed, false);

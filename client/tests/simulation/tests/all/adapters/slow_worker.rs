@@ -12,6 +12,7 @@ use kafka_view_client::share::{AcknowledgeType, Memory, Receipt, ShareConfig};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use test_support::cases::one_of;
 
 #[test]
 fn a_slow_worker_stays_in_touch_and_acquires_little() {
@@ -39,7 +40,8 @@ fn a_slow_worker_stays_in_touch_and_acquires_little() {
 
 #[test]
 fn a_job_that_is_shorter_than_a_lock_is_done_once_and_in_time() {
-    for (brokers, percent) in [1, 3].into_iter().flat_map(|brokers| [7, 22, 30, 45, 60, 85].map(|it| (brokers, it))) {
+    let cases = [1, 3].into_iter().flat_map(|brokers| [7, 22, 30, 45, 60, 85].map(|percent| (brokers, percent)));
+    for (brokers, percent) in cases.step_by(one_of(5)) {
         let mut world = World::new(0, brokers);
         world.cluster.create(Topic::new(TOPIC, brokers as i32));
         (0..brokers).for_each(|partition| Writer::new(Codec::None).write(&mut world, partition, 30));

@@ -120,7 +120,7 @@ fn a_share_consumer_fills_a_poor_link_and_uses_up_no_job() {
 
 #[test]
 fn a_partition_consumer_fills_a_poor_link() {
-    for backlog in Backlog::all(1000) {
+    for backlog in Backlog::all(1000).step_by(one_of(3)) {
         with_consumer(&mut backlog.world(), |app| {
             let count = backlog.write(app.world, &mut app.writer);
             app.run_until("every record has arrived", |app| app.received.len() == count);
@@ -131,7 +131,7 @@ fn a_partition_consumer_fills_a_poor_link() {
 
 #[test]
 fn a_group_consumer_fills_a_poor_link() {
-    for backlog in Backlog::all(1000) {
+    for backlog in Backlog::all(1000).step_by(one_of(3)) {
         with_member(&mut backlog.world(), |app| {
             let count = backlog.write(app.world, &mut app.writer);
             app.run_until("every record has arrived", |app| app.received.len() >= count);

@@ -1,7 +1,7 @@
 //! What a user can find out when nothing moves: from the log, and from `login_failure`.
 
 use super::producer::{outcomes, send};
-use super::{ONE_SOCKET, ROOMY, world};
+use super::{ONE_SOCKET, ROOMY};
 use client_simulation::app::{ConsumerApp, ProducerApp, ShareApp};
 use client_simulation::model::{Fault, PASSWORD, TOKEN, USER};
 use client_simulation::schedule::Client;
@@ -15,6 +15,13 @@ use kafka_view_client::producer::{self, Producer, ProducerConfig, Record};
 use kafka_view_client::share::{self, ShareConfig, ShareConsumer};
 use kafka_view_client::{Config, Connection, Machine, Sasl};
 use log::Level;
+use test_support::cases::one_of;
+
+/// A world in which the client's log is kept.
+fn world(partitions: i32) -> World {
+    client_simulation::trace::enable();
+    super::world(partitions)
+}
 
 #[track_caller]
 fn assert_warned(expected: &str) {
@@ -128,7 +135,7 @@ fn a_hint_needs_a_cluster_that_has_not_answered() {
 fn the_log_has_no_credentials_and_one_line_per_statement() {
     client_simulation::trace::enable();
     for client in Client::HONEST {
-        (0..20).for_each(|seed| client.run(seed));
+        (0..20 / one_of(4_u64)).for_each(|seed| client.run(seed));
     }
     let log = take_client_log(Level::Trace);
     assert!(["PLAIN", "OAUTHBEARER"].iter().all(|name| log.contains(&format!("logging in with {name}"))));

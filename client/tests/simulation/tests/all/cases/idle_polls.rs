@@ -19,7 +19,7 @@ const TLS_LEN: usize = 2 * 22;
 const PROMPT_MS: u64 = 1000;
 
 fn world(nodes: usize, partitions: i32) -> World {
-    client_simulation::trace::enable();
+    client_simulation::trace::enable_on_request();
     let mut world = World::new(0, nodes);
     world.cluster.create(Topic::new("t", partitions));
     world.network.bottleneck = Some(Bottleneck::FAST);

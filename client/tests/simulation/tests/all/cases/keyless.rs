@@ -4,6 +4,7 @@ use super::world;
 use client_simulation::app::{ProducerApp, Sent};
 use client_simulation::{App, BOOTSTRAP};
 use kafka_view_client::producer::{Memory, Producer, ProducerConfig};
+use test_support::cases::one_of;
 
 const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
 const RECORDS: usize = 300;
@@ -40,8 +41,8 @@ fn in_each_memory(partitions: i32, case: impl Fn(&mut ProducerApp<'_, '_>)) {
 
 #[test]
 fn a_slow_or_silent_broker_gets_at_most_its_share() {
-    for partitions in [3, 30] {
-        for produce_ms in [30, 300, SILENT_MS] {
+    for partitions in [3, 30].into_iter().step_by(one_of(2)) {
+        for produce_ms in [30, 300, SILENT_MS].into_iter().step_by(one_of(2)) {
             in_each_memory(partitions, |app| {
                 let count: usize = spread(app, Some(produce_ms)).iter().skip(2).step_by(3).sum();
                 assert!(count <= RECORDS / 3 + 5, "{count} records at {produce_ms} ms, with {partitions} partitions");

@@ -9,6 +9,7 @@ use client_simulation::model::Fault;
 use client_simulation::{App, BOOTSTRAP, Bottleneck, World};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::producer::ProducerConfig;
+use test_support::cases::one_of;
 
 pub const LINKS: [Bottleneck; 3] = [Bottleneck::SATELLITE, Bottleneck::FLAKY, Bottleneck::TUNNEL];
 
@@ -63,7 +64,7 @@ fn assert_all_stored(app: &mut ProducerApp<'_, '_>) {
 
 #[test]
 fn a_backlog_fills_the_link() {
-    for (link, partitions) in LINKS.into_iter().flat_map(|link| [(link, 1), (link, 30)]) {
+    for (link, partitions) in LINKS.into_iter().flat_map(|link| [(link, 1), (link, 30)]).step_by(one_of(5)) {
         produce(link, partitions, |app| {
             let meter = Meter::start(app.world);
             for number in 0..6000_u32 {

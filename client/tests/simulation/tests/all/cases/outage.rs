@@ -7,6 +7,7 @@ use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::producer::{Compression, Memory, Producer, ProducerConfig};
+use test_support::cases::one_of;
 
 /// The bytes for batches in the memory of `docs/embedded.md`.
 const QUEUE_LEN: usize = 3072;
@@ -112,14 +113,17 @@ fn check(app: &mut ProducerApp<'_, '_>, outage: Outage, readings: Readings, queu
 
 fn for_each_situation(case: impl Fn(&mut World, Outage, Readings)) {
     use Outage::*;
+    let mut situations = Vec::new();
     for outage in [Silent, InDoubt, Refused, Long, Leaderless, BeforeMetadata, NoProducerId] {
         for readings in [Readings::OneKey, Readings::ManyKeys, Readings::Keyless, Readings::EachPartition] {
-            case(&mut world(1), outage, readings);
-            case(&mut world(4), outage, readings);
             let mut one_broker = World::new(0, 1);
             one_broker.cluster.create(Topic::new("t", 4));
-            case(&mut one_broker, outage, readings);
+            situations.extend([world(1), world(4), one_broker].map(|world| (world, outage, readings)));
         }
+    }
+    // The sample has each outage, each kind of readings and each cluster.
+    for (mut world, outage, readings) in situations.into_iter().step_by(one_of(11)) {
+        case(&mut world, outage, readings);
     }
 }
 

@@ -24,6 +24,7 @@ use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig, OutboxError, WhenFull};
 use kafka_view_client::producer::Compression;
 use kafka_view_client::{AuthError, Error, Sasl};
+use test_support::cases::one_of;
 
 const CONFIG: OutboxConfig = {
     let mut config = OutboxConfig::new(BOOTSTRAP);
@@ -286,8 +287,9 @@ fn a_copy_of_another_size_goes_on_with_the_open_round() {
 /// The figures of docs/performance/outbox.md.
 #[test]
 fn erases_are_spread_evenly_and_a_reading_takes_few_bytes() {
-    let cases = [(4, 1, 1), (4, 1, 100), (4, 100, 100), (32, 1, 1), (32, 1, 100), (32, 100, 100)];
-    let bytes = cases.map(|(unit_len, per_sync, per_round)| {
+    let cases =
+        [(4, 1, 100, 55), (4, 1, 1, 169), (4, 100, 100, 52), (32, 1, 1, 237), (32, 1, 100, 69), (32, 100, 100, 56)];
+    for (unit_len, per_sync, per_round, expected_len) in cases.into_iter().step_by(one_of(5)) {
         let mut rig = Rig::new(Geometry::new(Medium::Flash, 8, 4096, unit_len));
         for _ in 0..10 {
             rig.boot(|app| {
@@ -300,7 +302,6 @@ fn erases_are_spread_evenly_and_a_reading_takes_few_bytes() {
         let chip = rig.site.drive.chip();
         let (least, most) = (chip.erases.iter().min().unwrap(), chip.erases.iter().max().unwrap());
         assert!(*least > 1 && most - least <= 1, "{:?}", chip.erases);
-        chip.bytes_written / 2000
-    });
-    assert_eq!(bytes, [169, 55, 52, 237, 69, 56]);
+        assert_eq!(chip.bytes_written / 2000, expected_len);
+    }
 }

@@ -8,6 +8,7 @@ use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::producer::{Acks, Compression, Outcome, ProducerConfig};
 use std::collections::BTreeSet;
+use test_support::cases::one_of;
 
 const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
 
@@ -282,9 +283,9 @@ fn send_keyless(app: &mut ProducerApp<'_, '_>, records: usize) {
 fn keyless_records_leave_a_dead_partition() {
     let leaderless: fn(usize) -> Incident = |partition| Incident::MoveLeader { partition, node: -1, lag_ms: 0 };
     let (stopped, silent) = (|node| Incident::Stop(node as i32), |node| Incident::DropSilently(node as i32));
-    for (incident, size) in
-        [(leaderless, ROOMY), (leaderless, ONE_SOCKET), (stopped, ROOMY), (stopped, ONE_SOCKET), (silent, ROOMY)]
-    {
+    let cases =
+        [(leaderless, ROOMY), (leaderless, ONE_SOCKET), (stopped, ROOMY), (stopped, ONE_SOCKET), (silent, ROOMY)];
+    for (incident, size) in cases.into_iter().step_by(one_of(3)) {
         // One of the victims gets the next record before the producer can know.
         let mut stuck = 0;
         for victim in 0..3 {

@@ -22,9 +22,9 @@ use test_support::cases::one_of;
 const BOOTSTRAP: &str = "broker-0";
 const LEN: usize = 4 << 20;
 
-/// The brokers in the consumers' slow tests. Each leads 100 partitions.
+/// The brokers in the slow tests. Each leads 100 partitions.
 fn many_brokers() -> usize {
-    100 / one_of(5_usize)
+    100 / one_of(10_usize)
 }
 
 /// A cluster whose brokers lead the partitions in turn, and the names of its topics.
@@ -189,12 +189,13 @@ fn a_cluster_names_the_limit_that_is_exceeded() {
 
 #[test]
 fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
-    for (topics, partitions) in [(1000, 10), (1, 10_000)] {
-        let (mut world, names) = world(100, topics, partitions);
+    let brokers = many_brokers();
+    for (topics, partitions) in [(10 * brokers, 10), (1, 100 * brokers as i32)] {
+        let (mut world, names) = world(brokers, topics, partitions);
         let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
         memory.set_max_sockets(usize::MAX);
         let mut producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
-        let values = Vec::from_iter((0..10_000_u32).map(u32::to_be_bytes));
+        let values = Vec::from_iter((0..100 * brokers as u32).map(u32::to_be_bytes));
         let records = values.iter().zip(0..).map(|(value, number)| {
             let partition = number % partitions;
             (partition, Record::new(names[(number / partitions) as usize], value).partition(partition))
@@ -208,7 +209,7 @@ fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
         for (number, partition) in world.cluster.partitions.iter().enumerate() {
             assert!(partition.log.entries().map(id_of).eq([number]));
         }
-        assert_eq!(world.network.attempts.len(), 100);
+        assert_eq!(world.network.attempts.len(), brokers);
     }
 }
 

@@ -10,6 +10,7 @@ use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::share::{AcknowledgeType, ConsumeError, ShareConfig};
 use std::collections::BTreeSet;
+use test_support::cases::one_of;
 
 fn join(world: &mut World, case: impl FnOnce(&mut ShareApp<'_, '_>)) {
     let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
@@ -395,7 +396,7 @@ fn work_off(world: &mut World, config: &ShareConfig<'_>, batches: usize, job_ms:
 #[test]
 #[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn quick_jobs_get_each_batch_once_as_soon_as_their_pace_is_known() {
-    for brokers in [1, 3] {
+    for brokers in [1, 3].into_iter().step_by(one_of(2)) {
         let mut world = world(brokers);
         work_off(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 6, 0);
         for partition in &world.cluster.partitions {
@@ -410,7 +411,8 @@ fn quick_jobs_get_each_batch_once_as_soon_as_their_pace_is_known() {
 #[test]
 #[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn only_the_default_limit_grows_and_only_for_quick_jobs() {
-    for (assigned, job_ms, most) in [(None, 0, 1000), (None, 1, 500), (Some(500), 0, 500), (Some(600), 0, 600)] {
+    let cases = [(None, 0, 1000), (None, 1, 500), (Some(500), 0, 500), (Some(600), 0, 600)];
+    for (assigned, job_ms, most) in cases.into_iter().step_by(one_of(2)) {
         let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
         config.max_records = assigned.unwrap_or(config.max_records);
         assert_eq!(work_off(&mut world(1), &config, 2, job_ms), most, "{assigned:?}, {job_ms} ms");

@@ -261,9 +261,10 @@ mod hosts {
 
     #[test]
     fn a_record_among_ten_thousand_idle_partitions_takes_one_small_request() {
-        on_heap(1000, 10, 1 << 20, |app| {
+        let scale: usize = test_support::cases::one_of(10);
+        on_heap(1000 / scale, 10, 1 << 20, |app| {
             app.run_for(1500);
-            for partition in [9999, 0, 4567, 4567, 31] {
+            for partition in [9999, 0, 4567, 4567, 31].map(|partition| partition / scale) {
                 let (named, received) = (app.world.cluster.fetches.partitions_named, app.received.len());
                 app.writer.write(app.world, partition, 1);
                 assert!(app.run(2 * app.world.network.latency_ms, |app| app.received.len() > received));

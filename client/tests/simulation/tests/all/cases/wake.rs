@@ -9,6 +9,7 @@ use kafka_view::ApiKey;
 use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
 use kafka_view_client::producer::ProducerConfig;
 use kafka_view_client::{Config, Sasl};
+use test_support::cases::one_of;
 
 const ROUND_TRIP_MS: u64 = 1000;
 
@@ -21,7 +22,7 @@ type Cost = (usize, u64, usize);
 
 /// The last node leads the topic's only partition. The name `bootstrap` leads to node 0.
 fn cluster(nodes: usize) -> World {
-    client_simulation::trace::enable();
+    client_simulation::trace::enable_on_request();
     let mut world = World::new(0, nodes);
     world.cluster.create(Topic::new("readings", 1));
     world.cluster.partitions[0].leader = nodes as i32 - 1;
@@ -161,7 +162,7 @@ fn a_wake_takes_fixed_connections_round_trips_and_bytes() {
 
 #[test]
 fn a_disconnect_at_any_moment_neither_loses_nor_repeats_a_reading() {
-    for ms in (0..12_000).step_by(250) {
+    for ms in (0..12_000).step_by(250 * one_of(7_usize)) {
         with_each_sensor!(3, "bootstrap", |sensor| {
             for sleep_ms in [0, HOUR] {
                 sensor.store_reading();

@@ -7,6 +7,7 @@ use client_simulation::{App, Incident};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{Obstacle, OutboxError};
+use test_support::cases::one_of;
 
 const MARK_LEN: usize = 14;
 
@@ -41,7 +42,7 @@ fn neither_a_long_outage_nor_a_shutdown_removes_a_record() {
 #[test]
 fn a_damaged_byte_takes_at_most_its_record_wherever_it_is() {
     for geometry in [FLASH, DISK] {
-        let losses = (0..5120).step_by(37).map(|at| {
+        let losses = (0..5120).step_by(37 * one_of(9_usize)).map(|at| {
             let mut rig = Rig::new(geometry);
             // A power cut could take a disk's last mark, without which the last sync looks unfinished.
             rig.site.boot(&mut rig.world, &CONFIG, Some(ROOMY), |app| (0..10).for_each(|_| app.store(0, 4)));

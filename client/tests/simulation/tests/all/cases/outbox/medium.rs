@@ -8,6 +8,7 @@ use kafka_view_client::outbox::{Geometry, Medium, Outbox, OutboxError};
 use kafka_view_client::producer::{Memory, Record};
 use std::pin::pin;
 use std::task::{Context, Waker};
+use test_support::cases::one_of;
 
 /// Returns whether the call was canceled, because it had to wait.
 fn is_canceled(call: impl Future) -> bool {
@@ -18,7 +19,7 @@ fn is_canceled(call: impl Future) -> bool {
 fn a_call_that_is_canceled_while_the_flash_is_busy_loses_nothing() {
     // The first record claims the blank flash, and the others fill a sector or open one.
     for confirmed in [0, 20, 28] {
-        for stays_busy_for in [1, 3, 6, 9, 15, 40, 500] {
+        for stays_busy_for in [1, 3, 6, 9, 15, 40, 500].into_iter().step_by(one_of(3)) {
             let cancellations = (0..).take_while(|operation| cancel(confirmed, *operation, stays_busy_for)).count();
             assert!(cancellations > 0);
         }
@@ -141,8 +142,9 @@ fn with_each_read_wrong(case: impl Fn(Geometry, (usize, Misread)) -> Drive) {
     for geometry in [FLASH, DISK] {
         for misread in [Misread::Bit(5), Misread::Bit(11), Misread::Bit(300), Misread::Fill(0x55), Misread::Fill(0xff)]
         {
-            let reads = (0..).take_while(|read| case(geometry, (*read, misread)).chip().misread.is_none()).count();
-            assert!(reads > 10);
+            let mut reads = (0..).step_by(one_of(5));
+            let unreached = reads.find(|read| case(geometry, (*read, misread)).chip().misread.is_some());
+            assert!(unreached > Some(10));
         }
     }
 }

@@ -10,6 +10,7 @@ use client_simulation::model::Fault;
 use client_simulation::{App, Bottleneck};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::outbox::{Geometry, Medium};
+use test_support::cases::one_of;
 
 const LARGE: Size = Size { sockets: 3, buffer_len: 500_000 };
 
@@ -51,7 +52,7 @@ fn has_refused_probe(app: &mut OutboxApp<'_, '_>) -> bool {
 
 #[test]
 fn a_backlog_fills_the_link() {
-    for (link, has_keys) in LINKS.into_iter().flat_map(|link| [(link, false), (link, true)]) {
+    for (link, has_keys) in LINKS.into_iter().flat_map(|link| [(link, false), (link, true)]).step_by(one_of(6)) {
         let mut rig = rig(link);
         boot(&mut rig, |app| {
             for number in 0..6000_u32 {
@@ -87,7 +88,7 @@ fn a_round_in_doubt_is_split_when_the_link_collapses() {
 /// Release `c303e06` has left such rounds behind.
 #[test]
 fn a_stored_round_that_never_arrived_is_split_after_a_start() {
-    for link in LINKS {
+    for link in LINKS.into_iter().step_by(one_of(3)) {
         let mut rig = rig(Bottleneck::FAST);
         boot(&mut rig, |app| {
             warm_up(app);
@@ -127,7 +128,8 @@ fn answer_only(app: &mut OutboxApp<'_, '_>, requests: usize) {
 
 #[test]
 fn power_cuts_during_a_split_cause_no_duplicates() {
-    for starts in [[0, 0, 0], [0, 1, 0], [1, 0, 0], [1, 0, 1], [1, 1, 0], [1, 2, 0], [2, 0, 0]] {
+    let cases = [[1, 0, 1], [0, 0, 0], [0, 1, 0], [1, 0, 0], [1, 1, 0], [1, 2, 0], [2, 0, 0]];
+    for starts in cases.into_iter().step_by(one_of(7)) {
         for lanes in [1, 3] {
             let mut rig = rig(Bottleneck::FAST);
             boot(&mut rig, |app| {
@@ -193,7 +195,8 @@ fn a_batch_that_the_link_never_carries_again_is_counted() {
 
 #[test]
 fn a_batch_that_cannot_be_confirmed_causes_no_duplicates_in_other_partitions() {
-    for (counts, has_power_cuts) in [([900, 300], false), ([300, 900], false), ([900, 300], true), ([300, 900], true)] {
+    let cases = [([900, 300], false), ([300, 900], false), ([900, 300], true), ([300, 900], true)];
+    for (counts, has_power_cuts) in cases.into_iter().step_by(one_of(4)) {
         let mut rig = rig(Bottleneck::FAST);
         boot(&mut rig, |app| {
             warm_up(app);

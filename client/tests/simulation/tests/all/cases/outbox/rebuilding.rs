@@ -5,6 +5,7 @@ use super::super::world;
 use super::{Rig, send_unanswered};
 use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
 use kafka_view_client::producer::Compression;
+use test_support::cases::one_of;
 use test_support::rng::Rng;
 
 /// Leaves a round open that fills a memory on the heap, and returns how many records the next start counts.
@@ -31,7 +32,7 @@ fn counted_after_a_start(seed: u64, before: Option<Compression>, after: Option<C
 
 #[test]
 fn the_same_settings_rebuild_a_compressed_round() {
-    for seed in 0..30 {
+    for seed in 0..30 / one_of(10_u64) {
         assert_eq!(counted_after_a_start(seed, Some(Compression::LZ4), Some(Compression::LZ4)), 0, "seed {seed}");
     }
 }

@@ -7,6 +7,7 @@ use client_simulation::storage::Mishap;
 use client_simulation::writer::id_of;
 use client_simulation::{App, Incident, World};
 use kafka_view::{ApiKey, ErrorCode};
+use test_support::cases::one_of;
 
 const TAKEN: ErrorCode = ErrorCode::NONE;
 const TOO_LARGE: ErrorCode = ErrorCode::MESSAGE_TOO_LARGE;
@@ -137,7 +138,7 @@ fn lose_three_lanes(rig: &mut Rig) {
 
 /// Cuts the power at each operation on the storage in turn, until the outbox drains before the cut.
 fn cut_everywhere(prepare: impl Fn(&mut Rig), check: impl Fn(&mut Rig)) {
-    for operations in 0.. {
+    for operations in (0..).step_by(one_of(17)) {
         let has_drained = std::cell::Cell::new(true);
         on_both_media(|rig| {
             prepare(rig);
