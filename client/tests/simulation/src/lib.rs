@@ -2,6 +2,7 @@
 //!
 //! A [`World`] is the cluster, the network and the clock. An [`App`] uses one client in it, and checks what the client
 //! reports against what the cluster did. A [schedule](schedule) derives settings, workload and faults from its seed.
+//! The [ordinary] trials check how well a client with its defaults copes with a realistic workload.
 
 #[macro_use]
 pub mod trace;
@@ -13,6 +14,7 @@ pub mod image;
 mod incident;
 pub mod model;
 mod network;
+pub mod ordinary;
 pub mod schedule;
 pub mod storage;
 mod tamper;

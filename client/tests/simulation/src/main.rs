@@ -1,12 +1,17 @@
 //! Runs many schedules on all cores, traces one, or prints the digests of their wire transcripts.
+//! It also runs and traces the ordinary trials.
 
+use client_simulation::ordinary::{self, Property, Role};
 use client_simulation::schedule::{self, Client};
 use client_simulation::transcript;
+use std::panic::catch_unwind;
 use std::process::ExitCode;
 
 const USAGE: &str = "usage: simulate all|producer|consumer|share|group|outbox|hostile COUNT [FIRST_SEED]
        simulate producer|consumer|share|group|outbox|hostile --trace SEED
-       simulate all|producer|consumer|share|group|outbox|hostile --transcripts COUNT";
+       simulate all|producer|consumer|share|group|outbox|hostile --transcripts COUNT
+       simulate ordinary all|producer|consumer|share|group|outbox COUNT [FIRST_SEED]
+       simulate ordinary producer|consumer|share|group|outbox --trace SEED";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
@@ -19,6 +24,7 @@ fn main() -> ExitCode {
 fn run(args: &[&str]) -> Option<ExitCode> {
     let (name, args) = args.split_first()?;
     let clients: Vec<_> = match *name {
+        "ordinary" => return run_ordinary(args),
         "all" => Client::HONEST.into(),
         "hostile" => vec![Client::Hostile],
         _ => Client::HONEST.into_iter().filter(|client| client.name() == *name).collect(),
@@ -51,6 +57,38 @@ fn run(args: &[&str]) -> Option<ExitCode> {
         }
     }
     Some(ExitCode::SUCCESS)
+}
+
+/// Runs `COUNT` trials for each role, and prints every violation.
+fn run_ordinary(args: &[&str]) -> Option<ExitCode> {
+    let (name, args) = args.split_first()?;
+    let roles = Vec::from_iter(Role::ALL.into_iter().filter(|role| ["all", role.name()].contains(name)));
+    let (count, first): (u64, u64) = match (&roles[..], args) {
+        ([_], ["--trace", seed]) => {
+            client_simulation::trace::enable();
+            (1, seed.parse().ok()?)
+        }
+        ([_, ..], [count]) => (count.parse().ok()?, 0),
+        ([_, ..], [count, first]) => (count.parse().ok()?, first.parse().ok()?),
+        _ => return None,
+    };
+    let mut exit_code = ExitCode::SUCCESS;
+    for role in roles {
+        let mut passed = 0;
+        for seed in first..first.checked_add(count)? {
+            let violations = match catch_unwind(|| ordinary::run(role, seed)) {
+                Ok(verdict) => Property::ALL.into_iter().filter_map(|property| verdict.violation(property)).collect(),
+                Err(_) => vec![format!("seed {seed}: the trial panicked")],
+            };
+            passed += u64::from(violations.is_empty());
+            for violation in violations {
+                println!("{} {violation}", role.name());
+                exit_code = ExitCode::FAILURE;
+            }
+        }
+        println!("{}: {passed} of {count} trials passed", role.name());
+    }
+    Some(exit_code)
 }
 
 fn print_transcripts(clients: &[Client], count: u64) {

@@ -4,7 +4,7 @@ use crate::bottleneck::{Bottleneck, Pipe, Transmitter};
 use crate::model::{Cluster, Connection, Fault, Served};
 use crate::tamper::Tamper;
 use crate::transcript;
-use kafka_view_client::{Action, NetworkError, Socket};
+use kafka_view_client::{Action, Address, NetworkError, Socket};
 use std::collections::VecDeque;
 use std::io::Read;
 use test_support::rng::Rng;
@@ -31,6 +31,8 @@ pub struct Network {
     pub attempts: Vec<u64>,
     /// The clusters that have taken over the addresses of retired brokers.
     pub other_clusters: Vec<Cluster>,
+    /// New connections to this node never say anything.
+    pub(crate) silent_node: Option<i32>,
     pub(crate) tamper: Option<Tamper>,
     rng: Rng,
     links: Vec<Link>,
@@ -68,6 +70,7 @@ impl Network {
             downlink: Transmitter::default(),
             attempts: Vec::new(),
             other_clusters: Vec::new(),
+            silent_node: None,
             tamper: None,
             rng: Rng::new(seed.rotate_left(32)),
             links: Vec::new(),
@@ -149,85 +152,124 @@ impl Network {
         arrivals.fold(uplink_at.min(downlink_at).min(break_at), u64::min).max(now + 1)
     }
 
-    /// Reads into a socket, and returns whether anything happened.
-    pub(crate) fn read(&mut self, now: u64, index: usize, socket: &mut Socket<'_, '_>) -> bool {
-        let Some(link) = self.links.iter_mut().find(|link| link.socket == Some(index)) else { return false };
-        let input = socket.input();
-        let is_drained = link.to_client.is_empty() && link.responses.is_empty();
-        if is_drained && link.is_closed_by_broker && !link.is_silent && !input.is_empty() {
-            socket.failed(NetworkError::Closed);
-            return true;
+    /// Performs a socket's action and reads into it. Returns whether anything happened.
+    pub(crate) fn drive(&mut self, cluster: &mut Cluster, index: usize, socket: &mut Socket<'_, '_>) -> bool {
+        let has_acted = self.act(cluster, index, socket);
+        match self.read(cluster.now, index, socket.input()) {
+            Ok(0) => return has_acted,
+            Ok(len) => socket.received(len),
+            Err(error) => socket.failed(error),
         }
-        let arrived = if now < link.stall.1 { link.stall.0 } else { usize::MAX };
-        let len = input.len().min(arrived).min(link.to_client.len());
-        if len == 0 {
-            return false;
-        }
-        let len = len.min(1 + self.rng.below(self.max_chunk));
-        link.to_client.read_exact(&mut input[..len]).unwrap();
-        link.stall.0 = link.stall.0.saturating_sub(len);
-        transcript::record((now, index, "read", &input[..len]));
-        socket.received(len);
         true
     }
 
-    /// Performs a socket's action, and returns whether anything happened.
-    pub(crate) fn act(&mut self, cluster: &mut Cluster, index: usize, socket: &mut Socket<'_, '_>) -> bool {
-        let Some(action) = socket.action() else { return false };
-        let link = self.links.iter().position(|link| link.socket == Some(index));
-        match action {
-            Action::Connect(address) => {
-                assert!(link.is_none(), "socket {index} connects without having been closed");
-                let (id, node) = (self.attempts.len(), cluster.node_at(address.host, address.port));
-                trace!("c{id}: socket {index} connects to {address}, node {node:?}");
-                transcript::record((cluster.now, index, "connect", address.host, address.port));
-                self.attempts.push(cluster.now);
-                let mut others = self.other_clusters.iter().enumerate();
-                let other = others.find_map(|(at, other)| Some((Some(at), other.node_at(address.host, address.port)?)));
-                let is_silent = address.host.starts_with("silent");
-                match node.map(|node| (None, node)).or(other).or(is_silent.then_some((None, -1))) {
-                    Some((other_cluster, node)) => {
-                        if other_cluster.is_some() {
-                            event!("other cluster reached", "c{id}");
-                        }
-                        let mut link = Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now);
-                        link.writable_at += self.bottleneck.map_or(0, |bottleneck| bottleneck.round_trip_ms);
-                        self.links.push(Link { other_cluster, is_silent, is_closed_by_broker: is_silent, ..link });
-                        socket.connected();
-                    }
-                    None => socket.failed(NetworkError::Refused),
-                }
-            }
-            Action::Write => {
-                return self.write(cluster, link.expect("a socket should connect before it writes"), socket);
-            }
-            Action::Close => {
-                transcript::record((cluster.now, index, "close"));
-                if let Some(link) = link {
-                    trace!("c{}: the client closes", self.links[link].broker.id);
-                    self.links[link].close_socket(self.bottleneck);
-                }
+    fn act(&mut self, cluster: &mut Cluster, index: usize, socket: &mut Socket<'_, '_>) -> bool {
+        match socket.action() {
+            None => return false,
+            Some(Action::Connect(address)) => match self.connect(cluster, index, address) {
+                Ok(()) => socket.connected(),
+                Err(error) => socket.failed(error),
+            },
+            Some(Action::Write) => match self.write(cluster, index, socket.output()) {
+                Ok(0) => return false,
+                Ok(len) => socket.written(len),
+                Err(error) => socket.failed(error),
+            },
+            Some(Action::Close) => {
+                self.close(cluster.now, index);
                 socket.closed();
             }
         }
         true
     }
 
-    fn write(&mut self, cluster: &mut Cluster, link: usize, socket: &mut Socket<'_, '_>) -> bool {
-        let link = &mut self.links[link];
-        if cluster.now < link.writable_at || self.write_budget == 0 {
-            return false;
+    fn link_of(&self, socket: usize) -> Option<usize> {
+        self.links.iter().position(|link| link.socket == Some(socket))
+    }
+
+    pub(crate) fn connect(
+        &mut self,
+        cluster: &Cluster,
+        socket: usize,
+        address: Address<'_>,
+    ) -> Result<(), NetworkError> {
+        assert!(self.link_of(socket).is_none(), "socket {socket} connects without having been closed");
+        let id = self.attempts.len();
+        let node = cluster.node_at(address.host, address.port);
+        trace!("c{id}: socket {socket} connects to {address}, node {node:?}");
+        transcript::record((cluster.now, socket, "connect", address.host, address.port));
+        self.attempts.push(cluster.now);
+        let mut others = self.other_clusters.iter().enumerate();
+        let other = others.find_map(|(at, other)| Some((Some(at), other.node_at(address.host, address.port)?)));
+        let is_silent = address.host.starts_with("silent") || node.is_some() && node == self.silent_node;
+        let reached = node.map(|node| (None, node)).or(other).or(is_silent.then_some((None, -1)));
+        let (other_cluster, node) = reached.ok_or(NetworkError::Refused)?;
+        if other_cluster.is_some() {
+            event!("other cluster reached", "c{id}");
         }
+        let mut link = Link::new(socket, Connection::new(id, node, self.latency_ms), cluster.now);
+        link.writable_at += self.bottleneck.map_or(0, |bottleneck| bottleneck.round_trip_ms);
+        self.links.push(Link { other_cluster, is_silent, is_closed_by_broker: is_silent, ..link });
+        Ok(())
+    }
+
+    pub(crate) fn close(&mut self, now: u64, socket: usize) {
+        transcript::record((now, socket, "close"));
+        if let Some(link) = self.link_of(socket) {
+            trace!("c{}: the client closes", self.links[link].broker.id);
+            self.links[link].close_socket(self.bottleneck);
+        }
+    }
+
+    pub(crate) fn is_readable(&self, now: u64, socket: usize) -> bool {
+        let Some(link) = self.link_of(socket) else { return false };
+        self.links[link].has_ended() || self.links[link].readable_len(now) > 0
+    }
+
+    pub(crate) fn read(&mut self, now: u64, socket: usize, input: &mut [u8]) -> Result<usize, NetworkError> {
+        if input.is_empty() {
+            return Ok(0);
+        }
+        let Some(link) = self.link_of(socket) else { return Ok(0) };
+        let link = &mut self.links[link];
+        if link.has_ended() {
+            return Err(NetworkError::Closed);
+        }
+        let len = link.readable_len(now);
+        if len == 0 {
+            return Ok(0);
+        }
+        let len = len.min(input.len()).min(1 + self.rng.below(self.max_chunk));
+        link.to_client.read_exact(&mut input[..len]).unwrap();
+        link.stall.0 = link.stall.0.saturating_sub(len);
+        transcript::record((now, socket, "read", &input[..len]));
+        Ok(len)
+    }
+
+    pub(crate) fn is_writable(&self, now: u64, socket: usize) -> bool {
+        self.write_budget > 0 && self.link_of(socket).is_some_and(|link| now >= self.links[link].writable_at)
+    }
+
+    pub(crate) fn write<'a>(
+        &mut self,
+        cluster: &mut Cluster,
+        socket: usize,
+        pieces: impl Iterator<Item = &'a [u8]>,
+    ) -> Result<usize, NetworkError> {
+        let link = self.link_of(socket).expect("a socket should connect before it writes");
+        if !self.is_writable(cluster.now, socket) {
+            return Ok(0);
+        }
+        let link = &mut self.links[link];
         if link.is_closed_by_broker && !link.is_silent {
-            socket.failed(NetworkError::Closed);
-            return true;
+            return Err(NetworkError::Closed);
         }
         if cluster.now >= link.used_at + NAT_IDLE_MS {
             link.is_silent = true;
             link.close(cluster);
         }
         let start = link.broker.input.len();
-        socket.output().for_each(|piece| link.broker.input.extend_from_slice(piece));
+        pieces.for_each(|piece| link.broker.input.extend_from_slice(piece));
         let offered = link.broker.input.len() - start;
         let mut len = offered.min(self.write_budget).min(1 + self.rng.below(self.max_chunk));
         if self.rng.below(100 * offered) < self.cut_percent * len {
@@ -245,8 +287,7 @@ impl Network {
         }
         link.used_at = cluster.now;
         self.write_budget -= len;
-        socket.written(len);
-        true
+        Ok(len)
     }
 }
 
@@ -265,6 +306,15 @@ impl Link {
             writable_at: now + 1,
             used_at: now,
         }
+    }
+
+    /// Whether the client has read all that precedes the end of the stream.
+    fn has_ended(&self) -> bool {
+        self.is_closed_by_broker && !self.is_silent && self.to_client.is_empty() && self.responses.is_empty()
+    }
+
+    fn readable_len(&self, now: u64) -> usize {
+        if now < self.stall.1 { self.stall.0.min(self.to_client.len()) } else { self.to_client.len() }
     }
 
     fn close(&mut self, cluster: &mut Cluster) {

@@ -75,6 +75,10 @@ impl World {
     /// Calls the client once.
     pub fn advance<'m>(&mut self, client: &mut impl Machine<'m>) {
         self.deadline = client.advance(self.time()).saturating_sub(self.uptime_offset);
+        self.count_call();
+    }
+
+    pub(crate) fn count_call(&mut self) {
         self.calls += 1;
         assert!(self.calls < MAX_CALLS_PER_MS, "the client works without end");
     }
@@ -89,8 +93,7 @@ impl World {
             let next = self.network.serve(&mut self.cluster);
             let (mut index, mut has_io) = (0, false);
             while let Some(mut socket) = client.socket(index) {
-                has_io |= self.network.act(&mut self.cluster, index, &mut socket);
-                has_io |= self.network.read(self.cluster.now, index, &mut socket);
+                has_io |= self.network.drive(&mut self.cluster, index, &mut socket);
                 index += 1;
             }
             if has_io {
@@ -113,7 +116,7 @@ impl World {
         }
     }
 
-    fn tick(&mut self, until: u64) {
+    pub(crate) fn tick(&mut self, until: u64) {
         self.cluster.advance(until.min(self.cluster.deadline()));
         (self.idle_calls, self.calls) = (0, 0);
     }

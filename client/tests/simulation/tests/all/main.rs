@@ -5,4 +5,5 @@ mod broker;
 mod cases;
 mod images;
 mod kafka;
+mod ordinary;
 mod schedules;
