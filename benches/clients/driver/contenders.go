@@ -65,7 +65,7 @@ func (t *trial) start() {
 		return
 	}
 	t.link.isKafka = true
-	t.link.server = netip.MustParseAddrPort(t.bench.broker)
+	t.link.routes = []route{{anyPort, netip.MustParseAddrPort(t.bench.broker)}}
 	t.link.listen(t.ctx)
 	if t.role.sends() {
 		go t.watchTopic()
@@ -87,13 +87,13 @@ func (t *trial) startClient() {
 	if t.tls {
 		ca = t.program("certificate.pem")
 	}
-	t.launch(append(command, string(t.role), t.link.address.String(), t.topics[0].name, strconv.Itoa(t.records),
+	t.launch(append(command, string(t.role), t.link.address(), t.topics[0].name, strconv.Itoa(t.records),
 		strconv.Itoa(int(t.pause.Seconds())), t.program("values"), ca)...)
 }
 
 func (t *trial) startSpool() {
 	address := t.port()
-	config := fmt.Sprintf("upstream.bootstrap = [\"%s\"]\n", t.link.address)
+	config := fmt.Sprintf("upstream.bootstrap = [\"%s\"]\n", t.link.address())
 	if t.tls {
 		config += fmt.Sprintf("upstream.tls.ca = %q\n", t.program("certificate.pem"))
 	}

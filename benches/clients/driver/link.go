@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +19,10 @@ import (
 )
 
 const (
-	segmentLen = 1400
+	// A segment is what a link carries in segmentTime, within these limits. Short segments would cost a fast link too much CPU.
+	minSegmentLen = 1400
+	maxSegmentLen = 64 << 10
+	segmentTime   = 2 * time.Millisecond
 	// Far more messages than a client leaves unanswered, and more segments than the fastest link has in flight.
 	queueLen = 4096
 	// What TLS 1.3 adds to a short message.
@@ -42,6 +46,15 @@ type shape struct {
 	startsFast bool          // has fastRate at first
 }
 
+func (s shape) segmentLen() int {
+	if s.rate == 0 {
+		return maxSegmentLen
+	}
+	return min(max(s.bytesIn(segmentTime), minSegmentLen), maxSegmentLen)
+}
+
+func (s shape) bytesIn(period time.Duration) int { return int(float64(s.rate) * period.Seconds()) }
+
 type direction int
 
 const (
@@ -49,15 +62,20 @@ const (
 	down
 )
 
-// A link stands between one client and its server. Like a modem with a large buffer, it takes any amount at once, and sends it at
+// A route leads from an address of the link to a server. If the address has port 0, listen chooses a port.
+type route struct{ address, server netip.AddrPort }
+
+var anyPort = netip.MustParseAddrPort("127.0.0.1:0")
+
+// A link connects one client with its servers. Like a modem with a large buffer, it takes any amount at once, and sends it at
 // its own pace. Connections take turns by segment, and opening one takes a round trip.
 type link struct {
 	shape
-	address, server netip.AddrPort
-	isKafka         bool
-	tls             *tls.Config // if set, the link ends the client's TLS
-	records         direction
-	log             *log.Logger
+	routes  []route
+	isKafka bool        // the link logs each message, and replaces the brokers' addresses with its own
+	tls     *tls.Config // if set, the link ends the client's TLS
+	records direction
+	log     *log.Logger
 
 	// slow is closed when the link starts to run at its rate: with the first connection, or when it drops.
 	slow        chan struct{}
@@ -66,6 +84,8 @@ type link struct {
 	heartbeats  atomic.Int64 // the part of those that is a group's heartbeats
 	connections atomic.Int64
 
+	listeners []net.Listener
+
 	mutex  sync.Mutex
 	opened time.Time
 	freeAt [2]time.Time
@@ -73,28 +93,49 @@ type link struct {
 }
 
 type message struct {
-	bytes []byte
-	at    time.Time
+	bytes  []byte
+	at     time.Time
+	buffer *[maxSegmentLen]byte // if set, it returns to the pool after the bytes have arrived
 }
 
-// listen serves connections until the context ends.
+var buffers = sync.Pool{New: func() any { return new([maxSegmentLen]byte) }}
+
+// listen accepts connections until close is called. They end with the context.
 func (l *link) listen(ctx context.Context) {
 	l.slow = make(chan struct{})
-	listener := must(net.Listen("tcp", l.address.String()))
-	context.AfterFunc(ctx, func() { listener.Close() })
-	go func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
+	for i, r := range l.routes {
+		listener := must(net.Listen("tcp", r.address.String()))
+		l.routes[i].address = netip.MustParseAddrPort(listener.Addr().String())
+		l.listeners = append(l.listeners, listener)
+	}
+	open := sync.OnceFunc(func() { l.open(ctx) })
+	for i, listener := range l.listeners {
+		go func() {
+			for {
+				client, err := listener.Accept()
+				if err != nil {
+					return
+				}
+				open()
+				go l.serve(client, l.routes[i].server)
 			}
-			number := l.connections.Add(1)
-			if number == 1 {
-				l.open(ctx)
-			}
-			go l.serve(client, number)
-		}
-	}()
+		}()
+	}
+}
+
+func (l *link) close() {
+	for _, listener := range l.listeners {
+		listener.Close()
+	}
+}
+
+// address returns the link's addresses as a bootstrap list.
+func (l *link) address() string {
+	var addresses []string
+	for _, r := range l.routes {
+		addresses = append(addresses, r.address.String())
+	}
+	return strings.Join(addresses, ",")
 }
 
 func (l *link) open(ctx context.Context) {
@@ -119,11 +160,12 @@ func (l *link) startEpoch(ctx context.Context) {
 	}
 }
 
-func (l *link) serve(socket net.Conn, number int64) {
+func (l *link) serve(socket net.Conn, target netip.AddrPort) {
+	number := l.connections.Add(1)
 	// Whatever ends the connection, the client sees a reset.
 	check(socket.(*net.TCPConn).SetLinger(0))
 	defer socket.Close()
-	server, err := net.Dial("tcp", l.server.String())
+	server, err := net.Dial("tcp", target.String())
 	if err != nil {
 		l.log.Printf("#%d %v", number, err)
 		return
@@ -137,7 +179,7 @@ func (l *link) serve(socket net.Conn, number int64) {
 	ctx, end := context.WithCancel(l.epoch)
 	l.mutex.Unlock()
 	defer end()
-	l.log.Printf("#%d opens", number)
+	l.log.Printf("#%d opens to %s", number, target)
 
 	requests, responses := make(chan message, queueLen), make(chan message, queueLen)
 	unanswered := make(chan kmsg.Key, queueLen)
@@ -147,13 +189,13 @@ func (l *link) serve(socket net.Conn, number int64) {
 	go func() {
 		defer close(requests)
 		defer leave()
-		for request := l.read(client); request != nil; request = l.read(client) {
+		for request := l.read(client); request.bytes != nil; request = l.read(client) {
 			if l.isKafka {
-				key := kmsg.Key(binary.BigEndian.Uint16(request[4:]))
-				l.note(number, ">", key, request)
+				key := kmsg.Key(binary.BigEndian.Uint16(request.bytes[4:]))
+				l.note(number, ">", key, request.bytes)
 				unanswered <- key
 			}
-			requests <- message{request, time.Now()}
+			requests <- request
 		}
 		if ctx.Err() == nil {
 			l.log.Printf("#%d is closed by the client", number)
@@ -164,12 +206,12 @@ func (l *link) serve(socket net.Conn, number int64) {
 	}()
 	go func() {
 		defer close(responses)
-		for response := l.read(server); response != nil; response = l.read(server) {
+		for response := l.read(server); response.bytes != nil; response = l.read(server) {
 			if l.isKafka {
-				l.note(number, "<", <-unanswered, response)
-				response = bytes.ReplaceAll(response, advertised(l.server), advertised(l.address))
+				l.note(number, "<", <-unanswered, response.bytes)
+				response.bytes = l.rewriteAddresses(response.bytes)
 			}
-			responses <- message{response, time.Now()}
+			responses <- response
 		}
 	}()
 	if sleepUntil(ctx, time.Now().Add(l.roundTrip)) {
@@ -188,26 +230,26 @@ func (l *link) serve(socket net.Conn, number int64) {
 	l.log.Printf("#%d ends", number)
 }
 
-// read returns a whole message of Kafka, or whatever has arrived of another protocol. It returns nil at the end.
-func (l *link) read(from net.Conn) []byte {
+// read returns a whole message of Kafka, or whatever has arrived of another protocol. At the end, it returns no bytes.
+func (l *link) read(from net.Conn) message {
 	if !l.isKafka {
-		buffer := make([]byte, segmentLen)
-		n, err := from.Read(buffer)
+		buffer := buffers.Get().(*[maxSegmentLen]byte)
+		n, err := from.Read(buffer[:])
 		if err != nil {
-			return nil
+			return message{}
 		}
-		return buffer[:n]
+		return message{bytes: buffer[:n], at: time.Now(), buffer: buffer}
 	}
 	var length [4]byte
 	if _, err := io.ReadFull(from, length[:]); err != nil {
-		return nil
+		return message{}
 	}
 	frame := make([]byte, 4+binary.BigEndian.Uint32(length[:]))
 	copy(frame, length[:])
 	if _, err := io.ReadFull(from, frame[4:]); err != nil {
-		return nil
+		return message{}
 	}
-	return frame
+	return message{bytes: frame, at: time.Now()}
 }
 
 func (l *link) note(connection int64, arrow string, key kmsg.Key, frame []byte) {
@@ -215,6 +257,16 @@ func (l *link) note(connection int64, arrow string, key kmsg.Key, frame []byte) 
 	if key == kmsg.ConsumerGroupHeartbeat || key == kmsg.ShareGroupHeartbeat {
 		l.heartbeats.Add(int64(len(frame) + tlsRecordOverhead))
 	}
+}
+
+func (l *link) rewriteAddresses(response []byte) []byte {
+	for _, r := range l.routes {
+		// ReplaceAll would copy a response even without a match.
+		if bytes.Contains(response, advertised(r.server)) {
+			response = bytes.ReplaceAll(response, advertised(r.server), advertised(r.address))
+		}
+	}
+	return response
 }
 
 // advertised is how a response names a broker.
@@ -236,20 +288,25 @@ func (l *link) carry(ctx context.Context, d direction, messages <-chan message, 
 				if d == l.records {
 					l.dropIfDue()
 				}
-				for segment := range slices.Chunk(part, segmentLen) {
+				for segment := range slices.Chunk(part, l.segmentLen()) {
 					if ctx.Err() != nil {
 						return
 					}
 					sent := l.reserve(d, m.at, len(segment))
 					time.Sleep(time.Until(sent))
 					l.carried.Add(int64(len(segment)))
-					inFlight <- message{segment, sent.Add(l.roundTrip / 2)}
+					inFlight <- message{bytes: segment, at: sent.Add(l.roundTrip / 2)}
 				}
+			}
+			if m.buffer != nil {
+				inFlight <- message{buffer: m.buffer}
 			}
 		}
 	}()
 	for segment := range inFlight {
-		if sleepUntil(ctx, segment.at) {
+		if segment.buffer != nil {
+			buffers.Put(segment.buffer)
+		} else if sleepUntil(ctx, segment.at) {
 			// The reader of this connection notices a failure too.
 			_, _ = to.Write(segment.bytes)
 		}

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"net/netip"
 	"os"
 	"path"
 	"path/filepath"
@@ -23,8 +24,8 @@ func main() {
 	firstPort := flag.Int("first-port", 0, "the first of the ports for those links")
 	flag.StringVar(&b.programs, "programs", "", "the folder with each client's program")
 	flag.StringVar(&b.broker, "broker", "", "the broker's address")
-	flag.StringVar(&b.relayed, "relay", "", "the address that the broker's second listener advertises")
-	behindRelay := flag.String("behind-relay", "", "the address of that listener")
+	flag.TextVar(&b.relay.address, "relay", netip.AddrPort{}, "the address that the broker's second listener advertises")
+	flag.TextVar(&b.relay.server, "behind-relay", netip.AddrPort{}, "the address of that listener")
 	flag.IntVar(&b.rounds, "rounds", 3, "how often each client runs each row")
 	flag.IntVar(&b.records, "records", 0, "the records per run, instead of each row's own number")
 	wrapper := flag.String("wrapper", "", "a command that runs each program")
@@ -57,7 +58,6 @@ func main() {
 
 	b.wrapper = strings.Fields(*wrapper)
 	b.prepare()
-	b.relay = must(startRelay(b.relayed, *behindRelay))
 	if *outbox {
 		b.measureOutbox()
 	} else {

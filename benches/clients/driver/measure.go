@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"os/exec"
@@ -28,13 +29,13 @@ const (
 )
 
 type bench struct {
-	programs, broker, relayed string
-	rounds, records           int
-	wrapper                   []string
-	values                    records.Values
-	relay                     *relay
-	admin                     admin
-	failed                    bool
+	programs, broker string
+	rounds, records  int
+	wrapper          []string
+	values           records.Values
+	relay            route
+	admin            admin
+	failed           bool
 }
 
 // figures are per record, except for the rate and the memory.
@@ -107,14 +108,17 @@ func (b *bench) run(r row, clients []string) result {
 // measure runs a client's program once, and checks that its records arrive.
 func (b *bench) measure(r row, client string, topic topic, relayed bool) (f figures, err error) {
 	address, group := b.broker, fmt.Sprint("bench-", time.Now().UnixNano())
+	// The broker advertises the relay's address, so the link can forward bytes without waiting for whole messages.
+	relay := link{shape: shape{roundTrip: r.roundTrip, drains: true}, routes: []route{b.relay}, log: log.New(io.Discard, "", 0)}
 	if relayed {
-		address = b.relayed
+		relay.listen(background)
+		defer relay.close()
+		address = relay.address()
 	}
 	if r.work == share {
 		check(b.admin.startAtEarliest(group))
 	}
 	before := must(topic.ends())
-	b.relay.reset(r.roundTrip)
 
 	// The kernel would count this process's memory as part of its child's peak, so GNU time stands between them.
 	memory := filepath.Join(b.programs, "memory")
@@ -139,7 +143,7 @@ func (b *bench) measure(r row, client string, topic topic, relayed bool) (f figu
 		perSecond: float64(count-1) / seconds,
 		cpuNs:     float64(cpu) / float64(count),
 		peakMB:    kib * 1024 / 1e6,
-		linkBytes: float64(b.relay.bytes.Load()) / float64(count),
+		linkBytes: float64(relay.bytes()) / float64(count),
 	}
 	if r.work.reads() {
 		return f, nil

@@ -25,15 +25,16 @@ const (
 
 // startBridge runs a mosquitto at each end of the link. The near one keeps its queue on disk, and forwards with QoS 1.
 func (t *trial) startBridge() {
-	t.link.server = t.port()
+	far := t.port()
+	t.link.routes = []route{{anyPort, far}}
 	t.link.listen(t.ctx)
 	near := t.port()
-	bridging := fmt.Sprintf("persistence true\nconnection uplink\naddress %s\ntopic %s out 1\n", t.link.address, mqttTopic)
+	bridging := fmt.Sprintf("persistence true\nconnection uplink\naddress %s\ntopic %s out 1\n", t.link.address(), mqttTopic)
 	if t.tls {
 		bridging += "bridge_cafile " + t.program("certificate.pem") + "\n"
 	}
 
-	subscriber := t.startMosquitto("far", t.link.server, "")
+	subscriber := t.startMosquitto("far", far, "")
 	if subscriber == nil {
 		return
 	}

@@ -174,7 +174,7 @@ func (t *trial) prepare() {
 
 func (t *trial) run() outcome {
 	t.ctx, t.end = context.WithCancelCause(background)
-	t.link = &link{shape: t.shape, address: t.port(), log: t.log, records: down}
+	t.link = &link{shape: t.shape, log: t.log, records: down}
 	if t.role.sends() {
 		t.link.records = up
 	}
@@ -185,6 +185,7 @@ func (t *trial) run() outcome {
 	t.start()
 	o := t.measure()
 	t.end(nil)
+	t.link.close()
 	t.processes.Wait()
 	if o.err != nil {
 		log.Printf("%s: %v", t.name(), o.err)
