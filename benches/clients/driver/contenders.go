@@ -6,17 +6,14 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"fmt"
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"time"
 
 	"bench/records"
@@ -34,6 +31,9 @@ const (
 	partitionConsumer role = "consumer"
 	groupConsumer     role = "group"
 	shareConsumer     role = "share"
+	// These two run their jobs with `serve`.
+	groupServer role = "group-serve"
+	shareServer role = "share-serve"
 )
 
 func (r role) sends() bool { return r == producer || r == outboxProducer || r == spool || r == bridge }
@@ -163,30 +163,16 @@ func (t *trial) verify(key, value []byte) {
 
 // launch runs a program until the trial ends. It counts the numbers that the program prints, and logs its messages.
 func (t *trial) launch(arguments ...string) {
-	command := exec.CommandContext(t.ctx, arguments[0], arguments[1:]...)
-	command.Dir = filepath.Join(t.dir, "data")
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	numbers := bufio.NewScanner(must(command.StdoutPipe()))
-	messages := bufio.NewScanner(must(command.StderrPipe()))
-	check(command.Start())
 	t.processes.Go(func() {
-		logged := make(chan struct{})
-		go func() {
-			defer close(logged)
-			for messages.Scan() {
-				t.log.Print(messages.Text())
-			}
-		}()
-		for numbers.Scan() {
-			if number, err := strconv.ParseUint(numbers.Text(), 10, 64); err == nil {
+		err := runProgram(t.ctx, filepath.Join(t.dir, "data"), arguments, t.log, func(line string) {
+			if number, err := strconv.ParseUint(line, 10, 64); err == nil {
 				t.arrive(number)
 			} else {
-				t.log.Print(numbers.Text())
+				t.log.Print(line)
 			}
-		}
-		<-logged
-		if err := command.Wait(); err != nil {
-			t.end(fmt.Errorf("%s: %w", filepath.Base(arguments[0]), err))
+		})
+		if err != nil {
+			t.end(err)
 		}
 		sleepUntil(t.ctx, time.Now().Add(countingDelay))
 		t.end(errSenderDone)

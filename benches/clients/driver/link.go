@@ -75,6 +75,7 @@ type link struct {
 	isKafka bool        // the link logs each message, and replaces the brokers' addresses with its own
 	tls     *tls.Config // if set, the link ends the client's TLS
 	records direction
+	fault   *fault // optional
 	log     *log.Logger
 
 	// slow is closed when the link starts to run at its rate: with the first connection, or when it drops.
@@ -82,6 +83,7 @@ type link struct {
 	carried     atomic.Int64 // bytes of both directions
 	encrypted   atomic.Int64 // the same with TLS
 	heartbeats  atomic.Int64 // the part of those that is a group's heartbeats
+	arrived     atomic.Int64 // the carried bytes that their receiver has taken
 	connections atomic.Int64
 
 	listeners []net.Listener
@@ -96,6 +98,7 @@ type message struct {
 	bytes  []byte
 	at     time.Time
 	buffer *[maxSegmentLen]byte // if set, it returns to the pool after the bytes have arrived
+	breaks bool                 // the link's fault follows the bytes
 }
 
 var buffers = sync.Pool{New: func() any { return new([maxSegmentLen]byte) }}
@@ -117,7 +120,7 @@ func (l *link) listen(ctx context.Context) {
 					return
 				}
 				open()
-				go l.serve(client, l.routes[i].server)
+				go l.serve(ctx, client, l.routes[i].server)
 			}
 		}()
 	}
@@ -160,7 +163,7 @@ func (l *link) startEpoch(ctx context.Context) {
 	}
 }
 
-func (l *link) serve(socket net.Conn, target netip.AddrPort) {
+func (l *link) serve(lifetime context.Context, socket net.Conn, target netip.AddrPort) {
 	number := l.connections.Add(1)
 	// Whatever ends the connection, the client sees a reset.
 	check(socket.(*net.TCPConn).SetLinger(0))
@@ -194,6 +197,7 @@ func (l *link) serve(socket net.Conn, target netip.AddrPort) {
 				key := kmsg.Key(binary.BigEndian.Uint16(request.bytes[4:]))
 				l.note(number, ">", key, request.bytes)
 				unanswered <- key
+				request = l.cutAtFault(up, key, request)
 			}
 			requests <- request
 		}
@@ -208,25 +212,37 @@ func (l *link) serve(socket net.Conn, target netip.AddrPort) {
 		defer close(responses)
 		for response := l.read(server); response.bytes != nil; response = l.read(server) {
 			if l.isKafka {
-				l.note(number, "<", <-unanswered, response.bytes)
+				key := <-unanswered
+				l.note(number, "<", key, response.bytes)
 				response.bytes = l.rewriteAddresses(response.bytes)
+				response = l.cutAtFault(down, key, response)
 			}
 			responses <- response
 		}
 	}()
+	var isSilent atomic.Bool
+	onFault := func() {
+		l.log.Printf("#%d breaks", number)
+		isSilent.Store(l.fault.isSilent)
+		l.fault.onBreak(target)
+		end()
+	}
 	if sleepUntil(ctx, time.Now().Add(l.roundTrip)) {
 		go func() {
-			l.carry(ctx, up, requests, server)
+			l.carry(ctx, up, requests, server, onFault)
 			end()
 		}()
 		go func() {
-			l.carry(attended, down, responses, client)
+			l.carry(attended, down, responses, client, onFault)
 			if attended.Err() == nil {
 				end()
 			}
 		}()
 	}
 	<-ctx.Done()
+	if isSilent.Load() {
+		<-lifetime.Done()
+	}
 	l.log.Printf("#%d ends", number)
 }
 
@@ -259,6 +275,17 @@ func (l *link) note(connection int64, arrow string, key kmsg.Key, frame []byte) 
 	}
 }
 
+func (l *link) cutAtFault(d direction, key kmsg.Key, m message) message {
+	if l.fault == nil {
+		return m
+	}
+	if offset, found := l.fault.place(d, key, m.bytes); found {
+		m.bytes = m.bytes[:offset]
+		m.breaks = true
+	}
+	return m
+}
+
 func (l *link) rewriteAddresses(response []byte) []byte {
 	for _, r := range l.routes {
 		// ReplaceAll would copy a response even without a match.
@@ -275,7 +302,7 @@ func advertised(address netip.AddrPort) []byte {
 }
 
 // carry returns when all messages have arrived, or the context has ended.
-func (l *link) carry(ctx context.Context, d direction, messages <-chan message, to net.Conn) {
+func (l *link) carry(ctx context.Context, d direction, messages <-chan message, to net.Conn, onFault func()) {
 	start := time.Now()
 	inFlight := make(chan message, queueLen)
 	go func() {
@@ -298,17 +325,23 @@ func (l *link) carry(ctx context.Context, d direction, messages <-chan message, 
 					inFlight <- message{bytes: segment, at: sent.Add(l.roundTrip / 2)}
 				}
 			}
-			if m.buffer != nil {
-				inFlight <- message{buffer: m.buffer}
+			if m.buffer != nil || m.breaks {
+				inFlight <- message{buffer: m.buffer, breaks: m.breaks}
 			}
 		}
 	}()
 	for segment := range inFlight {
-		if segment.buffer != nil {
+		switch {
+		case segment.buffer != nil:
 			buffers.Put(segment.buffer)
-		} else if sleepUntil(ctx, segment.at) {
+		case !sleepUntil(ctx, segment.at):
+		// The segments of an ended connection are discarded.
+		case segment.breaks:
+			onFault()
+		default:
 			// The reader of this connection notices a failure too.
-			_, _ = to.Write(segment.bytes)
+			n, _ := to.Write(segment.bytes)
+			l.arrived.Add(int64(n))
 		}
 	}
 }

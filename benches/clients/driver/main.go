@@ -1,4 +1,5 @@
-// The driver runs the rows of the benchmark against one broker, and prints the results as Markdown. `run` starts it.
+// The driver runs the rows of the benchmark against one broker, and prints the results as Markdown. It also runs the sweep.
+// `run` starts it.
 package main
 
 import (
@@ -21,6 +22,7 @@ func main() {
 	list := flag.Bool("list", false, "print the selected rows, and exit")
 	outbox := flag.Bool("outbox", false, "measure the outbox instead of the rows")
 	links := flag.String("links", "", "measure on poor or metered links instead; the arguments select rows")
+	clusters := flag.String("sweep", "", "run the sweep instead, on the clusters at these comma-separated addresses")
 	firstPort := flag.Int("first-port", 0, "the first of the ports for those links")
 	flag.StringVar(&b.programs, "programs", "", "the folder with each client's program")
 	flag.StringVar(&b.broker, "broker", "", "the broker's address")
@@ -32,6 +34,13 @@ func main() {
 	flag.Parse()
 	if b.rounds < 1 || b.records < 0 {
 		log.Fatal("the numbers of rounds and records must be positive")
+	}
+	if *clusters != "" {
+		s := newSweep(b.programs, flag.Args())
+		if !*list && !s.run(strings.Split(*clusters, ",")) {
+			os.Exit(1)
+		}
+		return
 	}
 	if *links != "" {
 		s := suites[*links]

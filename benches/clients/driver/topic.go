@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"bench/records"
@@ -14,21 +15,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+const (
+	retryInterval = 100 * time.Millisecond
+	// How long a cluster may take to create a topic, or to serve a topic's records.
+	clusterLimit = 3 * time.Minute
+)
+
 var background = context.Background()
 
-// admin sends requests straight to the only broker.
+// Topics are numbered from the start time, so that their names are also new to a broker that is kept between runs.
+var (
+	firstTopic = time.Now().UnixMilli()
+	topicCount atomic.Int64
+)
+
+// admin sends requests to a cluster, without a link.
 type admin struct {
-	*kgo.Broker
+	*kgo.Client
 	seed kgo.Opt
 }
 
 func newAdmin(address string) (admin, error) {
 	seed := kgo.SeedBrokers(address)
-	client, err := kgo.NewClient(seed, kgo.RequestTimeoutOverhead(time.Minute))
+	client, err := kgo.NewClient(seed, kgo.RequestTimeoutOverhead(time.Minute), kgo.MetadataMinAge(retryInterval))
 	if err != nil {
 		return admin{}, err
 	}
-	return admin{client.SeedBrokers()[0], seed}, nil
+	return admin{client, seed}, nil
 }
 
 // startAtEarliest has a new share group read the records that exist already.
@@ -46,18 +59,22 @@ func (a admin) startAtEarliest(group string) error {
 	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
 }
 
-// A topic serves one row.
+// A topic serves one row or draw.
 type topic struct {
 	admin
 	row
 	name string
 }
 
-// createTopic returns once every partition has its leader.
-func (a admin) createTopic(r row) (topic, error) {
-	t := topic{a, r, fmt.Sprint("bench-", time.Now().UnixMilli())}
+func (a admin) createTopic(r row) (topic, error) { return a.createReplicatedTopic(r, 1) }
+
+// createReplicatedTopic returns once every partition has its leader.
+func (a admin) createReplicatedTopic(r row, replicas int, configs ...kmsg.CreateTopicsRequestTopicConfig) (topic, error) {
+	t := topic{a, r, fmt.Sprint("bench-", firstTopic+topicCount.Add(1))}
 	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: t.name, NumPartitions: int32(r.partitions), ReplicationFactor: 1}}
+	request.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic: t.name, NumPartitions: int32(r.partitions), ReplicationFactor: int16(replicas), Configs: configs,
+	}}
 	response, err := request.RequestWith(background, a)
 	if err == nil {
 		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
@@ -65,11 +82,8 @@ func (a admin) createTopic(r row) (topic, error) {
 	if err != nil {
 		return t, err
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if _, err = t.ends(); err == nil || time.Now().After(deadline) {
-			return t, err
-		}
-	}
+	_, err = t.awaitEnds()
+	return t, err
 }
 
 func (t topic) delete() error {
@@ -102,16 +116,27 @@ func (t topic) ends() ([]int64, error) {
 	return ends, err
 }
 
-// size returns the bytes that the broker stores.
+// awaitEnds is like ends, but waits until every partition has its leader.
+func (t topic) awaitEnds() (ends []int64, err error) {
+	err = retry(func() error {
+		ends, err = t.ends()
+		return err
+	})
+	return ends, err
+}
+
+// size returns the bytes that the brokers store, in all replicas.
 func (t topic) size() (size int64, err error) {
 	response, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(background, t)
 	if err != nil {
 		return 0, err
 	}
-	for _, stored := range response.Dirs[0].Topics {
-		for _, partition := range stored.Partitions {
-			if stored.Topic == t.name {
-				size += partition.Size
+	for _, dir := range response.Dirs {
+		for _, stored := range dir.Topics {
+			for _, partition := range stored.Partitions {
+				if stored.Topic == t.name {
+					size += partition.Size
+				}
 			}
 		}
 	}
@@ -135,39 +160,68 @@ func (t topic) fill(values records.Values, options ...kgo.Opt) error {
 
 // verify checks that exactly the records from 0 to count follow the offsets `from`, in order within each partition.
 func (t topic) verify(ctx context.Context, from []int64, values records.Values, count int) error {
-	ends, err := t.ends()
+	arrivals := values.Expect(count, t.valueLen)
+	latest := make([]int, t.partitions)
+	err := t.read(ctx, from, func(record *kgo.Record) error {
+		number, err := arrivals.Check(record)
+		if err != nil {
+			return err
+		}
+		if number < latest[record.Partition] {
+			return fmt.Errorf("record %d follows record %d", number, latest[record.Partition])
+		}
+		latest[record.Partition] = number
+		return nil
+	})
+	if err == nil && !arrivals.Complete() {
+		return fmt.Errorf("%d records were sent, but fewer are stored", count)
+	}
+	return err
+}
+
+func (t topic) readAll(visit func(*kgo.Record) error) error {
+	ctx, cancel := context.WithTimeout(background, clusterLimit)
+	defer cancel()
+	return t.read(ctx, make([]int64, t.partitions), visit)
+}
+
+// read visits the records from the offsets `from` to the end of each partition.
+func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) error) error {
+	ends, err := t.awaitEnds()
 	if err != nil {
 		return err
 	}
-	stored, offsets := 0, map[int32]kgo.Offset{}
+	remaining := 0
+	offsets := map[int32]kgo.Offset{}
 	for partition, end := range ends {
-		stored += int(end - from[partition])
+		remaining += int(end - from[partition])
 		offsets[int32(partition)] = kgo.NewOffset().At(from[partition])
-	}
-	if stored != count {
-		return fmt.Errorf("%d records were sent, but %d are stored", count, stored)
 	}
 	client, err := kgo.NewClient(t.seed, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.name: offsets}))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	latest := make([]int, t.partitions)
-	for arrivals := values.Expect(count, t.valueLen); !arrivals.Complete(); {
+	for remaining > 0 {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			return err
+			return fmt.Errorf("cannot read the topic back: %w", err)
 		}
 		for record := range fetches.RecordsAll() {
-			number, err := arrivals.Check(record)
-			if err != nil {
+			if err := visit(record); err != nil {
 				return err
 			}
-			if number < latest[record.Partition] {
-				return fmt.Errorf("record %d follows record %d", number, latest[record.Partition])
-			}
-			latest[record.Partition] = number
+			remaining--
 		}
 	}
 	return nil
+}
+
+// retry repeats a request until it succeeds, or clusterLimit has passed.
+func retry(request func() error) error {
+	for deadline := time.Now().Add(clusterLimit); ; time.Sleep(retryInterval) {
+		if err := request(); err == nil || time.Now().After(deadline) {
+			return err
+		}
+	}
 }

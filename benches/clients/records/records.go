@@ -25,11 +25,16 @@ type Values []byte
 func NewValues() (values Values) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range readingCount {
-		reading := fmt.Sprintf(`{"sensor":"hall-%04d","trace":"%016x","celsius":%.2f,"humidity":%d,"state":"%s"}`,
-			random.IntN(10000), random.Uint64(), 10+random.Float64()*20, 20+random.IntN(60), []string{"ok", "idle"}[random.IntN(2)])
-		values = fmt.Appendf(values, "%-*.*s", ReadingLen, ReadingLen, reading)
+		values = AppendReading(values, random)
 	}
 	return values
+}
+
+// AppendReading appends one JSON reading of ReadingLen bytes.
+func AppendReading(to []byte, random *rand.Rand) []byte {
+	reading := fmt.Sprintf(`{"sensor":"hall-%04d","trace":"%016x","celsius":%.2f,"humidity":%d,"state":"%s"}`,
+		random.IntN(10000), random.Uint64(), 10+random.Float64()*20, 20+random.IntN(60), []string{"ok", "idle"}[random.IntN(2)])
+	return fmt.Appendf(to, "%-*.*s", ReadingLen, ReadingLen, reading)
 }
 
 // Of returns the value of a record.

@@ -1,5 +1,7 @@
 //! The program for kafka-view-client on poor and metered links. `driver/contenders.go` describes its arguments and output.
 
+mod logging;
+
 use kafka_view_client::adapters::{FileStorage, StdNetwork, Tls};
 use kafka_view_client::blocking::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
@@ -7,7 +9,7 @@ use kafka_view_client::group::{self, GroupConfig};
 use kafka_view_client::outbox::OutboxConfig;
 use kafka_view_client::producer::{self, Outcome, ProducerConfig};
 use kafka_view_client::share::{self, ShareConfig};
-use std::fmt::Display;
+use logging::or_log;
 use std::time::Duration;
 
 const VALUE_LEN: usize = 100;
@@ -37,8 +39,7 @@ fn main() -> Result<()> {
     };
     let tls = if ca.is_empty() { None } else { Some(Tls::from_ca_file(ca)?) };
     let network = StdNetwork::new()?.with_tls(tls);
-    log::set_logger(&Logger).map_err(|error| error.to_string())?;
-    log::set_max_level(log::LevelFilter::Debug);
+    logging::init()?;
     match role.as_str() {
         "producer" => task.produce(network),
         "outbox" => task.forward(network),
@@ -136,23 +137,4 @@ fn key(number: usize) -> [u8; 8] {
 fn print_number(key: Option<&[u8]>) -> Result<()> {
     println!("{}", u64::from_be_bytes(key.unwrap_or_default().try_into()?));
     Ok(())
-}
-
-/// A client stays usable after an error.
-fn or_log<T>(result: std::result::Result<T, impl Display>) -> Option<T> {
-    result.inspect_err(|error| log::error!("{error}")).ok()
-}
-
-struct Logger;
-
-impl log::Log for Logger {
-    fn enabled(&self, _: &log::Metadata<'_>) -> bool {
-        true
-    }
-
-    fn log(&self, record: &log::Record<'_>) {
-        eprintln!("{} {}", record.level(), record.args());
-    }
-
-    fn flush(&self) {}
 }

@@ -1,0 +1,212 @@
+// In the sweep, each client has a program that takes ROLE BROKERS TOPIC GROUP INPUT CODEC PAUSE_MS FAILING_JOB MEMORY.
+//
+// input.go describes the file INPUT. A sender sends its records, pauses after each, and exits when all have an outcome. A consumer
+// runs a job of PAUSE_MS for each record, until it is killed. The job for record number FAILING_JOB fails once; -1 means none.
+// MEMORY is for Client::memory, or 0 for the default. ledger.go describes what the programs print.
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+const (
+	// No record for this long is a stall. The link can carry the whole draw twice in this time.
+	stallTime     = 25 * time.Second
+	attemptTime   = time.Minute
+	watchInterval = 100 * time.Millisecond
+)
+
+var (
+	errStalled    = fmt.Errorf("a stall: no record for %v", stallTime)
+	errUnfinished = errors.New("out of time")
+)
+
+// An attempt is one client's run of a draw, on a link of its own.
+type attempt struct {
+	draw
+	client  string
+	command []string
+	dir     string
+	cluster *cluster
+	topic   topic
+	input   input
+
+	log      *log.Logger
+	link     *link
+	restarts sync.WaitGroup
+
+	mutex  sync.Mutex
+	ledger ledger
+	// elapsed counts from the first connection, except while a broker is down.
+	elapsed, progressAt time.Duration
+	isBrokerDown        bool
+	// A stall counts from here at the earliest, because only a timeout reveals a silent connection.
+	excusedUntil time.Duration
+
+	// err is nil if the client has finished, and has kept the guarantees.
+	err error
+}
+
+func (a *attempt) run(ctx context.Context) {
+	name := fmt.Sprintf("%s-%s", a.client, a.role)
+	file := must(os.Create(filepath.Join(a.dir, name+".log")))
+	defer file.Close()
+	a.log = log.New(file, "", log.Ltime|log.Lmicroseconds)
+	a.ledger = newLedger(a.draw, a.input)
+	group := a.topic.name + "-" + a.client
+	if a.role == shareServer {
+		check(retry(func() error { return a.cluster.startAtEarliest(group) }))
+	}
+	a.err = a.runClient(ctx, group)
+	a.restarts.Wait()
+	if a.err == nil && a.role.sends() {
+		a.err = a.topic.readAll(a.ledger.addStored)
+	}
+	if a.err == nil {
+		a.err = a.ledger.check()
+	}
+	a.log.Print(a)
+}
+
+func (a *attempt) runClient(ctx context.Context, group string) error {
+	ctx, end := context.WithCancelCause(ctx)
+	a.link = &link{shape: a.shape, routes: a.cluster.routes(), isKafka: true, fault: a.newFault(), log: a.log}
+	a.link.listen(ctx)
+	defer a.link.close()
+	var watching sync.WaitGroup
+	watching.Go(func() { end(a.watch(ctx)) })
+
+	failingJob := -1
+	if a.event == failedJob {
+		failingJob = a.eventRecord
+	}
+	arguments := append(a.command, string(a.role), a.link.address(), a.topic.name, group, "input", a.codec,
+		fmt.Sprint(a.pause.Milliseconds()), fmt.Sprint(failingJob), fmt.Sprint(a.memory()))
+	err := runProgram(ctx, filepath.Join(a.dir, "data"), arguments, a.log, func(line string) {
+		if err := a.addLine(line); err != nil {
+			end(err)
+		}
+	})
+	end(cmp.Or(err, errComplete))
+	watching.Wait()
+	if cause := context.Cause(ctx); cause != errComplete {
+		return cause
+	}
+	return nil
+}
+
+// addLine returns an error if the line ends the attempt.
+func (a *attempt) addLine(line string) error {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	before := a.ledger.finished
+	if err := a.ledger.addLine(line); err != nil {
+		return err
+	}
+	if a.ledger.finished > before {
+		a.progressAt = a.elapsed
+	}
+	if !a.role.sends() && a.ledger.finished == len(a.input) {
+		return errComplete
+	}
+	return nil
+}
+
+// watch runs the attempt's clock until the context ends, or the client stalls or runs out of time.
+func (a *attempt) watch(ctx context.Context) error {
+	select {
+	case <-a.link.slow:
+	case <-ctx.Done():
+	case <-time.After(startLimit):
+		return errors.New("the client does not use the link")
+	}
+	for ctx.Err() == nil {
+		start := time.Now()
+		sleepUntil(ctx, start.Add(watchInterval))
+		if err := a.advance(time.Since(start)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) advance(step time.Duration) error {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	if !a.isBrokerDown {
+		a.elapsed += step
+	}
+	switch {
+	case a.elapsed > max(a.progressAt, a.excusedUntil)+stallTime:
+		return errStalled
+	// A client that has stopped gets the time to prove a stall.
+	case a.progressAt > attemptTime:
+		return errUnfinished
+	}
+	return nil
+}
+
+// newFault returns nil if the event leaves the connections alone.
+func (a *attempt) newFault() *fault {
+	if !a.event.breaksConnection() {
+		return nil
+	}
+	f := &fault{direction: down, isSilent: a.event == silence, onBreak: a.onBreak, remaining: a.eventRecord}
+	if !a.role.sends() {
+		f.remaining = int(must(a.topic.size())) / a.replicas() * a.eventRecord / len(a.input)
+	} else if !a.losesResponse {
+		f.direction = up
+	}
+	return f
+}
+
+func (a *attempt) onBreak(broker netip.AddrPort) {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	a.log.Printf("the event: %s at %s", a.event, broker)
+	switch a.event {
+	case silence:
+		a.excusedUntil = a.elapsed + requestTimeout
+	case restart:
+		a.isBrokerDown = true
+		a.cluster.control("kill", broker)
+		a.restarts.Go(func() { a.restartBroker(broker) })
+	}
+}
+
+func (a *attempt) restartBroker(broker netip.AddrPort) {
+	a.cluster.control("restart", broker)
+	must(a.topic.awaitEnds())
+	a.log.Print("the broker is back")
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	a.isBrokerDown = false
+	a.excusedUntil = a.elapsed
+}
+
+func (a *attempt) String() string {
+	text := fmt.Sprintf("%s: %s records in %.1f s, %s bytes", a.client, grouped(a.ledger.finished), a.elapsed.Seconds(),
+		grouped(int(a.link.arrived.Load())))
+	for _, cost := range []struct {
+		name  string
+		count int
+	}{{"repeated", a.ledger.repeated}, {unknown, a.ledger.outcomes[unknown]}, {refused, a.ledger.outcomes[refused]}} {
+		if cost.count > 0 {
+			text += fmt.Sprintf(", %s %s", grouped(cost.count), cost.name)
+		}
+	}
+	if a.err != nil {
+		text += fmt.Sprint("; ", a.err)
+	}
+	return text
+}

@@ -1,0 +1,224 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"log"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	defaultSweepTime = 20 * time.Minute
+	// Most draws wait for their link or for a timeout, so several share a cluster.
+	drawsPerCluster = 4
+
+	maxTimeRatio  = 3
+	maxBytesRatio = 2
+	// Smaller differences come from heartbeats, backoffs and the machine's load.
+	timeNoise  = 3 * time.Second
+	bytesNoise = 20_000
+	// How long librdkafka may continue after our client has ended.
+	peerGrace = 10 * time.Second
+)
+
+type verdict string
+
+const (
+	passed   verdict = "ok"
+	reported verdict = "REPORTED"
+	failed   verdict = "FAILED"
+)
+
+// A sweep runs draws with our client and with librdkafka, and prints a verdict for each.
+type sweep struct {
+	programs string
+	seeds    []uint64 // if there are none, fresh seeds run for the duration
+	duration time.Duration
+	only     string // "senders", "consumers" or empty
+
+	mutex    sync.Mutex
+	verdicts map[verdict][]uint64
+}
+
+func newSweep(programs string, arguments []string) *sweep {
+	s := &sweep{programs: programs, duration: defaultSweepTime, verdicts: map[verdict][]uint64{}}
+	hasSeeds := false
+	for _, argument := range arguments {
+		number, err := strconv.ParseUint(argument, 10, 32)
+		switch {
+		case argument == "senders" || argument == "consumers":
+			s.only = argument
+		case argument == "--seed":
+			hasSeeds = true
+		case err == nil && hasSeeds:
+			s.seeds = append(s.seeds, number)
+		case err == nil && number > 0:
+			s.duration = time.Duration(number) * time.Minute
+		default:
+			log.Fatalf("%q is not an argument of the sweep (see --help)", argument)
+		}
+	}
+	if hasSeeds && s.seeds == nil {
+		log.Fatal("--seed needs a number")
+	}
+	return s
+}
+
+// run reports whether no draw has failed.
+func (s *sweep) run(addresses []string) bool {
+	var running sync.WaitGroup
+	for _, address := range addresses {
+		running.Go(func() { s.runOn(newCluster(address)) })
+	}
+	running.Wait()
+	fmt.Printf("\n%d ok\n", len(s.verdicts[passed]))
+	for _, v := range []verdict{reported, failed} {
+		fmt.Println(len(s.verdicts[v]), v, s.verdicts[v])
+	}
+	return len(s.verdicts[failed]) == 0
+}
+
+func (s *sweep) runOn(c *cluster) {
+	slots := make(chan struct{}, drawsPerCluster)
+	var running sync.WaitGroup
+	for d := range s.draws() {
+		if d.brokers != len(c.brokers) || s.only != "" && d.role.sends() != (s.only == "senders") {
+			continue
+		}
+		// A restart would disturb the cluster's other draws.
+		if d.event == restart {
+			running.Wait()
+			s.runDraw(d, c)
+			continue
+		}
+		slots <- struct{}{}
+		running.Go(func() {
+			s.runDraw(d, c)
+			<-slots
+		})
+	}
+	running.Wait()
+}
+
+func (s *sweep) draws() iter.Seq[draw] {
+	return func(yield func(draw) bool) {
+		for _, seed := range s.seeds {
+			if !yield(newDraw(seed)) {
+				return
+			}
+		}
+		start := time.Now()
+		for seed := rand.Uint64N(1e8); s.seeds == nil && time.Since(start) < s.duration; seed++ {
+			if !yield(newDraw(seed)) {
+				return
+			}
+		}
+	}
+}
+
+func (s *sweep) runDraw(d draw, c *cluster) {
+	dir := filepath.Join(s.programs, "sweep", fmt.Sprint(d.seed))
+	data := filepath.Join(dir, "data")
+	check(os.RemoveAll(dir))
+	check(os.MkdirAll(data, 0o755))
+	defer os.RemoveAll(data)
+	in := newInput(d)
+	check(os.WriteFile(filepath.Join(data, "input"), in.encode(), 0o644))
+	newAttempt := func(d draw, client string, t topic) *attempt {
+		return &attempt{draw: d, client: client, command: s.command(client), dir: dir, cluster: c, topic: t, input: in}
+	}
+
+	ourTopic := c.createTopicFor(d)
+	defer c.deleteTopic(ourTopic)
+	peerTopic := ourTopic
+	if d.role.sends() {
+		peerTopic = c.createTopicFor(d)
+		defer c.deleteTopic(peerTopic)
+	} else {
+		writer := newAttempt(d.filling(), d.writer, ourTopic)
+		writer.run(background)
+		if writer.err != nil {
+			s.print(d, failed, "the topic could not be filled", writer)
+			return
+		}
+	}
+	our := newAttempt(d, ours, ourTopic)
+	peer := newAttempt(d.forPeer(), librdkafka, peerTopic)
+	runBoth(our, peer)
+	v, reason := judge(our, peer)
+	s.print(d, v, reason, our, peer)
+}
+
+func (s *sweep) command(client string) []string {
+	if client == ours {
+		return []string{filepath.Join(s.programs, "sweep-bench")}
+	}
+	return []string{os.Getenv("PYTHON"), filepath.Join(s.programs, "sweep.py")}
+}
+
+// runBoth runs the attempts at the same time, so that the machine's load affects both. They take turns if each restarts a broker.
+func runBoth(our, peer *attempt) {
+	if our.event == restart {
+		our.run(background)
+		peer.run(background)
+		return
+	}
+	ctx, end := context.WithCancelCause(background)
+	var running sync.WaitGroup
+	running.Go(func() { peer.run(ctx) })
+	our.run(background)
+	time.AfterFunc(peerGrace, func() { end(errUnfinished) })
+	running.Wait()
+}
+
+func judge(our, peer *attempt) (v verdict, reason string) {
+	if our.err != nil && our.err != errUnfinished {
+		return failed, ""
+	}
+	var reasons []string
+	if our.err == errUnfinished {
+		reasons = append(reasons, "more than a minute")
+	}
+	if peer.err == nil {
+		reasons = append(reasons, compare(our, peer)...)
+	}
+	if reasons == nil {
+		return passed, ""
+	}
+	return reported, strings.Join(reasons, ", ")
+}
+
+func compare(our, peer *attempt) (reasons []string) {
+	if our.elapsed > max(maxTimeRatio*peer.elapsed, peer.elapsed+timeNoise) {
+		reasons = append(reasons, fmt.Sprintf("%.1f times the time", our.elapsed.Seconds()/peer.elapsed.Seconds()))
+	}
+	ourBytes := float64(our.link.arrived.Load())
+	peerBytes := float64(peer.link.arrived.Load())
+	if ourBytes > max(maxBytesRatio*peerBytes, peerBytes+bytesNoise) {
+		reasons = append(reasons, fmt.Sprintf("%.1f times the bytes", ourBytes/peerBytes))
+	}
+	if our.role.sends() && our.ledger.mishandled() > 0 && peer.ledger.mishandled() == 0 {
+		reasons = append(reasons, "only librdkafka has stored each record once")
+	}
+	return reasons
+}
+
+func (s *sweep) print(d draw, v verdict, reason string, attempts ...*attempt) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.verdicts[v] = append(s.verdicts[v], d.seed)
+	fmt.Println(v, d)
+	if reason != "" {
+		fmt.Println("   ", reason)
+	}
+	for _, a := range attempts {
+		fmt.Println("   ", a)
+	}
+}
