@@ -98,6 +98,8 @@ def share(config, topic, jobs):
 
 
 def main(role, brokers, topic, group, path, codec, pause_ms, failing_job, _memory):
+    # With PYTHONUNBUFFERED, each word would cost a system call.
+    sys.stdout.reconfigure(write_through=False)
     config = {"bootstrap.servers": brokers}
     records = list(read_input(path))
     pause = int(pause_ms) / 1000

@@ -39,6 +39,7 @@ type attempt struct {
 	dir     string
 	cluster *cluster
 	topic   topic
+	group   string
 	input   input
 
 	log      *log.Logger
@@ -50,7 +51,7 @@ type attempt struct {
 	// elapsed counts from the first connection, except while a broker is down.
 	elapsed, progressAt time.Duration
 	isBrokerDown        bool
-	// A stall counts from here at the earliest, because only a timeout reveals a silent connection.
+	// A stall counts from here at the earliest, because a broken connection can waste all earlier transfers.
 	excusedUntil time.Duration
 
 	// err is nil if the client has finished, and has kept the guarantees.
@@ -63,11 +64,7 @@ func (a *attempt) run(ctx context.Context) {
 	defer file.Close()
 	a.log = log.New(file, "", log.Ltime|log.Lmicroseconds)
 	a.ledger = newLedger(a.draw, a.input)
-	group := a.topic.name + "-" + a.client
-	if a.role == shareServer {
-		check(retry(func() error { return a.cluster.startAtEarliest(group) }))
-	}
-	a.err = a.runClient(ctx, group)
+	a.err = a.runClient(ctx)
 	a.restarts.Wait()
 	if a.err == nil && a.role.sends() {
 		a.err = a.topic.readAll(a.ledger.addStored)
@@ -78,7 +75,7 @@ func (a *attempt) run(ctx context.Context) {
 	a.log.Print(a)
 }
 
-func (a *attempt) runClient(ctx context.Context, group string) error {
+func (a *attempt) runClient(ctx context.Context) error {
 	ctx, end := context.WithCancelCause(ctx)
 	a.link = &link{shape: a.shape, routes: a.cluster.routes(), isKafka: true, fault: a.newFault(), log: a.log}
 	a.link.listen(ctx)
@@ -90,7 +87,7 @@ func (a *attempt) runClient(ctx context.Context, group string) error {
 	if a.event == failedJob {
 		failingJob = a.eventRecord
 	}
-	arguments := append(a.command, string(a.role), a.link.address(), a.topic.name, group, "input", a.codec,
+	arguments := append(a.command, string(a.role), a.link.address(), a.topic.name, a.group, "input", a.codec,
 		fmt.Sprint(a.pause.Milliseconds()), fmt.Sprint(failingJob), fmt.Sprint(a.memory()))
 	err := runProgram(ctx, filepath.Join(a.dir, "data"), arguments, a.log, func(line string) {
 		if err := a.addLine(line); err != nil {
@@ -174,9 +171,10 @@ func (a *attempt) onBreak(broker netip.AddrPort) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	a.log.Printf("the event: %s at %s", a.event, broker)
+	a.excusedUntil = a.elapsed
 	switch a.event {
 	case silence:
-		a.excusedUntil = a.elapsed + requestTimeout
+		a.excusedUntil += requestTimeout // only a timeout reveals a silent connection
 	case restart:
 		a.isBrokerDown = true
 		a.cluster.control("kill", broker)
@@ -191,12 +189,14 @@ func (a *attempt) restartBroker(broker netip.AddrPort) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	a.isBrokerDown = false
-	a.excusedUntil = a.elapsed
 }
+
+// bytes leaves out the heartbeats, because the sweep's clusters ask for unusually many.
+func (a *attempt) bytes() int { return int(a.link.arrived.Load() - a.link.heartbeats.Load()) }
 
 func (a *attempt) String() string {
 	text := fmt.Sprintf("%s: %s records in %.1f s, %s bytes", a.client, grouped(a.ledger.finished), a.elapsed.Seconds(),
-		grouped(int(a.link.arrived.Load())))
+		grouped(a.bytes()))
 	for _, cost := range []struct {
 		name  string
 		count int

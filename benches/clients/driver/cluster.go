@@ -51,6 +51,13 @@ func (c *cluster) routes() (routes []route) {
 	return routes
 }
 
+// createGroup returns the name of a new group. If it becomes a share group, it starts at the earliest offset.
+func (c *cluster) createGroup() string {
+	group := newName()
+	check(retry(func() error { return c.startAtEarliest(group) }))
+	return group
+}
+
 func (c *cluster) createTopicFor(d draw) topic {
 	limit := kmsg.CreateTopicsRequestTopicConfig{Name: "max.message.bytes", Value: new(fmt.Sprint(d.batchLimit))}
 	return must(c.createReplicatedTopic(row{partitions: d.partitions}, d.replicas(), limit))

@@ -166,6 +166,3 @@ func (l *ledger) mayRepeat() bool {
 	// Groups deliver at least once, but a single member repeats a job only if it loses its session or an acknowledgement.
 	return l.event.breaksConnection()
 }
-
-// mishandled counts the records that were repeated or not reported as stored, even if the guarantees allow that.
-func (l *ledger) mishandled() int { return l.repeated + l.outcomes[unknown] + l.outcomes[refused] }

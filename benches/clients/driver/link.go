@@ -271,7 +271,10 @@ func (l *link) read(from net.Conn) message {
 func (l *link) note(connection int64, arrow string, key kmsg.Key, frame []byte) {
 	l.log.Printf("#%d %s %s, %d bytes", connection, arrow, key.Name(), len(frame))
 	if key == kmsg.ConsumerGroupHeartbeat || key == kmsg.ShareGroupHeartbeat {
-		l.heartbeats.Add(int64(len(frame) + tlsRecordOverhead))
+		l.heartbeats.Add(int64(len(frame)))
+		if l.tls != nil {
+			l.heartbeats.Add(tlsRecordOverhead)
+		}
 	}
 }
 

@@ -131,8 +131,12 @@ func (s *sweep) runDraw(d draw, c *cluster) {
 	defer os.RemoveAll(data)
 	in := newInput(d)
 	check(os.WriteFile(filepath.Join(data, "input"), in.encode(), 0o644))
+	// Brokers apply metadata in order, so a broker that serves the topic also knows the settings of these earlier groups.
+	groups := map[string]string{ours: c.createGroup(), librdkafka: c.createGroup()}
 	newAttempt := func(d draw, client string, t topic) *attempt {
-		return &attempt{draw: d, client: client, command: s.command(client), dir: dir, cluster: c, topic: t, input: in}
+		return &attempt{
+			draw: d, client: client, command: s.command(client), dir: dir, cluster: c, topic: t, group: groups[client], input: in,
+		}
 	}
 
 	ourTopic := c.createTopicFor(d)
@@ -186,6 +190,9 @@ func judge(our, peer *attempt) (v verdict, reason string) {
 	if our.err == errUnfinished {
 		reasons = append(reasons, "more than a minute")
 	}
+	if our.role.sends() && our.ledger.repeated > 0 {
+		reasons = append(reasons, "duplicates within the guarantees")
+	}
 	if peer.err == nil {
 		reasons = append(reasons, compare(our, peer)...)
 	}
@@ -199,13 +206,10 @@ func compare(our, peer *attempt) (reasons []string) {
 	if our.elapsed > max(maxTimeRatio*peer.elapsed, peer.elapsed+timeNoise) {
 		reasons = append(reasons, fmt.Sprintf("%.1f times the time", our.elapsed.Seconds()/peer.elapsed.Seconds()))
 	}
-	ourBytes := float64(our.link.arrived.Load())
-	peerBytes := float64(peer.link.arrived.Load())
+	ourBytes := float64(our.bytes())
+	peerBytes := float64(peer.bytes())
 	if ourBytes > max(maxBytesRatio*peerBytes, peerBytes+bytesNoise) {
 		reasons = append(reasons, fmt.Sprintf("%.1f times the bytes", ourBytes/peerBytes))
-	}
-	if our.role.sends() && our.ledger.mishandled() > 0 && peer.ledger.mishandled() == 0 {
-		reasons = append(reasons, "only librdkafka has stored each record once")
 	}
 	return reasons
 }

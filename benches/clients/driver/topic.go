@@ -23,11 +23,13 @@ const (
 
 var background = context.Background()
 
-// Topics are numbered from the start time, so that their names are also new to a broker that is kept between runs.
 var (
-	firstTopic = time.Now().UnixMilli()
-	topicCount atomic.Int64
+	firstName = time.Now().UnixMilli()
+	nameCount atomic.Int64
 )
+
+// newName names a topic or a group. It counts from the start time, so the name is also new to a broker that is kept between runs.
+func newName() string { return fmt.Sprint("bench-", firstName+nameCount.Add(1)) }
 
 // admin sends requests to a cluster, without a link.
 type admin struct {
@@ -70,7 +72,7 @@ func (a admin) createTopic(r row) (topic, error) { return a.createReplicatedTopi
 
 // createReplicatedTopic returns once every partition has its leader.
 func (a admin) createReplicatedTopic(r row, replicas int, configs ...kmsg.CreateTopicsRequestTopicConfig) (topic, error) {
-	t := topic{a, r, fmt.Sprint("bench-", firstTopic+topicCount.Add(1))}
+	t := topic{a, r, newName()}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: t.name, NumPartitions: int32(r.partitions), ReplicationFactor: int16(replicas), Configs: configs,
