@@ -34,30 +34,13 @@ start_dns() {
   defer kill $!
 }
 
-# NAME KEY ISSUER EXTENSION...: creates a key and a certificate. KEY is a curve or a number of bits. A root is its own issuer.
-certify() {
-  local name=$1 issuer=$3 options extension
-  case $2 in
-  P-*) options=(-newkey ec -pkeyopt "ec_paramgen_curve:$2") ;;
-  *) options=(-newkey "rsa:$2") ;;
-  esac
-  if [ "$issuer" != "$name" ]; then
-    options+=(-CA "$out/$issuer.crt" -CAkey "$out/$issuer.key")
-    # As public CAs do, a P-384 key signs with SHA-384.
-    [[ $(openssl pkey -in "$out/$issuer.key" -noout -text_pub) != *P-384* ]] || options+=(-sha384)
-  fi
-  for extension in "${@:4}"; do options+=(-addext "$extension"); done
-  openssl req -x509 -config /dev/null -nodes -days 2 -subj "/CN=$name" "${options[@]}" \
-    -keyout "$out/$name.key" -out "$out/$name.crt" 2>>"$out/openssl.log"
-}
-
 # NAME ROOT_KEY INTERMEDIATE_KEY BROKER_KEY: creates a chain. NAME.der is its root, and NAME.pem the broker's key store.
 make_chain() {
   local ca=("basicConstraints=critical,CA:TRUE" keyUsage=keyCertSign)
-  certify "$1-root" "$2" "$1-root" "${ca[@]}"
-  certify "$1-intermediate" "$3" "$1-root" "${ca[@]}"
-  certify "$1-broker" "$4" "$1-intermediate" "subjectAltName=DNS:$host" extendedKeyUsage=serverAuth
-  openssl x509 -in "$out/$1-root.crt" -outform der -out "$out/$1.der"
+  certify "$out/$1-root" "$2" "$out/$1-root" "${ca[@]}"
+  certify "$out/$1-intermediate" "$3" "$out/$1-root" "${ca[@]}"
+  certify "$out/$1-broker" "$4" "$out/$1-intermediate" "subjectAltName=DNS:$host" extendedKeyUsage=serverAuth
+  write_der "$out/$1-root" "$out/$1.der"
   cat "$out/$1-broker.key" "$out/$1-broker.crt" "$out/$1-intermediate.crt" >"$out/$1.pem"
 }
 

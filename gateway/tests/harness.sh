@@ -55,12 +55,6 @@ start_gateway() {
   wait_for "$name" grep -q "clients connect to" "$out/$name.log"
 }
 
-# Writes a self-signed certificate.pem for 127.0.0.1, and its key.pem.
-make_certificate() {
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=gateway \
-    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout "$out/key.pem" -out "$out/certificate.pem"
-}
-
 # publish MARKER FILE: puts a file between the markers of this name in docs/performance.md.
 publish() {
   sed -i -e "/<!-- $1 -->/,/<!-- \/$1 -->/{/<!--/!d}" -e "/<!-- $1 -->/r $2" "$root/docs/performance.md"

@@ -13,10 +13,8 @@ start_client_cluster() {
   local plain="$security.plain.PlainLoginModule required user_device=\"device-secret\";"
   keys=$(mktemp -d)
   defer rm -r "$keys"
-  export KAFKA_CERTIFICATE=$keys/certificate.pem
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=broker \
-    -addext "subjectAltName=IP:$host" -addext basicConstraints=CA:FALSE -keyout "$keys/store.pem" -out "$KAFKA_CERTIFICATE"
-  cat "$KAFKA_CERTIFICATE" >>"$keys/store.pem"
+  certify_loopback "$keys/broker"
+  export KAFKA_CERTIFICATE=$keys/broker.crt
 
   local properties=(
     "listeners=PLAINTEXT://$host:@PORT,CONTROLLER://$host:@CONTROLLER,SASL://$host:@PORT+10,TLS://$host:@PORT+20"
@@ -26,7 +24,7 @@ start_client_cluster() {
     listener.name.{sasl,tls}".plain.sasl.jaas.config=$plain"
     listener.name.sasl.scram-sha-{256,512}".sasl.jaas.config=$security.scram.ScramLoginModule required;"
     "listener.name.sasl.oauthbearer.sasl.jaas.config=$security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"broker\";"
-    "ssl.keystore.type=PEM" "ssl.keystore.location=$keys/store.pem"
+    "ssl.keystore.type=PEM" "ssl.keystore.location=$keys/broker.pem"
     "connections.max.reauth.ms=4000"
     "min.insync.replicas=2"
     "group.consumer.min.session.timeout.ms=10000" "group.consumer.min.heartbeat.interval.ms=500"

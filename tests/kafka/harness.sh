@@ -5,6 +5,9 @@ root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 cluster=$root/tests/kafka/cluster
 deferred=()
 
+# shellcheck source=tests/kafka/certificates.sh
+source "$root/tests/kafka/certificates.sh"
+
 # defer COMMAND...: schedules a command for clean_up.
 defer() { deferred=("${*@Q}" "${deferred[@]}"); }
 

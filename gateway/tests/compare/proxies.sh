@@ -55,14 +55,14 @@ start_proxy() {
 gateway_configuration() {
   printf 'upstream.bootstrap = ["%s"]\nlimits.connections = 2000\n[[listener]]\nlisten = "%s"\nports = 9\n' "$KAFKA_BROKER" "$at"
   case $mode in
-  tls) echo "tls = { certificate = '$out/certificate.pem', key = '$out/key.pem' }" ;;
+  tls) echo "tls = { certificate = '$out/gateway.crt', key = '$out/gateway.key' }" ;;
   tenant) echo "prefix = '$prefix'" ;;
   esac
 }
 
 start_shotover() {
   local tls=null
-  [ "$mode" != tls ] || tls="{ certificate_path: '$out/certificate.pem', private_key_path: '$out/key.pem' }"
+  [ "$mode" != tls ] || tls="{ certificate_path: '$out/gateway.crt', private_key_path: '$out/gateway.key' }"
   printf 'main_log_level: "warn"\nobservability_interface: "127.0.0.1:%s"\n' $((port[$name] + 1)) >"$out/$name.yaml"
   cat >"$out/$name-topology.yaml" <<END
 sources:
