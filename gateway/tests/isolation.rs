@@ -2,10 +2,7 @@
 //!
 //! `KAFKA_BROKER=host:port` names a cluster of one node. `tests/kafka/run gateway` starts one.
 
-// This test needs only a part of it.
-#[allow(dead_code)]
-mod support;
-
+use crate::support::{self, Client, Gateway, NONE, retry};
 use kafka_view::messages::Message;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::create_topics::*;
@@ -24,7 +21,6 @@ use kafka_view::schema::{Entity, FieldInfo, FieldType, MessageKind, Select, Tree
 use kafka_view::{ApiKey, ErrorCode, Uuid};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use support::{Client, Gateway, NONE, retry};
 
 const SECRET: &str = "the secret of a tenant";
 

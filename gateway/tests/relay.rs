@@ -1,32 +1,27 @@
 //! Runs the gateway between a client and a broker that are part of the test.
 
-#[allow(dead_code, reason = "these tests need only a part of it")]
-mod support;
-
-mod relay {
-    mod access;
-    mod addresses;
-    mod busy;
-    mod cache;
-    mod capacity;
-    mod certificates;
-    mod command;
-    mod connections;
-    mod delivery;
-    mod health;
-    mod memory;
-    mod node;
-    mod oversized;
-    mod pki;
-    mod policies;
-    mod protocol;
-    mod reload;
-    mod spool;
-    mod telemetry;
-    mod tenants;
-    mod tls;
-    mod upstream;
-}
+mod access;
+mod addresses;
+mod busy;
+mod cache;
+mod capacity;
+mod certificates;
+mod command;
+mod connections;
+mod delivery;
+mod health;
+mod memory;
+mod node;
+mod oversized;
+mod pki;
+mod policies;
+mod protocol;
+mod reload;
+mod spool;
+mod telemetry;
+mod tenants;
+mod tls;
+mod upstream;
 
 use kafka_view::Uuid;
 use kafka_view::messages::metadata::*;

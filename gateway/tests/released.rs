@@ -1,9 +1,7 @@
 //! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06` and `2877fdf`: the crate, flags, configuration keys,
 //! metrics and HTTP routes. It may grow, but nothing here may change.
 
-#[allow(dead_code, unused_imports, reason = "other test programs use the rest")]
-mod support;
-
+use crate::support::{Broker, Gateway, Scratch, retry};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
@@ -13,7 +11,6 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, ExitCode};
-use support::{Broker, Gateway, Scratch, retry};
 use toml::Value;
 
 /// The whole API of the crate, apart from the fuzz target's.

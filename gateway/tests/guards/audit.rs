@@ -1,7 +1,7 @@
 //! Keeps `fields.txt` complete: it classifies every field of every API that tenants may use.
 
+use crate::guards::{DEAD_LETTER_TOPIC, TENANT};
 use crate::support::{self, Broker, Gateway, NONE};
-use crate::{DEAD_LETTER_TOPIC, TENANT};
 use kafka_view::ApiKey;
 use kafka_view::messages::Message;
 use kafka_view::messages::create_topics::{CreatableTopic, CreateTopicsRequest};

@@ -1,7 +1,7 @@
 //! Valid requests that would reach beyond a tenant, a read-only listener or a login.
 
+use crate::guards::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
 use crate::support::{Broker, Gateway, NONE, TOPICS, content_of, mask};
-use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
 use kafka_view::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::consumer_group_heartbeat::{

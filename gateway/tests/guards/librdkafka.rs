@@ -1,8 +1,8 @@
 //! librdkafka uses a real broker through restricted listeners.
 
 use super::memory::batch;
+use crate::guards::{READ_ONLY, TENANT};
 use crate::support::{Gateway, free_ports};
-use crate::{READ_ONLY, TENANT};
 use kafka_view::ErrorCode;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};

@@ -1,7 +1,7 @@
 //! Messages with very many small elements take no more memory than the pool gives them.
 
+use crate::guards::{READ_ONLY, SMALL_POOL, TENANT};
 use crate::support::{Broker, Gateway, content_of, framed};
-use crate::{READ_ONLY, SMALL_POOL, TENANT};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic};

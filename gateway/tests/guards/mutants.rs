@@ -1,7 +1,7 @@
 //! Writes requests that mix a tenant's names and IDs with foreign ones, in encodings on which readers may disagree.
 
 use super::audit::{CLASSES, fields};
-use crate::DEAD_LETTER_TOPIC;
+use crate::guards::DEAD_LETTER_TOPIC;
 use crate::support::TOPICS;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Field, FieldType};

@@ -3,8 +3,8 @@
 use super::audit::{CLASSES, is_audited};
 use super::mutants;
 use super::readers::{Kafka, Library, Reader, Values};
+use crate::guards::{DEAD_LETTER_TOPIC, READ_ONLY, SMALL_POOL, TENANT};
 use crate::support::{Broker, Gateway, TOPICS, content_of, mask};
-use crate::{DEAD_LETTER_TOPIC, READ_ONLY, SMALL_POOL, TENANT};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};

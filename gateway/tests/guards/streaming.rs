@@ -1,7 +1,7 @@
 //! Requests above `limits.buffer` pass the guards while they stream.
 
+use crate::guards::{READ_ONLY, SMALL_POOL, TENANT};
 use crate::support::{Broker, Gateway, content_of, framed, rows};
-use crate::{READ_ONLY, SMALL_POOL, TENANT};
 use kafka_view::messages::describe_groups::DescribeGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ReplicaState};
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView};

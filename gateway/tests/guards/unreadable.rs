@@ -1,7 +1,7 @@
 //! Requests that the gateway cannot read, although Kafka may.
 
+use crate::guards::{READ_ONLY, TENANT};
 use crate::support::{Broker, Gateway, TOPICS, content_of, framed};
-use crate::{READ_ONLY, TENANT};
 use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::heartbeat::HeartbeatRequest;

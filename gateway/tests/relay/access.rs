@@ -43,7 +43,7 @@ fn connect(port: u16, config: &Arc<ClientConfig>) -> Option<Wire> {
 }
 
 fn is_served(stream: &mut (impl Read + Write)) -> bool {
-    let (request, mut len) = (support::framed(&support::content_of(&crate::all_topics(), 4)), [0; 4]);
+    let (request, mut len) = (support::framed(&support::content_of(&crate::relay::all_topics(), 4)), [0; 4]);
     let result = stream.write_all(&request).and_then(|()| stream.read_exact(&mut len));
     result.and_then(|()| stream.read_exact(&mut vec![0; u32::from_be_bytes(len) as usize])).is_ok()
 }

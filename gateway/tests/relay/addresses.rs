@@ -1,7 +1,7 @@
 //! The addresses that clients learn, and the nodes that they lead to.
 
 use super::node::{Node, ports};
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{Broker, Client, Gateway, NONE};
 use kafka_view::Encode;
 use kafka_view::messages::describe_configs::*;

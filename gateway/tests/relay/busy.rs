@@ -103,7 +103,7 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
 fn produce<const N: usize>(names: [&str; N], len: usize) -> Vec<u8> {
     let records = vec![0; len];
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-    let topics = crate::topics_with(names.map(|name| (name, Uuid::ZERO)), &partitions);
+    let topics = crate::relay::topics_with(names.map(|name| (name, Uuid::ZERO)), &partitions);
     let request = ProduceRequest { acks: 0, topic_data: (&topics).into(), ..Default::default() };
     support::framed(&support::content_of(&request, VERSION))
 }

@@ -1,6 +1,6 @@
 //! Answers from the cache.
 
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{Broker, Client, Gateway};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse};

@@ -4,7 +4,7 @@ mod cluster;
 mod load;
 
 use super::pki::{Ca, DAY, Wire};
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{self, Client, Gateway, Scratch};
 use kafka_view::frame;
 use kafka_view::messages::fetch::FetchRequest;

@@ -279,7 +279,7 @@ fn mtls_works_with_encrypted_keys_and_both_sides_report_a_missing_certificate() 
         let tls = format!("[upstream.tls]\nca = {ca:?}\nserver_name = 'localhost'\n{identity}");
         Gateway::start(&format!("127.0.0.1:{}", far.port), &tls)
     };
-    near(&identity).client().call(&crate::all_topics(), 12, |response| assert_eq!(response.brokers.len(), 1));
+    near(&identity).client().call(&crate::relay::all_topics(), 12, |response| assert_eq!(response.brokers.len(), 1));
     near("").wait_for("set upstream.tls.certificate and key");
     far.wait_for("the client has no certificate");
 }

@@ -1,7 +1,7 @@
 //! Large messages and slow clients.
 
+use crate::relay::{all_topics, topics_with};
 use crate::support::{self, Broker, Client, Gateway, TOPICS};
-use crate::{all_topics, topics_with};
 use kafka_view::messages::create_acls::CreateAclsRequest;
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint};

@@ -1,7 +1,7 @@
 //! Messages whose names, IDs and addresses lie beyond `limits.buffer`.
 
+use crate::relay::topics_with;
 use crate::support::{Broker, Gateway, TOPICS, content_of, mask};
-use crate::topics_with;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse};
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};

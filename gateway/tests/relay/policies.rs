@@ -1,6 +1,6 @@
 //! Read-only listeners, lists of APIs and quotas.
 
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{Broker, Gateway, TOPICS};
 use kafka_view::messages::describe_cluster::DescribeClusterRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchRequestView};

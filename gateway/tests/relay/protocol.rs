@@ -1,7 +1,7 @@
 //! Framing, versions and the order of responses.
 
+use crate::relay::{all_topics, topics_with};
 use crate::support::{Broker, Client, Gateway};
-use crate::{all_topics, topics_with};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;

@@ -1,7 +1,7 @@
 //! Reloading the configuration.
 
 use super::node::{Node, eventually, log_in, ports};
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;

@@ -1,6 +1,6 @@
 //! The log and the metrics.
 
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;

@@ -1,7 +1,7 @@
 //! Listeners with a prefix.
 
+use crate::relay::{all_topics, topics_with};
 use crate::support::{self, Broker, Gateway, NONE, TOPICS};
-use crate::{all_topics, topics_with};
 use kafka_view::messages::Message;
 use kafka_view::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequestView, TopicPartitions,

@@ -2,7 +2,6 @@
 
 mod scratch;
 
-#[allow(unused_imports, reason = "not every test program needs files")]
 pub use scratch::{Scratch, as_editors_save};
 
 use kafka_view::frame::{self, FrameKind, PREFIX};

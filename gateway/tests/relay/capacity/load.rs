@@ -1,7 +1,7 @@
 //! The requests that cost the gateway the most memory. The large ones are just below `limits.buffer`.
 
 use super::cluster::{TOPICS, topic_id};
-use crate::all_topics;
+use crate::relay::all_topics;
 use crate::support::{content_of, framed};
 use kafka_view::Request;
 use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;

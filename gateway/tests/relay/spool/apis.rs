@@ -111,7 +111,7 @@ fn describe_cluster_agrees_with_metadata() {
     for listener in [READINGS.into(), format!("{READINGS}\nprefix = 'plant.'\nadvertise = 'spool.test:19092'")] {
         let site = Site::offline(&listener);
         let mut client = site.gateway.client();
-        let metadata = client.call(&crate::all_topics(), 12, |response| {
+        let metadata = client.call(&crate::relay::all_topics(), 12, |response| {
             let brokers = Vec::from_iter(response.brokers.iter().map(|it| (it.node_id, it.host.to_string(), it.port)));
             (NONE, response.cluster_id.unwrap().to_string(), response.controller_id, brokers)
         });

@@ -2,8 +2,8 @@
 
 use super::records::{PLAIN, Record, batch, large, record, records, varied, words};
 use super::site::{READINGS, Site};
+use crate::relay::topics_with;
 use crate::support::{NONE, read_frame};
-use crate::topics_with;
 use kafka_view::compression::Codec;
 use kafka_view::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};

@@ -3,8 +3,8 @@
 use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
+use crate::relay::topics_with;
 use crate::support::{NONE, Scratch, content_of, framed};
-use crate::topics_with;
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::*;
 use kafka_view::{ErrorCode, Uuid, frame};

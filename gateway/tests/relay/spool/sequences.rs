@@ -15,7 +15,7 @@ const GAP: ErrorCode = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
 fn it_starts_without_a_link_and_recognizes_retries_after_a_crash() {
     let mut site = Site::offline(READINGS);
     assert_eq!(site.partitions("readings"), 2);
-    site.gateway.client().call(&crate::all_topics(), 12, |response| {
+    site.gateway.client().call(&crate::relay::all_topics(), 12, |response| {
         let brokers: Vec<_> = response.brokers.iter().map(|it| (it.node_id, it.host.to_string(), it.port)).collect();
         assert_eq!(brokers, [(1, "127.0.0.1".into(), site.gateway.port.into())]);
         let leaders = |topic: MetadataResponseTopicView<'_>| topic.partitions.iter().map(|it| it.leader_id).collect();

@@ -3,8 +3,8 @@
 use super::cluster::Cluster;
 use super::records::{PLAIN, Record, Stamp, batch, records};
 use crate::relay::node::eventually;
+use crate::relay::topics_with;
 use crate::support::{Gateway, NONE, Scratch, retry};
-use crate::topics_with;
 use kafka_view::compression::Codec;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
