@@ -13,7 +13,6 @@ mod health;
 mod memory;
 mod node;
 mod oversized;
-mod pki;
 mod policies;
 mod protocol;
 mod reload;

@@ -1,16 +1,16 @@
 //! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06` and `2877fdf`: the crate, flags, configuration keys,
 //! metrics and HTTP routes. It may grow, but nothing here may change.
 
+use crate::support::pki::encrypted_key_pem;
 use crate::support::{Broker, Gateway, Scratch, retry};
-use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{Encode, ErrorCode};
-use rcgen::{CertificateRevocationListParams, CertifiedIssuer, KeyIdMethod, KeyPair, date_time_ymd};
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, ExitCode};
+use test_certificates::Identity;
 use toml::Value;
 
 /// The whole API of the crate, apart from the fuzz target's.
@@ -262,13 +262,9 @@ fn subcommands() {
 
 #[test]
 fn keys_and_forms_of_56b516f() {
-    let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
-    let key = certificate.signing_key.serialize_der();
-    let scheme = pkcs8::pkcs5::pbes2::Parameters::pbkdf2_sha256_aes256cbc(10, &[1; 8], &[2; 16]).unwrap();
-    let key = pkcs8::PrivateKeyInfo::try_from(&key[..]).unwrap().encrypt_with_params(scheme, "secret").unwrap();
-    let (key, label) = (BASE64_STANDARD.encode(key.as_bytes()), "ENCRYPTED PRIVATE KEY");
-    write("56b516f.pem", &certificate.cert.pem());
-    write("56b516f.key", &format!("-----BEGIN {label}-----\n{key}\n-----END {label}-----\n"));
+    let certificate = Identity::for_hosts(&["gateway.test"]);
+    write("56b516f.pem", &certificate.pem());
+    write("56b516f.key", &encrypted_key_pem(&certificate, "secret"));
     write("56b516f.secret", "secret\n");
 
     for password in [r#"key_password_file = "56b516f.secret""#, r#"key_password_env = "PASSWORD""#] {
@@ -282,18 +278,10 @@ fn keys_and_forms_of_56b516f() {
 
 #[test]
 fn keys_and_forms_of_c303e06() {
-    let ca = CertifiedIssuer::self_signed(Default::default(), KeyPair::generate().unwrap()).unwrap();
-    let crl = CertificateRevocationListParams {
-        this_update: date_time_ymd(2026, 1, 1),
-        next_update: date_time_ymd(4000, 1, 1),
-        crl_number: 1.into(),
-        issuing_distribution_point: None,
-        revoked_certs: Vec::new(),
-        key_identifier_method: KeyIdMethod::Sha256,
-    };
+    let ca = Identity::for_hosts(&[]);
     write("c303e06.pem", &ca.pem());
-    write("c303e06.key", &ca.key().serialize_pem());
-    write("c303e06.crl", &crl.signed_by(&ca).unwrap().pem().unwrap());
+    write("c303e06.key", &ca.key_pem());
+    write("c303e06.crl", &ca.crl(2026..4000, &[]));
 
     for subjects in [r#""CN=*,O=Acme""#, r#"["CN=*,O=Acme"]"#] {
         write("c303e06.toml", &KEYS_OF_C303E06.replace(r#""CN=*,O=Acme""#, subjects));
@@ -313,9 +301,9 @@ fn keys_and_forms_of_2877fdf() {
 
 #[test]
 fn configuration_keys_and_values() {
-    let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
-    write("released.pem", &certificate.cert.pem());
-    write("released.key", &certificate.signing_key.serialize_pem());
+    let certificate = Identity::for_hosts(&["gateway.test"]);
+    write("released.pem", &certificate.pem());
+    write("released.key", &certificate.key_pem());
     write("released.password", "secret\n");
     let check_file = |text: &str, status| {
         write("released.toml", text);

@@ -1,11 +1,12 @@
 //! Which certificates a listener admits, and when their access ends.
 
 use super::node::{Node, eventually};
-use super::pki::{Ca, DAY, Identity, Wire};
-use crate::support::{self, Broker, Client, Gateway, Scratch};
+use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
+use crate::support::{self, Broker, Client, Gateway, Scratch, Wire};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use test_certificates::Identity;
 use tokio_rustls::rustls::client::ResolvesClientCert;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
@@ -16,7 +17,7 @@ const SHORT: Duration = Duration::from_secs(6);
 
 /// A CA, and its files.
 struct Site {
-    ca: Ca,
+    ca: Identity,
     files: Scratch,
     /// The settings of a listener that admits all of the CA's clients.
     mtls: String,
@@ -26,8 +27,8 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
-        let (ca, files) = (Ca::new("ca"), Scratch::new());
-        let mtls = format!("{}client_ca = {:?}\n", ca.install(&files)[0], files.path("ca.pem"));
+        let (ca, files) = (root_ca("ca"), Scratch::new());
+        let mtls = format!("{}client_ca = {:?}\n", install_ca(&ca, &files)[0], files.path("ca.pem"));
         Site { crl: format!("client_crl = {:?}\n", files.path("crl.pem")), ca, files, mtls }
     }
 
@@ -65,7 +66,7 @@ fn tenants_with_one_ca_enter_only_their_own_listeners() {
     for (name, expected) in [("a", [true, false]), ("b", [false, true])] {
         for version in [&TLS12, &TLS13] {
             // The client offers each listener the session of the other.
-            let client = site.ca.client(version, Some(&site.ca.issue(name, DAY)));
+            let client = site.ca.client(version, Some(&site.ca.issue(subject(name, DAY))));
             assert_eq!([gateway.port, second].map(|port| connect(port, &client).is_some()), expected);
         }
     }
@@ -76,14 +77,14 @@ fn tenants_with_one_ca_enter_only_their_own_listeners() {
 fn logs_name_the_certificate_as_escaped_text() {
     let (site, broker) = (Site::new(), Broker::start());
     let gateway = Gateway::start(&broker.address, &site.mtls);
-    let device = site.ca.issue("device", DAY);
+    let device = site.ca.issue(subject("device", DAY));
     site.connect(gateway.port, &device).unwrap();
-    let serial = hex::encode_upper(device.serial.to_bytes());
+    let serial = hex::encode_upper(device.serial().to_bytes());
     let line = gateway.line_with("requests=1");
     let logged = line.split_once("subject=\"CN=device,O=Acme\" serial=").expect(&line).1.split_once('}').unwrap().0;
     assert_eq!(logged.trim_start_matches('0'), serial.trim_start_matches('0'));
 
-    assert!(site.connect(gateway.port, &Ca::new("other").issue("x\"\n\u{1b}\u{202e}", DAY)).is_none());
+    assert!(site.connect(gateway.port, &root_ca("other").issue(subject("x\"\n\u{1b}\u{202e}", DAY))).is_none());
     let line = gateway.line_with("unknown authority");
     assert!(line.contains(r#"subject="CN=x\\\"\\0a\\1b\u{202e},O=Acme""#), "{line}");
 }
@@ -91,9 +92,9 @@ fn logs_name_the_certificate_as_escaped_text() {
 #[test]
 fn a_shared_ca_causes_a_warning_if_it_widens_access() {
     let site = Site::new();
-    site.files.write("copy.pem", Ca::new("other").pem() + &site.ca.pem());
-    site.files.write("namesake.pem", Ca::new("ca").pem());
-    site.files.write("intermediate.pem", site.ca.intermediate("plant", DAY).pem());
+    site.files.write("copy.pem", root_ca("other").pem() + &site.ca.pem());
+    site.files.write("namesake.pem", root_ca("ca").pem());
+    site.files.write("intermediate.pem", site.ca.issue(authority("plant", DAY)).pem());
     for (first, second, file, subjects, warned) in [
         ("prefix = 'a.'", "prefix = 'b.'", "ca.pem", "", [true, true]),
         ("prefix = 'a.'", "prefix = 'b.'", "copy.pem", "", [true, true]),
@@ -128,8 +129,9 @@ impl ResolvesClientCert for Renewable {
 fn expiry_ends_connections_and_their_sessions() {
     let (site, broker) = (Site::new(), Broker::start());
     let gateway = Gateway::start(&broker.address, &site.mtls);
-    let lasting = site.ca.issue("lasting", DAY);
-    let expiring = [site.ca.issue("short", SHORT), site.ca.intermediate("short", SHORT).issue("long", DAY)];
+    let lasting = site.ca.issue(subject("lasting", DAY));
+    let expiring =
+        [site.ca.issue(subject("short", SHORT)), site.ca.issue(authority("short", SHORT)).issue(subject("long", DAY))];
     let mut clients = Vec::new();
     for identity in &expiring {
         for version in [&TLS12, &TLS13] {
@@ -139,7 +141,7 @@ fn expiry_ends_connections_and_their_sessions() {
             clients.push((client, open));
         }
     }
-    let renewable = Arc::new(Renewable(expiring[0].key.clone().into()));
+    let renewable = Arc::new(Renewable(expiring[0].certified_key().into()));
     let mut renewing = site.ca.client(&TLS13, None);
     Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
     connect(gateway.port, &renewing).unwrap();
@@ -155,33 +157,33 @@ fn expiry_ends_connections_and_their_sessions() {
     assert!(is_served(&mut stays));
 
     // Its old session must not lock out a client that has a new certificate.
-    *renewable.0.lock().unwrap() = lasting.key;
+    *renewable.0.lock().unwrap() = lasting.certified_key();
     assert!(!is_resumed(&connect(gateway.port, &renewing).unwrap()));
 }
 
 #[test]
 fn a_broker_does_not_outlast_its_certificate_by_resumption() {
     let (site, node) = (Site::new(), Node::start());
-    node.state().tls = Some(site.ca.server(DAY));
-    let gateway = Gateway::start(&node.address, &site.ca.install(&site.files)[1]);
+    node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());
+    let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
     // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
     gateway.wait_for("the node has a new address");
-    node.state().tls = Some(site.ca.server(SHORT));
+    node.state().tls = Some(site.ca.issue(subject("broker", SHORT)).server());
     eventually(|| is_served(&mut gateway.client().stream));
     std::thread::sleep(SHORT + Duration::from_secs(1));
     assert!(!is_served(&mut gateway.client().stream));
     gateway.wait_for("the certificate of the cluster has expired");
-    node.state().tls = Some(site.ca.server(DAY));
+    node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());
     eventually(|| is_served(&mut gateway.client().stream));
 }
 
 #[test]
 fn a_reload_ends_only_the_connections_whose_certificates_it_refuses() {
-    let (site, broker, old_ca) = (Site::new(), Broker::start(), Ca::new("old"));
-    let [stays, unlisted, revoked] = ["stays", "unlisted", "revoked"].map(|name| site.ca.issue(name, DAY));
+    let (site, broker, old_ca) = (Site::new(), Broker::start(), root_ca("old"));
+    let [stays, unlisted, revoked] = ["stays", "unlisted", "revoked"].map(|name| site.ca.issue(subject(name, DAY)));
     site.files.write("ca.pem", site.ca.pem() + &old_ca.pem());
     let gateway = Gateway::start(&broker.address, &site.mtls);
-    let identities = [&stays, &revoked, &unlisted, &old_ca.issue("stays", DAY)];
+    let identities = [&stays, &revoked, &unlisted, &old_ca.issue(subject("stays", DAY))];
     let clients = identities.map(|identity| site.ca.client(&TLS13, Some(identity)));
     let mut open = clients.each_ref().map(|client| connect(gateway.port, client).unwrap());
     let mut reload = |more: &str, admitted: usize, cause: &str| {
@@ -197,7 +199,10 @@ fn a_reload_ends_only_the_connections_whose_certificates_it_refuses() {
     let subjects = "client_subjects = ['CN=stays,O=Acme', 'CN=revoked,O=Acme']\n";
     reload(subjects, 2, "client_subjects");
     // The newest CRL counts, wherever it is in the file.
-    site.files.write("crl.pem", site.ca.crl(2020, &[]) + &site.ca.crl(2022, &[&revoked]) + &site.ca.crl(2021, &[]));
+    site.files.write(
+        "crl.pem",
+        site.ca.crl(2020..2021, &[]) + &site.ca.crl(2022..2023, &[&revoked]) + &site.ca.crl(2021..2022, &[]),
+    );
     reload(&format!("{subjects}{}", site.crl), 1, "is revoked");
     reload("client_subjects = []", 0, "client_subjects");
 }
@@ -206,9 +211,9 @@ fn a_reload_ends_only_the_connections_whose_certificates_it_refuses() {
 fn a_missing_or_forged_crl_admits_no_client() {
     let (site, broker) = (Site::new(), Broker::start());
     for (signer, cause) in [("other", "cannot be checked for revocation"), ("ca", "is not validly signed")] {
-        site.files.write("crl.pem", Ca::new(signer).crl(2020, &[]));
+        site.files.write("crl.pem", root_ca(signer).crl(2020..2021, &[]));
         let gateway = Gateway::start(&broker.address, &format!("{}{}", site.mtls, site.crl));
-        assert!(site.connect(gateway.port, &site.ca.issue("device", DAY)).is_none());
+        assert!(site.connect(gateway.port, &site.ca.issue(subject("device", DAY))).is_none());
         gateway.wait_for(cause);
     }
 }
@@ -220,9 +225,9 @@ fn a_check_says_what_is_wrong_with_a_crl() {
         site.files.write("crl.pem", content);
         site.files.check(&format!("{}{}", site.mtls, site.crl)).map(|(_, log)| log)
     };
-    assert_eq!(check(&site.ca.crl(2200, &[])).unwrap(), "");
-    assert!(check(&site.ca.crl(2020, &[])).unwrap().contains("was due for an update on 2021-01-01"));
-    assert!(check(&Ca::new("other").crl(2200, &[])).unwrap().contains("no CRL from CN=ca,O=Acme"));
+    assert_eq!(check(&site.ca.crl(2200..2201, &[])).unwrap(), "");
+    assert!(check(&site.ca.crl(2020..2021, &[])).unwrap().contains("was due for an update on 2021-01-01"));
+    assert!(check(&root_ca("other").crl(2200..2201, &[])).unwrap().contains("no CRL from CN=ca,O=Acme"));
     assert!(check("").unwrap_err().contains("no CRL in PEM format"));
     assert!(check(&site.ca.pem()).unwrap_err().contains("but a section \"CERTIFICATE\""));
     assert!(check(&site.ca.pem().replace("CERTIFICATE", "X509 CRL")).unwrap_err().contains("a CRL is damaged"));

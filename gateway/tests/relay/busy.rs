@@ -1,7 +1,7 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
-use super::pki::{Ca, DAY, Wire};
-use crate::support::{self, Gateway, Scratch};
+use crate::support::pki::{DAY, install_ca, root_ca, subject};
+use crate::support::{self, Gateway, Scratch, Wire};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest};
@@ -57,16 +57,16 @@ fn names_beyond_the_buffer_stay_within_the_limit() {
 /// Prints and checks what one more connection adds to the peak memory.
 fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[u8]) {
     const MEASURED: u32 = 40;
-    let (ca, files) = (Ca::new("ca"), Scratch::new());
+    let (ca, files) = (root_ca("ca"), Scratch::new());
     let fetch = support::framed(&support::content_of(&FetchRequest::default(), VERSION));
     let requests = [fetch.repeat(FETCHES), request.repeat(LARGE.div_ceil(request.len()))].concat();
     let responses = response.repeat(LARGE.div_ceil(response.len()).min(FETCHES));
     let responses_len = responses.len();
-    let (broker, stuck) = start_broker(has_tls.then(|| ca.server(DAY)), responses);
-    let [listener, upstream] = ca.install(&files);
+    let (broker, stuck) = start_broker(has_tls.then(|| ca.issue(subject("broker", DAY)).server()), responses);
+    let [listener, upstream] = install_ca(&ca, &files);
     let tls = if has_tls { format!("{listener}client_ca = {:?}\n{upstream}", files.path("ca.pem")) } else { "".into() };
     let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}"));
-    let client = has_tls.then(|| ca.client(&TLS13, Some(&ca.issue("device", DAY))));
+    let client = has_tls.then(|| ca.client(&TLS13, Some(&ca.issue(subject("device", DAY)))));
     let stall = || {
         let socket = small_socket();
         socket.connect(&SocketAddr::from(([127, 0, 0, 1], gateway.port)).into()).unwrap();

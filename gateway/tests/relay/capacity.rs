@@ -3,9 +3,9 @@
 mod cluster;
 mod load;
 
-use super::pki::{Ca, DAY, Wire};
 use crate::relay::all_topics;
-use crate::support::{self, Client, Gateway, Scratch};
+use crate::support::pki::{DAY, install_ca, root_ca, subject};
+use crate::support::{self, Client, Gateway, Scratch, Wire};
 use kafka_view::frame;
 use kafka_view::messages::fetch::FetchRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -36,8 +36,12 @@ fn the_worst_load_fits_into_64_mb() {
 #[test]
 #[ignore = "needs the setup of gateway/tests/clients/capacity"]
 fn the_worst_load_fits_into_64_mb_with_tls() {
-    let (ca, files) = (Ca::new("ca"), Scratch::new());
-    run(&cluster::start(Some(ca.server(DAY))), ca.install(&files), Some(&ca.client(&TLS13, None)));
+    let (ca, files) = (root_ca("ca"), Scratch::new());
+    run(
+        &cluster::start(Some(ca.issue(subject("broker", DAY)).server())),
+        install_ca(&ca, &files),
+        Some(&ca.client(&TLS13, None)),
+    );
 }
 
 fn run(cluster: &str, [listener_tls, upstream_tls]: [String; 2], tls: Option<&Arc<ClientConfig>>) {

@@ -1,16 +1,12 @@
 //! Certificates and keys as OpenSSL and keytool make them. Each error names its cause, and the command in it works.
 
-use super::tls::provider;
+use crate::support::pki::encrypted_key_pem;
 use crate::support::{Broker, Gateway, Scratch, as_editors_save};
-use base64::prelude::*;
-use pkcs8::PrivateKeyInfo;
-use pkcs8::pkcs5::pbes2;
 use std::net::TcpListener;
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 use std::time::Duration;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
-use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio_rustls::rustls::{ServerConfig, ServerConnection};
+use test_certificates::{Entity, Identity, Key, server_config};
+use tokio_rustls::rustls::{ALL_VERSIONS, ServerConnection};
 
 const PASSWORD: &str = "key_password_file = 'password'";
 
@@ -32,15 +28,12 @@ impl Site {
 
     /// A folder with a self-signed `good.pem`, which is also `ca.pem`, and its encrypted `key`.
     fn without_openssl() -> Self {
-        let identity = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let scheme = pbes2::Parameters::pbkdf2_sha256_aes256cbc(1, &[1; 8], &[2; 16]).unwrap();
-        let key = PrivateKeyInfo::try_from(identity.signing_key.serialized_der()).unwrap();
-        let key = BASE64_STANDARD.encode(key.encrypt_with_params(scheme, "changeit").unwrap().as_bytes());
-        let (folder, label) = (Scratch::new(), "ENCRYPTED PRIVATE KEY");
-        folder.write("key", format!("-----BEGIN {label}-----\n{key}\n-----END {label}-----\n"));
+        let identity = Identity::for_hosts(&["localhost"]);
+        let folder = Scratch::new();
+        folder.write("key", encrypted_key_pem(&identity, "changeit"));
         folder.write("password", "changeit\n");
-        folder.write("good.pem", identity.cert.pem());
-        folder.write("ca.pem", identity.cert.pem());
+        folder.write("good.pem", identity.pem());
+        folder.write("ca.pem", identity.pem());
         Site(folder)
     }
 
@@ -71,12 +64,8 @@ impl Site {
 
     /// Starts a gateway for a TLS server with this certificate. The receiver gets a message for each complete handshake.
     fn connect(&self, host: &str, certificate: &str, ca: &str) -> (Gateway, mpsc::Receiver<()>) {
-        let key = PrivateKeyDer::from_pem_file(self.0.path("broker.key")).unwrap();
-        let chain = vec![CertificateDer::from_pem_file(self.0.path(certificate)).unwrap()];
-        let identity = CertifiedKey::new(chain, provider().key_provider.load_private_key(key).unwrap());
-        let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-        let config =
-            Arc::new(config.with_no_client_auth().with_cert_resolver(Arc::new(SingleCertAndKey::from(identity))));
+        let read = |name| std::fs::read_to_string(self.0.path(name)).unwrap();
+        let config = server_config(&read(certificate), &read("broker.key"), ALL_VERSIONS);
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("{host}:{}", server.local_addr().unwrap().port());
         let (done, handshakes) = mpsc::channel();
@@ -223,10 +212,11 @@ fn the_suggested_commands_repair_the_gateways_certificate() {
 
 #[test]
 fn an_expired_certificate_causes_a_warning() {
-    let (site, key) = (Site(Scratch::new()), rcgen::KeyPair::generate().unwrap());
-    let mut certificate = rcgen::CertificateParams::new(["gateway.test".to_owned()]).unwrap();
-    certificate.not_after = rcgen::date_time_ymd(2001, 1, 1);
-    site.0.write("ca.pem", certificate.self_signed(&key).unwrap().pem() + &key.serialize_pem());
+    let site = Site(Scratch::new());
+    let mut entity = Entity::leaf(Key::P256, &["gateway.test"]);
+    entity.expire();
+    let expired = Identity::self_signed(entity);
+    site.0.write("ca.pem", expired.pem() + &expired.key_pem());
     assert!(site.load("ca.pem", "ca.pem", "").unwrap().contains("WARN ca.pem: the certificate has expired"));
 }
 

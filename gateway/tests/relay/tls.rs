@@ -1,5 +1,6 @@
 //! Listeners with TLS.
 
+use crate::support::pki::install_identity;
 use crate::support::{Broker, Client, Gateway, NONE, Scratch};
 use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -7,46 +8,28 @@ use kafka_view::messages::metadata::*;
 use kafka_view::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
-use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned, version};
-
-#[expect(deprecated, reason = "the gateway uses the same")]
-pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
-}
+use test_certificates::Identity;
+use tokio_rustls::rustls::{ClientConnection, StreamOwned, version};
 
 /// One port serves all nodes, because clients name the node that they want.
 #[test]
 fn tls_clients_tell_nodes_apart_by_name() {
-    let path = |name| std::env::temp_dir().join(format!("kafka-view-gateway-{}.{name}", std::process::id()));
-    let renew = || {
-        let names = ["gateway.test", "node-1.test", "node-2.test"].map(str::to_owned);
-        let certificate = rcgen::generate_simple_self_signed(names).unwrap();
-        std::fs::write(path("pem"), certificate.cert.pem()).unwrap();
-        std::fs::write(path("key"), certificate.signing_key.serialize_pem()).unwrap();
-        certificate.cert
-    };
-    let old = renew();
-    let tls = format!(
-        "[listener.tls]\ncertificate = {:?}\nkey = {:?}\nnode_names = \"node-*.test\"",
-        path("pem"),
-        path("key")
-    );
+    let files = Scratch::new();
+    let hosts = ["gateway.test", "node-1.test", "node-2.test"];
+    let old = Identity::for_hosts(&hosts);
+    let tls = install_identity(&old, &files) + "node_names = 'node-*.test'";
     let broker = Broker::start();
     let listener = format!("advertise = \"gateway.test\"\n{tls}");
     let gateway = Gateway::start(&broker.address, &listener);
 
     // The client trusts only the new certificate, which the gateway finds although its configuration is the same.
-    let new = renew();
+    let new = Identity::for_hosts(&hosts);
+    install_identity(&new, &files);
     assert_ne!(old.der(), new.der());
     gateway.reload(&broker.address, &listener);
-    let mut roots = RootCertStore::empty();
-    roots.add(new.der().clone()).unwrap();
-    let config = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-    let config = Arc::new(config.with_root_certificates(roots).with_no_client_auth());
+    let config = new.client(&version::TLS13, None);
     let connect = |name: &str| {
         let connection = ClientConnection::new(config.clone(), name.to_owned().try_into().unwrap()).unwrap();
         Client::new(StreamOwned::new(connection, gateway.client().stream))
@@ -61,7 +44,6 @@ fn tls_clients_tell_nodes_apart_by_name() {
     let mut plain = gateway.client();
     plain.send(&HeartbeatRequest::default(), 4);
     gateway.wait_for("the client does not speak TLS");
-    ["pem", "key"].iter().for_each(|name| std::fs::remove_file(path(name)).unwrap());
 }
 
 /// A connection that keeps what it receives.
@@ -87,11 +69,9 @@ impl Write for Recorded {
 fn no_record_on_the_wire_exceeds_the_maximum_size() {
     // With these names, the certificate needs several records too.
     let names: Vec<_> = (0..200).map(|node| format!("node-{node}.test")).collect();
-    let identity = rcgen::generate_simple_self_signed(names).unwrap();
-    let (scratch, broker) = (Scratch::new(), Broker::start());
-    scratch.write("pem", identity.cert.pem() + &identity.signing_key.serialize_pem());
-    let mut roots = RootCertStore::empty();
-    roots.add(identity.cert.der().clone()).unwrap();
+    let identity = Identity::for_hosts(&Vec::from_iter(names.iter().map(String::as_str)));
+    let files = Scratch::new();
+    let broker = Broker::start();
     let assignment: Vec<u8> = (0..=250).cycle().take(100_000).collect();
     let mut body = Vec::new();
     SyncGroupResponse { assignment: &assignment, ..Default::default() }.append_to(3, &mut body).unwrap();
@@ -102,12 +82,11 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
         ("max_record_size = '2KiB'", [2048, 2041]),
         ("max_record_size = 512", [512, 505]),
     ] {
-        let tls = format!("[listener.tls]\ncertificate = {0:?}\nkey = {0:?}\n{setting}", scratch.path("pem"));
+        let tls = install_identity(&identity, &files) + setting;
         let gateway = Gateway::start(&broker.address, &tls);
         let largest = [&version::TLS12, &version::TLS13].map(|version| {
-            let config = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[version]).unwrap();
-            let config = config.with_root_certificates(roots.clone()).with_no_client_auth();
-            let connection = ClientConnection::new(config.into(), "node-1.test".try_into().unwrap()).unwrap();
+            let config = identity.client(version, None);
+            let connection = ClientConnection::new(config, "node-1.test".try_into().unwrap()).unwrap();
             let mut client = Client::new(StreamOwned::new(connection, Recorded(gateway.client().stream, Vec::new())));
             *broker.body.lock().unwrap() = Some(body.clone());
             client.send(&SyncGroupRequest::default(), 3);
@@ -126,15 +105,11 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
 
 /// Starts a gateway with TLS and these `[limits]`. Also returns a TLS client that trusts it.
 fn start_with_limits(broker: &Broker, limits: &str) -> (Gateway, ClientConnection) {
-    let identity = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
-    let scratch = Scratch::new();
-    scratch.write("pem", identity.cert.pem() + &identity.signing_key.serialize_pem());
-    let settings = format!("[listener.tls]\ncertificate = {0:?}\nkey = {0:?}\n[limits]\n{limits}", scratch.path("pem"));
-    let mut roots = RootCertStore::empty();
-    roots.add(identity.cert.der().clone()).unwrap();
-    let config = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-    let config = config.with_root_certificates(roots).with_no_client_auth();
-    let connection = ClientConnection::new(config.into(), "gateway.test".try_into().unwrap()).unwrap();
+    let identity = Identity::for_hosts(&["gateway.test"]);
+    let files = Scratch::new();
+    let settings = install_identity(&identity, &files) + "[limits]\n" + limits;
+    let config = identity.client(&version::TLS13, None);
+    let connection = ClientConnection::new(config, "gateway.test".try_into().unwrap()).unwrap();
     (Gateway::start(&broker.address, &settings), connection)
 }
 

@@ -7,9 +7,7 @@ use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::MetadataRequest;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::sync::Arc;
-use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::pki_types::PrivateKeyDer;
+use test_certificates::Identity;
 
 #[test]
 fn a_wrong_address_of_the_cluster_is_explained() {
@@ -100,19 +98,14 @@ fn known_nodes_stand_in_for_the_bootstrap_address() {
 
 #[test]
 fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
-    let certificate = rcgen::generate_simple_self_signed(["localhost", "kafka.test"].map(str::to_owned)).unwrap();
-    let key = PrivateKeyDer::Pkcs8(certificate.signing_key.serialize_der().into());
-    #[expect(deprecated, reason = "the gateway uses it")]
-    let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
-    let tls = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
-    let tls = Arc::new(tls.with_no_client_auth().with_single_cert(vec![certificate.cert.der().clone()], key).unwrap());
+    let identity = Identity::for_hosts(&["localhost", "kafka.test"]);
     let files = Scratch::new();
-    files.write("tunnel.pem", certificate.cert.pem());
+    files.write("tunnel.pem", identity.pem());
     let ca = files.path("tunnel.pem");
     let unreachable = format!("localhost:{}", support::free_ports());
     for (setting, name) in [("", "localhost"), ("server_name = 'kafka.test'", "kafka.test")] {
         let node = Node::start();
-        node.state().tls = Some(tls.clone());
+        node.state().tls = Some(identity.server());
         node.state().nodes = vec![(1, unreachable.clone())];
         let mapping = format!("[upstream.addresses]\n'{unreachable}' = '{}'", node.address);
         let gateway = Gateway::start(&unreachable, &format!("{mapping}\n[upstream.tls]\nca = {ca:?}\n{setting}"));

@@ -1,8 +1,11 @@
 //! A gateway as a process, a client, and a broker that answers any request.
 
+pub mod pki;
 mod scratch;
+mod wire;
 
 pub use scratch::{Scratch, as_editors_save};
+pub use wire::Wire;
 
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::gets_response;

@@ -1,13 +1,14 @@
 //! Which certificates the device accepts. rustls has to reach the same verdicts.
 
 use crate::link::{Date, Device, Link};
-use crate::pki::{Entity, HOST, Key, Pki};
+use crate::pki::{HOST, Pki};
 use crate::scripted::Message::{Certificate, CertificateVerify, EmptyCertificate, EncryptedExtensions, Finished};
 use crate::scripted::{Framing, HONEST, Scripted};
 use crate::server::{Echo, Server, rustls_verdict};
 use kafka_view_client::NetworkError::{self, *};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, NameConstraints, date_time_ymd};
 use rustls::{CertificateError, Error};
+use test_certificates::{Entity, Key};
 
 /// The verdict of both clients.
 #[track_caller]

@@ -1,9 +1,9 @@
 //! Mistakes in the settings.
 
 use crate::link::{Date, Link, random};
-use crate::pki::{Entity, Key};
 use kafka_view_tls::ConfigError::{self, *};
 use kafka_view_tls::{ClientCertificate, MIN_BUFFER_LEN, TlsConfig, TlsConnector};
+use test_certificates::{Entity, Key};
 
 fn create(roots: &[&[u8]], buffer_len: usize, random: fn(&mut [u8])) -> Result<(), ConfigError> {
     let link = Link::to(|_: &[u8]| Vec::new());

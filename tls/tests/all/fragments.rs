@@ -1,13 +1,14 @@
 //! A verdict must not depend on where the server splits its handshake into records.
 
 use crate::link::{Device, Link, receive};
-use crate::pki::{Entity, HOST, Key, Pki};
+use crate::pki::{HOST, Pki};
 use crate::scripted::Message::{self, *};
 use crate::scripted::{ALERT, APPLICATION_DATA, Framing, HANDSHAKE, HONEST, Scripted, record};
-use crate::server::{Echo, Server, builder, provider, rustls_verdict};
+use crate::server::{Echo, Server, builder, rustls_verdict};
 use kafka_view_client::NetworkError::{self, *};
 use kafka_view_tls::{BUFFER_LEN, MIN_BUFFER_LEN};
 use rcgen::{CustomExtension, ExtendedKeyUsagePurpose, IsCa, date_time_ymd};
+use test_certificates::{Entity, Key, provider};
 
 const EVERY_MESSAGE: &[Message] = &[UnknownGroups, UnknownSchemes, Certificate, CertificateVerify, Finished];
 

@@ -1,9 +1,9 @@
 //! SNI, client certificates, and servers that do not fit.
 
 use crate::link::{Device, Link, receive, send};
-use crate::pki::{Entity, HOST, Key, Pki};
+use crate::pki::{HOST, Pki};
 use crate::scripted::{ALERT, APPLICATION_DATA, Framing, HANDSHAKE, HONEST, Message, Scripted};
-use crate::server::{Echo, Server, builder, provider, root_store};
+use crate::server::{Echo, Server, builder};
 use kafka_view_client::Error;
 use kafka_view_client::NetworkError::{self, *};
 use kafka_view_tls::{ClientCertificate, MIN_BUFFER_LEN};
@@ -11,6 +11,7 @@ use rustls::ALL_VERSIONS;
 use rustls::crypto::{CryptoProvider, ring::kx_group};
 use rustls::server::WebPkiClientVerifier;
 use std::sync::Arc;
+use test_certificates::{Entity, Key, provider, root_store};
 
 #[test]
 fn sni_has_the_name_and_never_an_ip_address() {

@@ -1,6 +1,6 @@
 //! A TLS 1.3 server that sends whatever a test wants, correctly encrypted.
 
-use crate::pki::{Entity, Pki};
+use crate::pki::Pki;
 use crate::server::Server;
 use ring::{aead, agreement, digest, hkdf, hmac, rand::SystemRandom};
 use rustls::SignatureScheme;
@@ -8,6 +8,7 @@ use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::CertificateDer;
 use rustls::sign::SigningKey;
 use std::sync::Arc;
+use test_certificates::Entity;
 
 pub const ALERT: u8 = 21;
 pub const HANDSHAKE: u8 = 22;

@@ -1,17 +1,18 @@
 //! rustls as a server that echoes, and as a client that judges a server.
 
-use crate::pki::{Entity, Pki};
+use crate::pki::Pki;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::{kx_group, sign};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::WantsServerCert;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{ClientConfig, ClientConnection, ConfigBuilder, RootCertStore, ServerConfig, ServerConnection};
+use rustls::{ClientConfig, ClientConnection, ConfigBuilder, ServerConfig, ServerConnection};
 use rustls::{SupportedProtocolVersion, WantsVerifier};
 use std::cell::RefCell;
 use std::io::{Read, Write};
 use std::rc::Rc;
 use std::sync::Arc;
+use test_certificates::{Entity, provider, root_store};
 
 pub trait Server {
     /// Takes bytes from the client, and returns bytes for it.
@@ -76,22 +77,11 @@ impl Server for Echo {
     }
 }
 
-#[allow(deprecated, reason = "the device has no post-quantum key exchange either")]
-pub fn provider() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
-}
-
 pub fn builder(
     provider: CryptoProvider,
     versions: &[&'static SupportedProtocolVersion],
 ) -> ConfigBuilder<ServerConfig, WantsVerifier> {
     ServerConfig::builder_with_provider(Arc::new(provider)).with_protocol_versions(versions).unwrap()
-}
-
-pub fn root_store(root: &[u8]) -> Arc<RootCertStore> {
-    let mut roots = RootCertStore::empty();
-    roots.add(root.to_vec().into()).unwrap();
-    Arc::new(roots)
 }
 
 /// Runs a handshake with rustls's client.

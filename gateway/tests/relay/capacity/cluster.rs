@@ -1,7 +1,6 @@
 //! A broker with 35,000 topics. Unlike `support::Broker`, it remembers no requests, and prepares its large answers once.
 
-use crate::relay::pki::Wire;
-use crate::support::{answer, read_frame, respond};
+use crate::support::{Wire, answer, read_frame, respond};
 use kafka_view::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::metadata::*;

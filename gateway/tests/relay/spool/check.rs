@@ -1,7 +1,7 @@
 //! What `--check` says about a spool.
 
-use crate::relay::pki::Ca;
 use crate::support::Scratch;
+use crate::support::pki::{install_ca, root_ca};
 
 const SPOOL: &str = "spool.dir = 'spool'\nspool.topics.readings = { size = '16MiB', partitions = 2 }";
 
@@ -89,7 +89,7 @@ fn it_warns_of_a_listener_that_anyone_can_write_to() {
         scratch.write("file", format!("upstream.bootstrap = ['broker.test']\n{listener}"));
         scratch.sh("gateway --check --config file").1
     };
-    let [tls, _] = Ca::new("ca").install(&scratch);
+    let [tls, _] = install_ca(&root_ca("ca"), &scratch);
     assert_eq!(log("127.0.0.1:9092", ""), "");
     assert!(log("0.0.0.0:9092", &tls).contains("from anyone"));
     assert!(!log("0.0.0.0:9092", &(tls + "client_ca = 'ca.pem'")).contains("from anyone"));

@@ -4,7 +4,6 @@ use crate::adapters::cluster;
 use client_simulation::model::{Cluster, Connection, Served};
 use kafka_view_client::Client;
 use kafka_view_client::adapters::Tls;
-use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -12,6 +11,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
+use test_certificates::Identity;
 use tokio::net::TcpSocket;
 
 pub const HOST: &str = "127.0.0.1";
@@ -35,13 +35,8 @@ impl TcpBroker {
 
     /// Starts a TLS listener. Returns it with its self-signed certificate in PEM format.
     pub fn start_with_tls() -> (Self, String) {
-        let certified = rcgen::generate_simple_self_signed([HOST.into()]).unwrap();
-        let key = PrivateKeyDer::Pkcs8(certified.signing_key.serialize_der().into());
-        #[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
-        let config = config.with_no_client_auth().with_single_cert(vec![certified.cert.der().clone()], key).unwrap();
-        (Self::listen(TcpListener::bind((HOST, 0)).unwrap(), Some(config.into())), certified.cert.pem())
+        let identity = Identity::for_hosts(&[HOST]);
+        (Self::listen(TcpListener::bind((HOST, 0)).unwrap(), Some(identity.server())), identity.pem())
     }
 
     fn listen(listener: TcpListener, tls: Option<Arc<ServerConfig>>) -> Self {

@@ -5,32 +5,25 @@ mod tools;
 
 use kafka_view_client::adapters::{Network, StdNetwork, Tls, TokioNetwork, block_on};
 use kafka_view_client::{Address, NetworkError, Properties};
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use rustls::crypto::CryptoProvider;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use rustls::server::WebPkiClientVerifier;
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned, SupportedProtocolVersion};
+use rustls::{ServerConfig, ServerConnection, StreamOwned, SupportedProtocolVersion};
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
+use test_certificates::{Entity, Identity, Key, provider, root_store, server_config};
 
 const HOST: &str = "127.0.0.1";
 
-struct Authority(CertifiedIssuer<'static, KeyPair>);
+struct Authority(Identity);
 
 impl Authority {
     fn new() -> Self {
-        let mut params = CertificateParams::default();
-        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        params.distinguished_name.push(rcgen::DnType::CommonName, "authority");
-        Authority(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
+        Authority(Identity::self_signed(Entity::ca("authority", Key::P256)))
     }
 
-    fn issue(&self, name: &str) -> (rcgen::Certificate, KeyPair) {
-        let key = KeyPair::generate().unwrap();
-        (CertificateParams::new([name.into()]).unwrap().signed_by(&key, &self.0).unwrap(), key)
+    fn issue(&self, host: &str) -> Identity {
+        self.0.issue(Entity::new("leaf", Key::P256, &[host]))
     }
 
     fn trusted(&self) -> Tls {
@@ -39,34 +32,24 @@ impl Authority {
 
     /// Starts a server with a certificate for `name`, and returns its port.
     fn serve(&self, name: &str, needs_identity: bool) -> u16 {
-        let mut roots = RootCertStore::empty();
-        roots.add(self.0.der().clone()).unwrap();
-        let clients = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
+        let clients = WebPkiClientVerifier::builder_with_provider(root_store(self.0.der()), provider().into());
         let clients = if needs_identity { clients } else { clients.allow_unauthenticated() }.build().unwrap();
-        let (certificate, key) = self.issue(name);
-        let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
-        let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-        serve_echo(config.with_client_cert_verifier(clients).with_single_cert(vec![certificate.into()], key).unwrap())
+        let identity = self.issue(name);
+        let builder = ServerConfig::builder_with_provider(provider().into()).with_safe_default_protocol_versions();
+        let builder = builder.unwrap().with_client_cert_verifier(clients);
+        serve_echo(
+            builder.with_single_cert(vec![identity.der().clone()], identity.entity.private_key()).unwrap().into(),
+        )
     }
-}
-
-#[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// Starts a server that presents this certificate and signs with this key, even if the two do not belong together.
 fn serve_identity(certificate: &str, key: &str, version: &'static SupportedProtocolVersion) -> u16 {
-    let chain = vec![CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap()];
-    let key = provider().key_provider.load_private_key(PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap()).unwrap();
-    let identity = SingleCertAndKey::from(CertifiedKey::new(chain, key));
-    let config = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[version]).unwrap();
-    serve_echo(config.with_no_client_auth().with_cert_resolver(Arc::new(identity)))
+    serve_echo(server_config(certificate, key, &[version]))
 }
 
 /// Starts a server that echoes, and returns its port.
-fn serve_echo(config: ServerConfig) -> u16 {
-    let config = Arc::new(config);
+fn serve_echo(config: Arc<ServerConfig>) -> u16 {
     let listener = TcpListener::bind((HOST, 0)).unwrap();
     let port = listener.local_addr().unwrap().port();
     std::thread::spawn(move || {
@@ -195,8 +178,9 @@ fn a_port_without_tls_is_explained() {
 #[test]
 fn every_spelling_of_mtls_connects() {
     let (authority, folder) = (Authority::new(), Folder::new("mtls"));
-    let (port, (certificate, key)) = (authority.serve(HOST, true), authority.issue("client"));
-    let [ca, certificate, key] = [authority.0.pem(), certificate.pem(), key.serialize_pem()];
+    let port = authority.serve(HOST, true);
+    let client = authority.issue("client");
+    let [ca, certificate, key] = [authority.0.pem(), client.pem(), client.key_pem()];
     let from_windows = format!("\u{feff}{}", ca.replace('\n', "\r\n"));
     let [ca_file, certificate_file, key_file, store] = [
         ("ca.pem", &from_windows),
@@ -236,9 +220,9 @@ fn every_spelling_of_mtls_connects() {
 #[test]
 fn unusable_files_are_explained_without_the_key() {
     let (authority, folder) = (Authority::new(), Folder::new("unusable"));
-    let ((certificate, key), other) = (authority.issue("client"), authority.issue("other").1);
-    let (ca, key) = (folder.file("ca.pem", authority.0.pem()), key.serialize_pem());
-    let identity = format!("ssl.ca.location={ca}\nssl.certificate.location={}", folder.file("own", certificate.pem()));
+    let client = authority.issue("client");
+    let (ca, key) = (folder.file("ca.pem", authority.0.pem()), client.key_pem());
+    let identity = format!("ssl.ca.location={ca}\nssl.certificate.location={}", folder.file("own", client.pem()));
     let with_key = |name, key: &str| format!("{identity}\nssl.key.location={}", folder.file(name, key));
     let cases = [
         (format!("ssl.ca.location={ca}.missing"), "ca.pem.missing: No such file"),
@@ -249,7 +233,7 @@ fn unusable_files_are_explained_without_the_key() {
         (format!("ssl.ca.location={ca}\nssl.truststore.location={ca}"), "contradicts ssl.ca.location"),
         (format!("ssl.ca.location={}", folder.file("empty", "")), "empty: no certificate in PEM format"),
         (identity.clone(), "needs a certificate and its key"),
-        (with_key("other", &other.serialize_pem()), "does not belong"),
+        (with_key("other", &authority.issue("other").key_pem()), "does not belong"),
         (with_key("cut", &key[..120]), "no complete private key"),
         (with_key("encrypted", &key.replace("PRIVATE", "ENCRYPTED PRIVATE")), "the key is encrypted"),
         (format!("{identity}\nssl.key.location={}", key.replace('\n', " ")), "PEM text in place of a path"),

@@ -7,6 +7,7 @@ use rcgen::{
     KeyPair, date_time_ymd,
 };
 use rustls::version::{TLS12, TLS13};
+use test_certificates::{Entity, Identity};
 
 /// A self-signed certificate and its key, in PEM format.
 struct SelfSigned {
@@ -16,8 +17,8 @@ struct SelfSigned {
 
 impl SelfSigned {
     fn new(params: &CertificateParams) -> Self {
-        let key = KeyPair::generate().unwrap();
-        SelfSigned { certificate: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
+        let identity = Identity::self_signed(with_new_key(params));
+        SelfSigned { certificate: identity.pem(), key: identity.key_pem() }
     }
 
     fn trusted(&self) -> Tls {
@@ -36,6 +37,10 @@ impl SelfSigned {
             assert!(error.starts_with("TLS failed") && error.contains(cause), "{error}");
         }
     }
+}
+
+fn with_new_key(params: &CertificateParams) -> Entity {
+    Entity { params: params.clone(), key: KeyPair::generate().unwrap() }
 }
 
 /// Parameters with and without CA:TRUE, and with and without a subjectAltName.
@@ -165,18 +170,17 @@ fn a_handshake_that_another_key_has_signed_is_refused() {
 
 #[test]
 fn a_certificate_from_a_ca_cannot_be_named_in_place_of_its_ca() {
-    let (certificate, key) = Authority::new().issue(HOST);
-    let port = serve_identity(&certificate.pem(), &key.serialize_pem(), &TLS13);
-    let error = on_both(&Tls::from_ca_pem(certificate.pem().as_bytes()).unwrap(), port, 1).unwrap_err();
+    let broker = Authority::new().issue(HOST);
+    let port = serve_identity(&broker.pem(), &broker.key_pem(), &TLS13);
+    let error = on_both(&Tls::from_ca_pem(broker.pem().as_bytes()).unwrap(), port, 1).unwrap_err();
     assert!(error.contains("unknown authority"), "{error}");
 }
 
 #[test]
 fn a_certificate_from_a_ca_with_ca_true_is_to_be_reissued_by_that_ca() {
     let authority = Authority::new();
-    let key = KeyPair::generate().unwrap();
-    let certificate = kinds(HOST)[0].signed_by(&key, &authority.0).unwrap();
-    let port = serve_identity(&certificate.pem(), &key.serialize_pem(), &TLS13);
+    let broker = authority.0.issue(with_new_key(&kinds(HOST)[0]));
+    let port = serve_identity(&broker.pem(), &broker.key_pem(), &TLS13);
     let error = on_both(&authority.trusted(), port, 1).unwrap_err();
     assert!(error.contains("CA:TRUE") && error.contains("has your CA reissue it"), "{error}");
 }
