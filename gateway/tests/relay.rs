@@ -11,7 +11,6 @@ mod connections;
 mod delivery;
 mod health;
 mod memory;
-mod node;
 mod oversized;
 mod policies;
 mod protocol;

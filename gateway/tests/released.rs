@@ -3,9 +3,9 @@
 
 use crate::support::pki::encrypted_key_pem;
 use crate::support::{Broker, Gateway, Scratch, retry};
+use kafka_view::ErrorCode;
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
-use kafka_view::{Encode, ErrorCode};
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
@@ -336,10 +336,8 @@ fn metric_names_types_and_labels() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "");
     let mut client = gateway.client();
-    let mut body = Vec::new();
     let failure = HeartbeatResponse { error_code: ErrorCode::REBALANCE_IN_PROGRESS, ..Default::default() };
-    failure.append_to(4, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&failure, 4);
     client.call(&HeartbeatRequest::default(), 4, |_| ());
     client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
     // Both requests have been counted when the next one is answered.

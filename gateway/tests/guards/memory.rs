@@ -58,7 +58,7 @@ fn looking_up_many_topic_ids() {
 fn narrowing_many_api_versions() {
     let (broker, apis, mut body) = (Broker::start(), vec![ApiVersion::default(); 340_000], Vec::new());
     ApiVersionsResponse { api_keys: apis.as_slice().into(), ..Default::default() }.append_to(0, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.state().next_body = Some(body);
     assert_bounded(&broker, "", &ApiVersionsRequest::default(), 0);
 }
 

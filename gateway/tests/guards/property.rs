@@ -85,7 +85,7 @@ fn check(reader: &mut impl Reader, seed: u64, count: usize) -> Outcome {
                 if !client.survives(sent) {
                     client = gateway.client();
                 }
-                let arrived = std::mem::take(&mut *broker.requests.lock().unwrap());
+                let arrived = std::mem::take(&mut broker.state().requests);
                 for forwarded in arrived.iter().filter(|arrived| is_mutant(arrived)) {
                     match (Rules { sent: &with_zeros, ..rules }).violations(reader, forwarded) {
                         Some(found) if found.is_empty() => read += 1,

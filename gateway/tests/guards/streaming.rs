@@ -11,7 +11,7 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicP
 use kafka_view::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use kafka_view::{ApiKey, Encode};
 use std::io::Write;
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 use test_support::rng::Rng;
 
 fn start(settings: &str) -> (Broker, Gateway) {
@@ -83,7 +83,7 @@ fn a_tenants_request_streams_after_its_last_name() {
 #[test]
 fn requests_before_one_that_is_cut_off_get_their_responses() {
     let (broker, gateway) = start(TENANT);
-    broker.delay.store(200, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(200);
     let records = vec![7; 100_000];
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
     let topics = [TopicProduceData { partition_data: (&partitions).into(), ..Default::default() }];
@@ -121,7 +121,7 @@ fn a_tenants_request_is_treated_alike_whole_and_streaming() {
             if !client.survives(&[&request[..], &row.body, &vec![0; trailing]].concat()) {
                 client = gateway.client();
             }
-            let arrived = std::mem::take(&mut *broker.requests.lock().unwrap());
+            let arrived = std::mem::take(&mut broker.state().requests);
             let mut arrived = arrived.iter().map(|request| RequestHeaderView::split(request).unwrap());
             arrived
                 .find(|(seen, _)| seen.client_id == header.client_id)

@@ -10,7 +10,7 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicP
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::{ApiKey, Decode, Uuid};
 use std::io::Write;
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// Kafka reads this varint as 0, because it drops the bits that do not fit.
 const OVERFLOWING_ZERO: [u8; 5] = [0x80, 0x80, 0x80, 0x80, 0x10];
@@ -54,7 +54,7 @@ fn only_an_unrestricted_listener_forwards_what_it_cannot_read() {
 fn earlier_requests_get_their_responses() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, TENANT);
-    broker.delay.store(100, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(100);
     let mut client = gateway.client();
     let id = client.send(&HeartbeatRequest::default(), 4);
     client.stream.write_all(&framed(&unreadable_metadata())).unwrap();

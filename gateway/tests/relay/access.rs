@@ -1,8 +1,7 @@
 //! Which certificates a listener admits, and when their access ends.
 
-use super::node::{Node, eventually};
 use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Client, Gateway, Scratch, Wire};
+use crate::support::{self, Broker, Client, Gateway, Scratch, Wire, eventually};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -163,7 +162,7 @@ fn expiry_ends_connections_and_their_sessions() {
 
 #[test]
 fn a_broker_does_not_outlast_its_certificate_by_resumption() {
-    let (site, node) = (Site::new(), Node::start());
+    let (site, node) = (Site::new(), Broker::minimal());
     node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());
     let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
     // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.

@@ -1,14 +1,13 @@
 //! The addresses that clients learn, and the nodes that they lead to.
 
-use super::node::{Node, ports};
 use crate::relay::all_topics;
-use crate::support::{Broker, Client, Gateway, NONE};
+use crate::support::{Broker, Client, Gateway, NONE, ports};
 use kafka_view::Encode;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use std::io::Read;
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 #[test]
 fn clients_learn_only_the_gateway() {
@@ -28,7 +27,7 @@ fn clients_learn_only_the_gateway() {
 #[test]
 fn the_port_of_an_unknown_node_leads_to_any_node() {
     let broker = Broker::start();
-    broker.delay.store(200, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(200);
     let gateway = Gateway::start(&broker.address.replace("127.0.0.1", "localhost"), "nodes = [1]");
     let mut client = Client::connect(gateway.port + 2);
     assert_eq!(client.call(&MetadataRequest::default(), 12, |response| response.brokers.len()), 1);
@@ -47,10 +46,8 @@ fn the_configuration_of_a_broker_has_no_addresses() {
         DescribeConfigsResourceResult { name: name.into(), value: Some(value.into()), ..Default::default() }
     });
     let results = [DescribeConfigsResult { configs: (&configs).into(), ..Default::default() }];
-    let mut body = Vec::new();
     let response = DescribeConfigsResponse { results: (&results).into(), ..Default::default() };
-    response.append_to(4, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 4);
     let resources = [4, 2].map(|resource_type| DescribeConfigsResource { resource_type, ..Default::default() });
     let request = |of: usize| DescribeConfigsRequest { resources: resources[of..=of].into(), ..Default::default() };
     gateway.client().call(&request(0), 4, |response| {
@@ -64,10 +61,8 @@ fn the_configuration_of_a_broker_has_no_addresses() {
     let config = DescribeConfigsResourceResult { value: Some(value.as_str().into()), ..Default::default() };
     let configs = vec![config; 100];
     let results = [DescribeConfigsResult { configs: configs.as_slice().into(), ..Default::default() }];
-    let mut body = Vec::new();
     let response = DescribeConfigsResponse { results: (&results).into(), ..Default::default() };
-    response.append_to(4, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 4);
     gateway.client().call(&request(1), 4, |response| {
         assert_eq!(response.results.iter().next().unwrap().configs.len(), 100);
     });
@@ -85,7 +80,7 @@ fn nodes_without_a_port_are_reported_once() {
     let mut body = Vec::new();
     MetadataResponse { brokers: nodes.as_slice().into(), ..Default::default() }.append_to(12, &mut body).unwrap();
     for _ in 0..3 {
-        *broker.body.lock().unwrap() = Some(body.clone());
+        broker.state().next_body = Some(body.clone());
         let ports: Vec<_> = gateway.client().call(&all_topics(), 12, |response| {
             response.brokers.iter().map(|node| node.port - i32::from(gateway.port)).collect()
         });
@@ -97,7 +92,7 @@ fn nodes_without_a_port_are_reported_once() {
 
 #[test]
 fn clients_learn_the_advertised_ports() {
-    let gateway = Gateway::start(&Node::start().address, "advertise = 'nat.test:31092'");
+    let gateway = Gateway::start(&Broker::minimal().address, "advertise = 'nat.test:31092'");
     assert_eq!(ports(&mut gateway.client()), [31094]);
     assert_eq!(ports(&mut Client::connect(gateway.port + 2)), [31094]);
 }
@@ -105,7 +100,7 @@ fn clients_learn_the_advertised_ports() {
 #[test]
 fn colliding_nodes_get_the_same_ports_in_any_order() {
     for ids in [[1, 9, 17], [17, 1, 9]] {
-        let node = Node::start();
+        let node = Broker::minimal();
         node.state().nodes = ids.map(|id| (id, node.address.clone())).into();
         let gateway = Gateway::start(&node.address, "");
         gateway.wait_for("list all IDs in nodes");

@@ -1,14 +1,13 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
 use crate::support::pki::{DAY, install_ca, root_ca, subject};
-use crate::support::{self, Gateway, Scratch, Wire};
+use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, body_of};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
-use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest};
 use kafka_view::{ApiKey, Encode, Uuid};
 use socket2::{Domain, Socket, Type};
 use std::io::{ErrorKind, Write};
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -59,7 +58,8 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
     const MEASURED: u32 = 40;
     let (ca, files) = (root_ca("ca"), Scratch::new());
     let fetch = support::framed(&support::content_of(&FetchRequest::default(), VERSION));
-    let requests = [fetch.repeat(FETCHES), request.repeat(LARGE.div_ceil(request.len()))].concat();
+    let last_fetch = support::framed(&support::content_of(&last_fetch(), VERSION));
+    let requests = [fetch.repeat(FETCHES - 1), last_fetch, request.repeat(LARGE.div_ceil(request.len()))].concat();
     let responses = response.repeat(LARGE.div_ceil(response.len()).min(FETCHES));
     let responses_len = responses.len();
     let (broker, stuck) = start_broker(has_tls.then(|| ca.issue(subject("broker", DAY)).server()), responses);
@@ -120,28 +120,30 @@ fn fetched(len: usize) -> Vec<u8> {
 
 /// Starts a broker that sends these responses after the last Fetch, and then reads no more. It hands over the stuck connections.
 fn start_broker(tls: Option<Arc<ServerConfig>>, responses: Vec<u8>) -> (String, mpsc::Receiver<Wire>) {
-    let (socket, responses, (sender, stuck)) = (small_socket(), Arc::new(responses), mpsc::channel());
-    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).and_then(|()| socket.listen(128)).unwrap();
-    let listener = TcpListener::from(socket);
-    let address = listener.local_addr().unwrap();
-    thread::spawn(move || {
-        for socket in listener.incoming().map(Result::unwrap) {
-            let (tls, responses, sender) = (tls.clone(), responses.clone(), sender.clone());
-            thread::spawn(move || {
-                let (mut wire, mut fetches) = (Wire::server(socket, tls.as_ref()).ok()?, 0);
-                while fetches < FETCHES {
-                    let request = support::read_frame(&mut wire)?;
-                    match RequestHeaderView::preamble(&request).unwrap().api_key {
-                        ApiKey::FETCH => fetches += 1,
-                        _ => wire.write_all(&support::answer(&request, address.port())).ok()?,
-                    }
-                }
-                write_until_stuck(&mut wire, &responses);
-                sender.send(wire).ok()
-            });
+    let socket = small_socket();
+    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).unwrap();
+    socket.listen(128).unwrap();
+    let broker = Broker::listen(socket.into());
+    broker.state().tls = tls;
+    let (sender, stuck) = mpsc::channel();
+    let responses = Arc::new(responses);
+    let stall = move |mut wire| {
+        write_until_stuck(&mut wire, &responses);
+        let _ = sender.send(wire);
+    };
+    broker.set_handler(move |request| match request.api {
+        ApiKey::FETCH if request.body == body_of(&last_fetch(), VERSION) => {
+            Some(Reply::HandOver(Box::new(stall.clone())))
         }
+        ApiKey::FETCH => Some(Reply::Nothing),
+        _ => None,
     });
-    (address.to_string(), stuck)
+    (broker.address, stuck)
+}
+
+/// A request that the broker can tell from the earlier ones.
+fn last_fetch() -> FetchRequest<'static> {
+    FetchRequest { min_bytes: 7, ..Default::default() }
 }
 
 /// A small window and small segments also keep the gateway's send buffer small.

@@ -8,7 +8,7 @@ use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
-use kafka_view::{ApiKey, Encode, ErrorCode};
+use kafka_view::{ApiKey, ErrorCode};
 
 #[test]
 fn repeated_questions_do_not_reach_the_cluster() {
@@ -26,17 +26,13 @@ fn repeated_questions_do_not_reach_the_cluster() {
 
     // A missing topic says nothing about the others.
     let topics = [MetadataResponseTopic { error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ..Default::default() }];
-    let mut body = Vec::new();
-    MetadataResponse { topics: (&topics).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&MetadataResponse { topics: (&topics).into(), ..Default::default() }, 12);
     let topics = [MetadataRequestTopic { name: Some("missing".into()), ..Default::default() }];
     second.call(&MetadataRequest { topics: Some((&topics).into()), ..Default::default() }, 12, |_| ());
     ask(&mut second);
     assert_eq!(asked(), [1, 2]);
     // An error that a new leader explains makes the answers worthless.
-    let mut body = Vec::new();
-    HeartbeatResponse { error_code: ErrorCode::NOT_COORDINATOR, ..Default::default() }.append_to(4, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&HeartbeatResponse { error_code: ErrorCode::NOT_COORDINATOR, ..Default::default() }, 4);
     second.call(&HeartbeatRequest::default(), 4, |_| ());
     ask(&mut second);
     assert_eq!(asked(), [2, 3]);
@@ -44,9 +40,7 @@ fn repeated_questions_do_not_reach_the_cluster() {
     let partitions = [ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::NOT_LEADER_OR_FOLLOWER]
         .map(|error_code| fetch::PartitionData { error_code, ..Default::default() });
     let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
-    let mut body = Vec::new();
-    FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&FetchResponse { responses: (&topics).into(), ..Default::default() }, 12);
     second.call(&FetchRequest::default(), 12, |_| ());
     ask(&mut second);
     assert_eq!(asked(), [3, 4]);
@@ -55,9 +49,7 @@ fn repeated_questions_do_not_reach_the_cluster() {
     let log_in = |mechanism: &str, user: &str, error_code| {
         let mut client = gateway.client();
         client.call(&SaslHandshakeRequest { mechanism: mechanism.into(), ..Default::default() }, 1, |_| ());
-        let mut body = Vec::new();
-        SaslAuthenticateResponse { error_code, ..Default::default() }.append_to(2, &mut body).unwrap();
-        *broker.body.lock().unwrap() = Some(body);
+        broker.answer_with(&SaslAuthenticateResponse { error_code, ..Default::default() }, 2);
         let token = format!("\0{user}\0secret");
         client.call(&SaslAuthenticateRequest { auth_bytes: token.as_bytes(), ..Default::default() }, 2, |_| ());
         ask(&mut client);

@@ -1,11 +1,10 @@
 //! How connections start and end, and how the gateway shuts down.
 
-use super::node::eventually;
-use crate::support::{Broker, Gateway};
+use crate::support::{Broker, Gateway, eventually};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{Read, Write};
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 #[test]
 fn requests_in_flight_finish_before_the_end() {
@@ -13,7 +12,7 @@ fn requests_in_flight_finish_before_the_end() {
     let mut gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1\nshutdown_seconds = 60");
     let (mut client, mut idle, _silent) = (gateway.client(), gateway.client(), gateway.client());
     idle.call(&HeartbeatRequest::default(), 4, |_| ());
-    broker.delay.store(2500, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(2500);
     client.send(&HeartbeatRequest::default(), 4);
     eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 2);
     gateway.signal("TERM");
@@ -27,7 +26,7 @@ fn a_second_signal_ends_the_gateway_at_once() {
     let broker = Broker::start();
     let mut gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
     let mut client = gateway.client();
-    broker.delay.store(60_000, Ordering::Relaxed);
+    broker.withhold(ApiKey::HEARTBEAT);
     client.send(&HeartbeatRequest::default(), 4);
     eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
     gateway.signal("TERM");
@@ -54,7 +53,7 @@ fn clients_that_have_left_hold_no_place() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1");
     let mut client = gateway.client();
-    broker.delay.store(60_000, Ordering::Relaxed);
+    broker.withhold(ApiKey::HEARTBEAT);
     client.send(&HeartbeatRequest::default(), 4);
     eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
     drop(client);
@@ -68,7 +67,7 @@ fn half_closed_connections_get_their_responses() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 1");
     let mut client = gateway.client();
-    broker.delay.store(1500, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(1500);
     client.send(&HeartbeatRequest::default(), 4);
     client.stream.shutdown(std::net::Shutdown::Write).unwrap();
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);

@@ -1,19 +1,14 @@
 //! When a session needs its broker, and what happens to records with acks=0 meanwhile.
 
-use super::node::{Node, eventually};
-use crate::support::{Broker, Client, Gateway, NONE, answer, free_ports, read_frame, retry};
+use crate::support::{Broker, Client, Gateway, NONE, eventually, free_ports, read_frame, retry};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
-use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
 use kafka_view::messages::produce::ProduceRequest;
-use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
-use kafka_view::{ApiKey, Encode, ErrorCode, frame};
-use std::io::Write;
-use std::net::{TcpListener, TcpStream};
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use kafka_view::{ApiKey, ErrorCode};
 use std::thread;
 use std::time::Duration;
 
@@ -30,57 +25,32 @@ fn a_refusal_needs_no_broker_but_a_dead_one_is_noticed() {
 
 #[test]
 fn an_expired_login_is_renewed_before_the_next_request() {
-    const LIFETIME_MS: u16 = 1200;
+    const LIFETIME: Duration = Duration::from_millis(1200);
     const CONNECT_SECONDS: u64 = 3;
-    /// After the record with this index, the broker reads nothing for a while, as if a quota were used up.
-    const THROTTLED: usize = 3;
-    /// A login expires when this changes, so that a slow machine cannot fail the test.
-    static PERIOD: AtomicUsize = AtomicUsize::new(0);
-    static STORED: AtomicUsize = AtomicUsize::new(0);
-    fn serve(mut stream: TcpStream) -> Option<()> {
-        let (port, mut login) = (stream.local_addr().unwrap().port(), None);
-        loop {
-            let request = read_frame(&mut stream)?;
-            let (asked, mut out) = (RequestHeaderView::preamble(&request).unwrap(), Vec::new());
-            match asked.api_key {
-                ApiKey::SASL_AUTHENTICATE => {
-                    login = Some(PERIOD.load(SeqCst));
-                    let granted =
-                        SaslAuthenticateResponse { session_lifetime_ms: LIFETIME_MS.into(), ..Default::default() };
-                    frame::append_response(&granted, asked.api_version, asked.correlation_id, &mut out).unwrap();
-                }
-                api if api != ApiKey::SASL_HANDSHAKE && login.is_some_and(|at| at != PERIOD.load(SeqCst)) => {
-                    return None;
-                }
-                ApiKey::PRODUCE => {
-                    if STORED.fetch_add(1, SeqCst) == THROTTLED {
-                        thread::sleep(Duration::from_secs(CONNECT_SECONDS + 2));
-                    }
-                }
-                _ => out = answer(&request, port),
-            }
-            stream.write_all(&out).ok()?;
-        }
-    }
-    let broker = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = broker.local_addr().unwrap().to_string();
-    thread::spawn(move || broker.incoming().for_each(|stream| _ = thread::spawn(|| serve(stream.unwrap()))));
+    let broker = Broker::start();
+    broker.state().secret = Some(env!("CARGO_PKG_NAME"));
+    broker.state().session_lifetime_ms = LIFETIME.as_millis().try_into().unwrap();
     let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
-    let gateway = Gateway::start(&address, &format!("{login}\n[limits]\nconnect_seconds = {CONNECT_SECONDS}"));
+    let gateway = Gateway::start(&broker.address, &format!("{login}\n[limits]\nconnect_seconds = {CONNECT_SECONDS}"));
     let mut client = gateway.client();
-    for sent in 1..=THROTTLED {
+    for sent in 1..=3 {
         client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
         assert_eq!(client.call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
-        assert_eq!(STORED.load(SeqCst), sent);
-        thread::sleep(Duration::from_millis(LIFETIME_MS.into()));
-        PERIOD.fetch_add(1, SeqCst);
+        assert_eq!(broker.count(ApiKey::PRODUCE), sent);
+        thread::sleep(LIFETIME);
+        broker.state().session_epoch += 1;
     }
-    for _ in 0..2 {
-        client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
-        thread::sleep(Duration::from_millis(LIFETIME_MS.into()));
-    }
+
+    // The broker reads nothing for a while, as if a quota were used up. The renewal waits beyond `connect_seconds`.
+    broker.withhold(ApiKey::PRODUCE);
+    client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    eventually(|| broker.count(ApiKey::PRODUCE) == 4);
+    thread::sleep(LIFETIME);
+    client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    thread::sleep(Duration::from_secs(CONNECT_SECONDS + 1));
+    broker.release();
     client.call(&HeartbeatRequest::default(), 4, |_| ());
-    assert_eq!(STORED.load(SeqCst), THROTTLED + 2);
+    assert_eq!(broker.count(ApiKey::PRODUCE), 5);
 }
 
 #[test]
@@ -88,10 +58,9 @@ fn records_follow_a_node_that_turns_out_to_be_elsewhere() {
     let (first, node) = (Broker::start(), Broker::start());
     let gateway = Gateway::start(&first.address, "nodes = [2]");
     gateway.wait_for("the node has a new address");
-    let (port, mut body) = (node.address.rsplit(':').next().unwrap().parse().unwrap(), Vec::new());
+    let port = node.port.into();
     let brokers = [MetadataResponseBroker { node_id: 2, host: "127.0.0.1".into(), port, ..Default::default() }];
-    MetadataResponse { brokers: (&brokers).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
-    *first.body.lock().unwrap() = Some(body);
+    first.answer_with(&MetadataResponse { brokers: (&brokers).into(), ..Default::default() }, 12);
     let mut client = Client::connect(gateway.port + 3);
     client.call(&MetadataRequest::default(), 12, |_| ());
     client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
@@ -100,8 +69,8 @@ fn records_follow_a_node_that_turns_out_to_be_elsewhere() {
 }
 
 /// Nodes 1 and 2, and a gateway that has just started with the first one as its bootstrap broker. It also has a port for node 3.
-fn restarted(secret: Option<&'static str>) -> ([Node; 2], Gateway) {
-    let nodes = [Node::start(), Node::start()];
+fn restarted(secret: Option<&'static str>) -> ([Broker; 2], Gateway) {
+    let nodes = [Broker::minimal(), Broker::minimal()];
     for node in &nodes {
         node.state().nodes = (1..).zip(&nodes).map(|(id, node)| (id, node.address.clone())).collect();
         node.state().secret = secret;
@@ -125,7 +94,7 @@ fn after_a_restart_a_login_is_confirmed_only_at_its_node() {
         let (attempt, mut client) = (1..3).find_map(|attempt| Some((attempt, logged_in(&gateway, node)?))).unwrap();
         client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
         client.call(&MetadataRequest::default(), 4, |_| ());
-        assert_eq!((attempt, nodes.each_ref().map(|node| node.state().produced)), (attempts, produced));
+        assert_eq!((attempt, nodes.each_ref().map(|node| node.count(ApiKey::PRODUCE))), (attempts, produced));
         assert!(logged_in(&gateway, 3).is_none());
     }
 }
@@ -141,9 +110,9 @@ fn no_broker_takes_the_records_for_a_node_that_is_missing() {
     gateway.wait_for("the cluster names no node 3");
 
     // It joins before the next routine probe.
-    let third = Node::start();
+    let third = Broker::minimal();
     nodes.iter().for_each(|node| node.state().nodes.push((3, third.address.clone())));
     Client::connect(gateway.port + 4).send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
-    eventually(|| third.state().produced == 1);
-    assert!(nodes.iter().all(|node| node.state().produced == 0));
+    eventually(|| third.count(ApiKey::PRODUCE) == 1);
+    assert!(nodes.iter().all(|node| node.count(ApiKey::PRODUCE) == 0));
 }

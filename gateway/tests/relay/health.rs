@@ -1,18 +1,16 @@
 //! The health check, through outages.
 
-use super::node::{Fault, Node, eventually};
-use crate::support::{Broker, Gateway};
+use crate::support::{Broker, Fault, Gateway, eventually};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::sync::atomic::Ordering;
 
 /// No client helps, and no attempt times out during the test.
 #[test]
 fn health_follows_an_outage() {
     let outage = |fault, secret| {
-        let node = Node::start();
+        let node = Broker::minimal();
         node.state().secret = secret;
         let gateway = Gateway::start(&node.address, "[limits]\nconnect_seconds = 100");
         // On a busy machine, a single probe could make the link look slow.
@@ -55,7 +53,7 @@ fn idle_connections_do_not_block_the_health_check() {
 fn a_draining_gateway_is_unhealthy() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
-    broker.delay.store(60_000, Ordering::Relaxed);
+    broker.withhold(ApiKey::HEARTBEAT);
     let mut client = gateway.client();
     client.send(&HeartbeatRequest::default(), 4);
     eventually(|| !broker.requests_to(ApiKey::HEARTBEAT).is_empty());

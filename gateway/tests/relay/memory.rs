@@ -9,9 +9,8 @@ use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
-use kafka_view::{ApiKey, Decode, Encode, Uuid, frame};
+use kafka_view::{ApiKey, Decode, Uuid, frame};
 use std::io::Write;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use test_support::cases::one_of;
 
@@ -118,13 +117,11 @@ fn a_cluster_can_have_more_topics_than_memory() {
     let gateway = Gateway::start(&broker.address, "");
     let name = "t".repeat(249);
     let topics = vec![MetadataResponseTopic { name: Some(name.as_str().into()), ..Default::default() }; 15_000];
-    let port = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    let port = broker.port.into();
     let brokers = [MetadataResponseBroker { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() }];
     let response =
         MetadataResponse { brokers: (&brokers).into(), topics: topics.as_slice().into(), ..Default::default() };
-    let mut body = Vec::new();
-    response.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 12);
     gateway.client().call(&all_topics(), 12, |response| {
         assert_eq!(response.topics.len(), 15_000);
         assert_eq!(response.brokers.iter().next().unwrap().port, i32::from(gateway.port) + 2);
@@ -142,10 +139,8 @@ fn a_cluster_can_have_more_topics_than_memory() {
         let topics: Vec<_> = { topics.into_iter() }
             .map(|topic| MetadataResponseTopic { partitions: partitions.as_slice().into(), ..topic })
             .collect();
-        let mut body = Vec::new();
         let response = MetadataResponse { topics: topics.as_slice().into(), ..Default::default() };
-        response.append_to(12, &mut body).unwrap();
-        *broker.body.lock().unwrap() = Some(body);
+        broker.answer_with(&response, 12);
         if is_relayed {
             gateway.client().call(&all_topics(), 12, |response| assert_eq!(response.topics.len(), count / 2));
         } else {
@@ -168,17 +163,15 @@ fn responses_wait_for_slow_clients() {
     let partitions = [fetch::PartitionData { records: Some(records[..].into()), ..Default::default() }];
     let topic =
         |(_, topic_id)| FetchableTopicResponse { topic_id, partitions: (&partitions).into(), ..Default::default() };
-    let port = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    let port = broker.port.into();
     let nodes = [NodeEndpoint { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() }];
     let topics = TOPICS.map(topic);
     let response = FetchResponse { responses: (&topics).into(), node_endpoints: (&nodes).into(), ..Default::default() };
-    let mut body = Vec::new();
-    response.append_to(17, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 17);
 
     let mut slow = gateway.client();
     slow.send(&FetchRequest::default(), 17);
-    while broker.body.lock().unwrap().is_some() {
+    while broker.state().next_body.is_some() {
         std::thread::sleep(Duration::from_millis(1));
     }
     for _ in 0..20 {
@@ -206,7 +199,7 @@ fn refusing_takes_little_memory() {
     gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
     gateway.wait_for("more than 20,000 parts");
     // Answers are longer than the requests, and come only after the response to the first request.
-    broker.delay.store(1000, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(1000);
     let acls = vec![Default::default(); 1000];
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
     let mut clients: Vec<_> = (0..30 / one_of(5)).map(|_| gateway.client()).collect();

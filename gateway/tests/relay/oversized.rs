@@ -9,7 +9,7 @@ use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::incremental_alter_configs::*;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
-use kafka_view::{ApiKey, Decode, Encode, Uuid, frame};
+use kafka_view::{ApiKey, Decode, Uuid, frame};
 
 const TENANT: &str = "prefix = 'a.'";
 
@@ -22,12 +22,6 @@ fn start(settings: &str) -> (Broker, Gateway) {
 /// A gateway with the smallest buffer, for messages whose many elements would take long otherwise.
 fn start_small(settings: &str) -> (Broker, Gateway) {
     start(&format!("{settings}\n[limits]\nbuffer = 65536\nmemory = 327680"))
-}
-
-fn answer_with(broker: &Broker, response: &impl Encode, version: i16) {
-    let mut body = Vec::new();
-    response.append_to(version, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
 }
 
 /// The body of the last request to an API.
@@ -56,7 +50,7 @@ fn a_backlog_of_several_topics_passes_in_little_memory() {
         assert_eq!(Vec::from_iter(arrived.iter().map(|topic| topic.name.to_string())), expected);
         let batches = arrived.iter().flat_map(|topic| topic.partition_data).filter_map(|data| data.records);
         assert_eq!(batches.filter(|batch| batch.as_bytes() == records).count(), 36);
-        broker.requests.lock().unwrap().clear();
+        broker.state().requests.clear();
     }
     let peak = gateway.peak_memory();
     assert!(peak < 20_000, "{peak} KB");
@@ -79,7 +73,7 @@ fn topic_ids_after_large_records_are_masked_unless_they_are_the_tenants() {
     let (mut client, topics) = (gateway.client(), topics_with([("", own), ("", own)], &partitions));
     client.call(&ProduceRequest { topic_data: (&topics).into(), ..request }, 13, |_| ());
     let answers = [own, mask(foreign)].map(|topic_id| TopicProduceResponse { topic_id, ..Default::default() });
-    answer_with(&broker, &ProduceResponse { responses: (&answers).into(), ..Default::default() }, 13);
+    broker.answer_with(&ProduceResponse { responses: (&answers).into(), ..Default::default() }, 13);
     let topics = topics_with([("", own), ("", foreign)], &partitions);
     client.call(&ProduceRequest { topic_data: (&topics).into(), ..request }, 13, |response| {
         assert_eq!(Vec::from_iter(response.responses.iter().map(|topic| topic.topic_id)), [own, foreign]);
@@ -113,8 +107,7 @@ fn the_configurations_of_many_topics_pass_without_addresses() {
         let mut results: Vec<_> = full.iter().map(|name| result(2, name.as_str().into(), (&of_topic).into())).collect();
         results.extend(vec![result(4, "1".into(), (&of_broker).into()); brokers]);
         for version in [1, 4] {
-            answer_with(
-                &broker,
+            broker.answer_with(
                 &DescribeConfigsResponse { results: results.as_slice().into(), ..Default::default() },
                 version,
             );
@@ -153,7 +146,7 @@ fn records_between_names_pass() {
     };
     for version in [11, 12] {
         let topics = ["a.x", "a.y"].map(topic);
-        answer_with(&broker, &FetchResponse { responses: (&topics).into(), ..Default::default() }, version);
+        broker.answer_with(&FetchResponse { responses: (&topics).into(), ..Default::default() }, version);
         gateway.client().call(&FetchRequest::default(), version, |response| {
             assert_eq!(Vec::from_iter(response.responses.iter().map(|topic| topic.topic)), ["x", "y"]);
             let mut batches = response.responses.iter().flat_map(|topic| topic.partitions);
@@ -161,11 +154,8 @@ fn records_between_names_pass() {
         });
     }
     // A foreign entry cannot be left out any more.
-    answer_with(
-        &broker,
-        &FetchResponse { responses: (&["a.x", "b.secret"].map(topic)).into(), ..Default::default() },
-        12,
-    );
+    broker
+        .answer_with(&FetchResponse { responses: (&["a.x", "b.secret"].map(topic)).into(), ..Default::default() }, 12);
     assert!(!gateway.client().survives(&content_of(&FetchRequest::default(), 12)));
 }
 
@@ -173,11 +163,10 @@ fn records_between_names_pass() {
 fn many_coordinators_get_the_gateways_address() {
     for (settings, prefix) in [("advertise = 'a-long-name.example'", ""), (TENANT, "a.")] {
         let ((broker, gateway), keys) = (start_small(settings), names(prefix, 5000));
-        let port = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+        let port = broker.port.into();
         let at_broker = Coordinator { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() };
         let coordinators = Vec::from_iter(keys.iter().map(|key| Coordinator { key: key.as_str().into(), ..at_broker }));
-        answer_with(
-            &broker,
+        broker.answer_with(
             &FindCoordinatorResponse { coordinators: coordinators.as_slice().into(), ..Default::default() },
             4,
         );
@@ -204,11 +193,7 @@ fn a_reader_may_ask_for_many_topics_but_creates_none() {
         let mut client = gateway.client();
         client.call(&request, 12, |_| ());
         for version in [4, 12] {
-            answer_with(
-                &broker,
-                &MetadataResponse { topics: answers.as_slice().into(), ..Default::default() },
-                version,
-            );
+            broker.answer_with(&MetadataResponse { topics: answers.as_slice().into(), ..Default::default() }, version);
             client.call(&request, version, |response| {
                 assert!(response.topics.iter().map(|topic| topic.name).eq(topics.iter().map(|topic| topic.name)));
             });

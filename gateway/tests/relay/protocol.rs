@@ -9,7 +9,7 @@ use kafka_view::messages::produce::*;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ApiKey, ErrorCode, Uuid, frame};
 use std::io::{Read, Write};
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 #[test]
 fn versions_that_the_gateway_does_not_know_are_not_offered() {
@@ -34,7 +34,7 @@ fn refused_requests_are_answered_in_their_order() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
     let mut client = gateway.client();
-    broker.delay.store(50, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(50);
     client.send(&HeartbeatRequest::default(), 4);
     client.send(&DescribeAclsRequest::default(), 3);
     client.send(&HeartbeatRequest::default(), 4);
@@ -47,7 +47,7 @@ fn refused_requests_are_answered_in_their_order() {
     assert!(page.contains("request_seconds_count{listener=\"127.0.0.1:") && page.contains("api=\"DescribeAcls\"} 2\n"));
 
     // There can be more requests at once than the gateway remembers.
-    broker.delay.store(1, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(1);
     let sent: Vec<_> = (0..100).map(|_| client.send(&HeartbeatRequest::default(), 4)).collect();
     let answered: Vec<_> = sent.iter().map(|_| i32::from_be_bytes(*client.receive().first_chunk().unwrap())).collect();
     assert_eq!(answered, sent);
@@ -67,7 +67,7 @@ fn other_protocols_do_not_reach_the_broker() {
         assert!(!matches!(client.stream.read(&mut [0; 8]), Ok(1..)));
         gateway.wait_for(reason);
     }
-    assert!(broker.requests.lock().unwrap().is_empty());
+    assert!(broker.state().requests.is_empty());
 }
 
 /// After SaslHandshake 0, frames are tokens without a header. A request must not pass as one.

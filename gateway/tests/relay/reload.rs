@@ -1,20 +1,19 @@
 //! Reloading the configuration.
 
-use super::node::{Node, eventually, log_in, ports};
 use crate::relay::all_topics;
-use crate::support::{self, Broker, Client, Gateway};
+use crate::support::{self, Broker, Client, Gateway, eventually, log_in, ports};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use std::io::{Read, Write};
 use std::process::Command;
-use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 #[test]
 fn a_new_configuration_needs_free_addresses() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "");
-    let taken = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    let taken = broker.port;
     std::fs::write(&gateway.config, support::configuration(&broker.address, taken, "")).unwrap();
     gateway.signal("HUP");
     gateway.wait_for("the old configuration stays: the gateway cannot listen at");
@@ -90,7 +89,7 @@ fn a_reload_keeps_counts_and_forgets_another_cluster() {
 /// Only the clients can log in, so the gateway learns the nodes from the responses to them.
 #[test]
 fn an_old_connection_opens_the_port_of_a_new_node() {
-    let (first, second) = (Node::start(), Broker::start());
+    let (first, second) = (Broker::minimal(), Broker::start());
     first.state().secret = Some("secret");
     let gateway = Gateway::start(&first.address, "");
     let mut old = log_in(gateway.client(), "secret");
@@ -110,13 +109,13 @@ fn a_removed_listener_closes_its_ports_and_drains_its_connections() {
     // Its connections are now from two configurations.
     gateway.reload(&broker.address, &second);
     let mut busy = Client::connect(port);
-    broker.delay.store(2000, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(2000);
     busy.send(&HeartbeatRequest::default(), 4);
     eventually(|| !broker.requests_to(ApiKey::HEARTBEAT).is_empty());
 
     gateway.reload(&broker.address, "");
     busy.receive();
-    broker.delay.store(0, Ordering::Relaxed);
+    broker.state().delay = Duration::from_millis(0);
     let request = support::content_of(&HeartbeatRequest::default(), 4);
     assert_eq!([stays, idle, busy].map(|mut client| client.survives(&request)), [true, false, false]);
     assert_eq!(broker.requests_to(ApiKey::HEARTBEAT).len(), 2);
@@ -162,7 +161,7 @@ fn new_limits_apply_to_open_connections() {
     gateway.wait_for("limits.stall_seconds");
 
     gateway.reload(&broker.address, &settings(""));
-    *broker.body.lock().unwrap() = Some(vec![0; 50_000]);
+    broker.state().next_body = Some(vec![0; 50_000]);
     reader.send(&HeartbeatRequest::default(), 4);
     assert!(reader.receive().len() > 50_000);
 }

@@ -2,7 +2,6 @@
 
 use crate::relay::all_topics;
 use crate::support::{self, Broker, Client, Gateway};
-use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use openmetrics_parser::openmetrics::parse_openmetrics;
@@ -26,9 +25,7 @@ fn names_from_brokers_cannot_forge_the_log() {
     let gateway = Gateway::start(&broker.address, "");
     let host = "broker\n\u{1b}[31mERROR";
     let brokers = [MetadataResponseBroker { node_id: 3, host: host.into(), port: 1, ..Default::default() }];
-    let mut body = Vec::new();
-    MetadataResponse { brokers: (&brokers).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&MetadataResponse { brokers: (&brokers).into(), ..Default::default() }, 12);
     gateway.client().call(&all_topics(), 12, |_| ());
     gateway.wait_for("address=broker\\n\\u{1b}[31mERROR:1");
 }

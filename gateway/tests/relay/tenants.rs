@@ -44,7 +44,7 @@ fn no_request_names_anything_of_others() {
     for row in &rows {
         support::ask(&mut gateway.client(), row.api, row.version, &row.body);
     }
-    let requests = broker.requests.lock().unwrap();
+    let requests = broker.state().requests.clone();
     let mut names = 0;
     for request in requests.iter() {
         let (header, body) = RequestHeaderView::split(request).unwrap();
@@ -68,10 +68,10 @@ fn no_response_names_a_broker_or_anything_of_others() {
     let (mut answers, mut addresses) = ([0; 2], 0);
     for row in support::rows("Response").iter().filter(|row| row.api != ApiKey::API_VERSIONS) {
         for (gateway, answers) in [&plain, &tenant].into_iter().zip(&mut answers) {
-            *broker.body.lock().unwrap() = Some(row.body.clone());
+            broker.state().next_body = Some(row.body.clone());
             let request = support::defaults(row.api, row.version);
             let answer = support::ask(&mut gateway.client(), row.api, row.version, &request);
-            let is_relayed = broker.body.lock().unwrap().take().is_none();
+            let is_relayed = broker.state().next_body.take().is_none();
             let Some(answer) = answer.filter(|_| is_relayed) else { continue };
             *answers += 1;
             let (_, body) = ResponseHeaderView::split(&answer, row.api, row.version).unwrap();
@@ -149,7 +149,7 @@ fn a_small_tenant_lists_its_topics_in_a_large_cluster() {
     MetadataResponse { topics: topics.as_slice().into(), ..Default::default() }.append_to(12, &mut body).unwrap();
     let mut client = gateway.client();
     for _ in 0..2 {
-        *broker.body.lock().unwrap() = Some(body.clone());
+        broker.state().next_body = Some(body.clone());
         client.call(&all_topics(), 12, |response| {
             assert_eq!(Vec::from_iter(response.topics.iter().filter_map(|topic| topic.name)), ["0", "17000", "34000"]);
         });
@@ -208,9 +208,7 @@ fn an_id_without_a_name_is_not_the_tenants() {
     let topics = [(Some("a.orders".into()), Uuid([1; 16])), (None, TOPICS[1].1)]
         .map(|(name, topic_id)| MetadataResponseTopic { name, topic_id, ..Default::default() });
     let response = MetadataResponse { topics: (&topics).into(), ..Default::default() };
-    let mut body = Vec::new();
-    response.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 12);
     let mut client = gateway.client();
     client.call(&all_topics(), 12, |_| ());
     assert_ne!(fetch_upstream(&gateway, &broker, &[TOPICS[1].1]), [TOPICS[1].1]);
@@ -223,18 +221,14 @@ fn lists_have_only_what_is_the_tenants() {
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
     let topics =
         ["a.t", "a.", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
-    let mut body = Vec::new();
-    MetadataResponse { topics: (&topics).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&MetadataResponse { topics: (&topics).into(), ..Default::default() }, 12);
     let topics: Vec<_> = gateway.client().call(&all_topics(), 12, |response| {
         response.topics.iter().map(|topic| topic.name.unwrap().to_string()).collect()
     });
     assert_eq!(topics, ["t"]);
 
     let groups = ["a.g", "", "b.g"].map(|id| ListedGroup { group_id: id.into(), ..Default::default() });
-    let mut body = Vec::new();
-    ListGroupsResponse { groups: (&groups).into(), ..Default::default() }.append_to(5, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&ListGroupsResponse { groups: (&groups).into(), ..Default::default() }, 5);
     let groups: Vec<_> = gateway.client().call(&ListGroupsRequest::default(), 5, |response| {
         response.groups.iter().map(|group| group.group_id.to_string()).collect()
     });
@@ -247,10 +241,8 @@ fn lists_have_only_what_is_the_tenants() {
             ..Default::default()
         },
     );
-    let mut body = Vec::new();
     let response = ListConfigResourcesResponse { config_resources: (&resources).into(), ..Default::default() };
-    response.append_to(1, &mut body).unwrap();
-    *broker.body.lock().unwrap() = Some(body);
+    broker.answer_with(&response, 1);
     let resources: Vec<_> = gateway.client().call(&ListConfigResourcesRequest::default(), 1, |response| {
         response.config_resources.iter().map(|resource| resource.resource_name.to_string()).collect()
     });

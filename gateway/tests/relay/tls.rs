@@ -88,7 +88,7 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
             let config = identity.client(version, None);
             let connection = ClientConnection::new(config, "node-1.test".try_into().unwrap()).unwrap();
             let mut client = Client::new(StreamOwned::new(connection, Recorded(gateway.client().stream, Vec::new())));
-            *broker.body.lock().unwrap() = Some(body.clone());
+            broker.state().next_body = Some(body.clone());
             client.send(&SyncGroupRequest::default(), 3);
             assert!(client.receive().ends_with(&body));
 

@@ -1,7 +1,6 @@
 //! Finding the cluster and logging in to it.
 
-use super::node::{Fault, Node, eventually, ports};
-use crate::support::{self, Broker, Gateway, NONE, Scratch};
+use crate::support::{self, Broker, Fault, Gateway, NONE, Scratch, eventually, ports};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::MetadataRequest;
@@ -42,7 +41,7 @@ fn the_cluster_can_come_later() {
     gateway.wait_for("the cluster cannot be reached");
     let (status, reason) = gateway.page("/health");
     assert!(status == 503 && reason.contains(&address), "{status} {reason}");
-    let _broker = Broker::at(&address);
+    let _broker = Broker::listen(TcpListener::bind(&address).unwrap());
     gateway.wait_for("the node has a new address");
     assert_eq!(gateway.page("/health"), (200, "ok\n".into()));
 }
@@ -78,7 +77,7 @@ fn is_served(gateway: &Gateway) -> bool {
 
 #[test]
 fn a_silent_first_address_is_passed_over() {
-    let (silent, live) = (Node::start(), Node::start());
+    let (silent, live) = (Broker::minimal(), Broker::minimal());
     silent.state().fault = Some(Fault::Silent);
     let gateway = Gateway::start(&format!("{},{}", silent.address, live.address), "[limits]\nconnect_seconds = 100");
     gateway.wait_for("the node has a port");
@@ -87,7 +86,7 @@ fn a_silent_first_address_is_passed_over() {
 
 #[test]
 fn known_nodes_stand_in_for_the_bootstrap_address() {
-    let (first, second) = (Node::start(), Node::start());
+    let (first, second) = (Broker::minimal(), Broker::minimal());
     first.state().nodes.push((2, second.address.clone()));
     let gateway = Gateway::start(&first.address, "");
     assert_eq!(ports(&mut gateway.client()).len(), 2);
@@ -104,7 +103,7 @@ fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
     let ca = files.path("tunnel.pem");
     let unreachable = format!("localhost:{}", support::free_ports());
     for (setting, name) in [("", "localhost"), ("server_name = 'kafka.test'", "kafka.test")] {
-        let node = Node::start();
+        let node = Broker::minimal();
         node.state().tls = Some(identity.server());
         node.state().nodes = vec![(1, unreachable.clone())];
         let mapping = format!("[upstream.addresses]\n'{unreachable}' = '{}'", node.address);
@@ -117,7 +116,7 @@ fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
 
 #[test]
 fn the_token_file_is_read_for_each_login() {
-    let node = Node::start();
+    let node = Broker::minimal();
     node.state().secret = Some("auth=Bearer first\x01pool=a\x01");
     let files = Scratch::new();
     files.write("token", "first\n");
@@ -137,7 +136,7 @@ fn the_token_file_is_read_for_each_login() {
 
 #[test]
 fn an_open_connection_renews_its_login_with_a_reloaded_password() {
-    let node = Node::start();
+    let node = Broker::minimal();
     node.state().secret = Some("first");
     node.state().session_lifetime_ms = 1000;
     let files = Scratch::new();

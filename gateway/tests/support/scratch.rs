@@ -30,7 +30,7 @@ impl Scratch {
     pub fn try_sh(&self, script: &str) -> Result<(String, String), String> {
         let output = Command::new("sh")
             .args(["-ec", &format!("gateway() {{ \"$0\" \"$@\"; }}\n{script}")])
-            .arg(super::program())
+            .arg(super::gateway::program())
             .env("PASSWORD", "changeit")
             .current_dir(&self.0)
             .output()

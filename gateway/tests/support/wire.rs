@@ -21,6 +21,12 @@ impl Wire {
         Self::new(socket, tls.map(|config| ServerConnection::new(config.clone()).unwrap().into()))
     }
 
+    /// The SNI that a server has received.
+    pub fn server_name(&self) -> Option<String> {
+        let Some(Connection::Server(tls)) = &self.tls else { return None };
+        tls.server_name().map(Into::into)
+    }
+
     fn new(mut socket: TcpStream, mut tls: Option<Connection>) -> io::Result<Self> {
         tls.as_mut().map(|tls| tls.complete_io(&mut socket)).transpose()?;
         Ok(Wire { socket, tls })

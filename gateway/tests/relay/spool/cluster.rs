@@ -1,31 +1,27 @@
-//! A cluster of one broker that stores records. All its topics have the same settings.
+//! Makes the mock broker store records. All its topics have the same settings.
 
 use super::records::{Record, in_batch};
-use crate::support::{NONE, read_frame};
+use crate::support::{Broker, Fault, NONE, Reply, Request, body_of};
 use kafka_view::compression::Codec;
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 use kafka_view::messages::describe_configs::*;
-use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::init_producer_id::InitProducerIdResponse;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
-use kafka_view::{ApiKey, Decode, ErrorCode, frame};
+use kafka_view::{ApiKey, Decode, ErrorCode};
 use std::collections::BTreeMap;
-use std::io::Write;
-use std::net::{TcpListener, TcpStream};
 use std::ops::Range;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
-use std::thread;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+const VERSIONS: [(ApiKey, i16); 4] =
+    [(ApiKey::PRODUCE, 12), (ApiKey::METADATA, 12), (ApiKey::INIT_PRODUCER_ID, 4), (ApiKey::DESCRIBE_CONFIGS, 4)];
 
 pub struct Cluster {
-    pub address: String,
-    shared: Arc<(Mutex<State>, Condvar)>,
+    pub broker: Broker,
+    state: Arc<Mutex<State>>,
 }
 
 #[derive(Default)]
 pub struct State {
-    /// Otherwise it hangs up on each request.
-    pub is_up: bool,
     pub id: &'static str,
     pub partitions: i32,
     pub configs: Vec<(&'static str, &'static str)>,
@@ -33,8 +29,6 @@ pub struct State {
     pub forbidden: &'static str,
     /// Whether it hangs up after it has stored the next batch.
     pub loses_response: bool,
-    /// Whether responses to Produce wait for [`Cluster::release`].
-    pub withholds: bool,
     /// The records of each topic. It refuses a batch with a value that starts with "bad".
     pub topics: BTreeMap<String, Vec<Record>>,
     /// If set, it refuses a batch with a timestamp outside this range.
@@ -43,11 +37,6 @@ pub struct State {
     pub codecs: BTreeMap<String, Codec>,
     /// A topic that it does not have.
     pub missing: &'static str,
-    /// The port in Metadata, if it is not its own.
-    pub advertised_port: Option<u16>,
-    pub connections: usize,
-    /// The API of each answered request.
-    pub requests: Vec<ApiKey>,
     /// The latest producer ID.
     pub producers: i64,
     /// The number of records in each stored batch, by its topic, partition and stamp.
@@ -57,26 +46,29 @@ pub struct State {
 impl Cluster {
     /// Starts a cluster that is down, and whose topics have 3 partitions.
     pub fn start() -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap().to_string();
-        let shared = Arc::new((Mutex::new(State { id: "first", partitions: 3, ..Default::default() }), Condvar::new()));
-        let cluster = Cluster { address, shared: shared.clone() };
-        thread::spawn(move || {
-            for stream in listener.incoming().map(Result::unwrap) {
-                let shared = shared.clone();
-                thread::spawn(move || serve(stream, &shared));
-            }
-        });
+        let cluster = Self::with_broker(Broker::start());
+        cluster.broker.state().versions = Some(&VERSIONS);
+        let state = cluster.state.clone();
+        cluster.broker.set_handler(move |request| state.lock().unwrap().reply(request));
+        cluster.go_down();
         cluster
     }
 
-    pub fn state(&self) -> MutexGuard<'_, State> {
-        self.shared.0.lock().unwrap()
+    /// Leaves the broker as it is, so the cluster stores nothing.
+    pub fn with_broker(broker: Broker) -> Self {
+        Cluster { broker, state: Arc::new(Mutex::new(State { id: "first", partitions: 3, ..Default::default() })) }
     }
 
-    pub fn release(&self) {
-        self.state().withholds = false;
-        self.shared.1.notify_all();
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap()
+    }
+
+    pub fn come_up(&self) {
+        self.broker.state().fault = None;
+    }
+
+    pub fn go_down(&self) {
+        self.broker.state().fault = Some(Fault::HangsUp);
     }
 
     /// The records of a topic, one partition after the other.
@@ -87,44 +79,11 @@ impl Cluster {
     }
 }
 
-fn serve(mut stream: TcpStream, (state, released): &(Mutex<State>, Condvar)) {
-    let port = stream.local_addr().unwrap().port().into();
-    stream.set_nodelay(true).unwrap();
-    state.lock().unwrap().connections += 1;
-    while let Some(request) = read_frame(&mut stream) {
-        let mut state = state.lock().unwrap();
-        if !state.is_up {
-            return;
-        }
-        let response = state.answer(&request, port);
-        if RequestHeaderView::preamble(&request).unwrap().api_key == ApiKey::PRODUCE {
-            state = released.wait_while(state, |state| state.withholds).unwrap();
-            if std::mem::take(&mut state.loses_response) {
-                return;
-            }
-        }
-        let _ = stream.write_all(&response);
-    }
-}
-
 impl State {
-    fn answer(&mut self, request: &[u8], port: i32) -> Vec<u8> {
-        let (header, body) = RequestHeaderView::split(request).unwrap();
-        let (version, id, mut out) = (header.request_api_version, header.correlation_id, Vec::new());
-        let port = self.advertised_port.map_or(port, i32::from);
-        self.requests.push(header.request_api_key);
-        let appended = match header.request_api_key {
-            ApiKey::API_VERSIONS => {
-                let apis = [
-                    (ApiKey::PRODUCE, 12),
-                    (ApiKey::METADATA, 12),
-                    (ApiKey::INIT_PRODUCER_ID, 4),
-                    (ApiKey::DESCRIBE_CONFIGS, 4),
-                ];
-                let apis = apis.map(|(api_key, max_version)| ApiVersion { api_key, max_version, ..Default::default() });
-                let response = ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() };
-                frame::append_response(&response, version, id, &mut out)
-            }
+    fn reply(&mut self, request: &Request<'_>) -> Option<Reply> {
+        let Request { api, version, body, .. } = *request;
+        let response = match api {
+            ApiKey::API_VERSIONS => return None,
             ApiKey::METADATA => {
                 let partition =
                     |partition_index| MetadataResponsePartition { partition_index, leader_id: 1, ..Default::default() };
@@ -138,11 +97,7 @@ impl State {
                 };
                 let asked = MetadataRequestView::decode(body, version).unwrap().topics;
                 let topics: Vec<_> = asked.into_iter().flatten().map(|asked| topic(asked.name)).collect();
-                let brokers =
-                    [MetadataResponseBroker { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() }];
-                let (brokers, topics, cluster_id) = ((&brokers).into(), topics[..].into(), Some(self.id.into()));
-                let response = MetadataResponse { brokers, topics, cluster_id, ..Default::default() };
-                frame::append_response(&response, version, id, &mut out)
+                request.metadata_response(Some(self.id), &topics)
             }
             ApiKey::DESCRIBE_CONFIGS => {
                 let config = |&(name, value): &(&'static str, &'static str)| DescribeConfigsResourceResult {
@@ -152,13 +107,11 @@ impl State {
                 };
                 let configs: Vec<_> = self.configs.iter().map(config).collect();
                 let results = [DescribeConfigsResult { configs: configs[..].into(), ..Default::default() }];
-                let response = DescribeConfigsResponse { results: (&results).into(), ..Default::default() };
-                frame::append_response(&response, version, id, &mut out)
+                body_of(&DescribeConfigsResponse { results: (&results).into(), ..Default::default() }, version)
             }
             ApiKey::INIT_PRODUCER_ID => {
                 self.producers += 1;
-                let response = InitProducerIdResponse { producer_id: self.producers, ..Default::default() };
-                frame::append_response(&response, version, id, &mut out)
+                body_of(&InitProducerIdResponse { producer_id: self.producers, ..Default::default() }, version)
             }
             ApiKey::PRODUCE => {
                 // Each topic of a spool has its own connections.
@@ -169,15 +122,16 @@ impl State {
                     ..Default::default()
                 };
                 let results: Vec<_> = topic.partition_data.iter().map(result).collect();
+                if std::mem::take(&mut self.loses_response) {
+                    return Some(Reply::HangUp);
+                }
                 let partition_responses = results[..].into();
                 let topics = [TopicProduceResponse { name: topic.name, partition_responses, ..Default::default() }];
-                let response = ProduceResponse { responses: (&topics).into(), ..Default::default() };
-                frame::append_response(&response, version, id, &mut out)
+                body_of(&ProduceResponse { responses: (&topics).into(), ..Default::default() }, version)
             }
             api => panic!("{api} is not offered"),
         };
-        appended.unwrap();
-        out
+        Some(Reply::Body(response))
     }
 
     fn store(&mut self, topic: String, data: &PartitionProduceDataView<'_>) -> ErrorCode {

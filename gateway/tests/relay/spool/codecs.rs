@@ -2,8 +2,8 @@
 
 use super::records::{PLAIN, batch, large, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::relay::node::eventually;
-use crate::support::NONE;
+use crate::support::{NONE, eventually};
+use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 
 /// Stores a record that every codec can shrink.
@@ -51,12 +51,12 @@ fn producers_with_different_codecs_do_not_take_turns() {
     let mut site = Site::online(READINGS, &[]);
     store(&site, "readings", "a", Codec::Gzip);
     site.drain("readings", 1);
-    let connections = site.cluster.state().connections;
+    let connections = site.cluster.broker.state().connections;
     for (codec, accepted) in [(Codec::Zstd, 2), (Codec::None, 3)] {
         store(&site, "readings", "b", codec);
         assert_eq!(forwarded_with(&site, "readings", accepted), Codec::Gzip);
     }
-    assert_eq!(site.cluster.state().connections, connections);
+    assert_eq!(site.cluster.broker.state().connections, connections);
 
     // The first batch after a start decides again.
     for (codec, accepted) in [(Codec::Zstd, 4), (Codec::None, 5)] {
@@ -80,12 +80,12 @@ fn compress_overrides_the_producers_codec() {
 #[test]
 fn a_new_codec_waits_for_the_open_round() {
     let site = Site::online(READINGS, &[]);
-    site.cluster.state().withholds = true;
+    site.cluster.broker.withhold(ApiKey::PRODUCE);
     store(&site, "readings", "a", Codec::None);
     eventually(|| !site.cluster.records("readings").is_empty());
     store(&site, "readings", "b", Codec::Zstd);
     store(&site, "readings", "c", Codec::Zstd);
-    site.cluster.release();
+    site.cluster.broker.release();
     assert_eq!(forwarded_with(&site, "readings", 3), Codec::Zstd);
     assert_eq!(words(&site.cluster.records("readings")), "a b c");
     site.expect("readings", &[("possible_duplicates_total", 0)]);
@@ -95,11 +95,11 @@ fn a_new_codec_waits_for_the_open_round() {
 #[test]
 fn a_start_with_a_new_size_resends_the_open_round_with_its_codec() {
     let mut site = Site::online(READINGS, &[]);
-    site.cluster.state().withholds = true;
+    site.cluster.broker.withhold(ApiKey::PRODUCE);
     store(&site, "readings", "a", Codec::Lz4);
     eventually(|| !site.cluster.records("readings").is_empty());
     site.gateway.kill();
-    site.cluster.release();
+    site.cluster.broker.release();
     site.restart_with(&READINGS.replace("16MiB", "24MiB"));
     site.gateway.wait_for("the spool has its new size");
     assert_eq!(forwarded_with(&site, "readings", 1), Codec::Lz4);

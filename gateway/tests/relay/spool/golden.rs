@@ -6,8 +6,7 @@
 use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, Site};
-use crate::relay::node::eventually;
-use crate::support::{NONE, Scratch};
+use crate::support::{NONE, Scratch, eventually};
 use kafka_view::ErrorCode;
 use kafka_view::compression::{Codec, append_decompressed, compress};
 use std::fs;
@@ -75,7 +74,7 @@ fn write() -> Site {
     eventually(|| site.partitions("events") == 3);
     site.store("events", "forwarded bad");
     site.drain("events", 2);
-    site.cluster.state().is_up = false;
+    site.cluster.go_down();
     site.gateway.restart();
 
     // `events` gets a note with facts, two batches that a power cut has left incomplete, and the note that ends one.

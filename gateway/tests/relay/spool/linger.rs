@@ -2,8 +2,7 @@
 
 use super::records::{PLAIN, large, words};
 use super::site::{READINGS, Site};
-use crate::relay::node::eventually;
-use crate::support::NONE;
+use crate::support::{NONE, eventually};
 use kafka_view::ApiKey;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -13,7 +12,7 @@ fn with_linger(seconds: u64) -> String {
 }
 
 fn produce_requests(site: &Site) -> usize {
-    site.cluster.state().requests.iter().filter(|api| **api == ApiKey::PRODUCE).count()
+    site.cluster.broker.count(ApiKey::PRODUCE)
 }
 
 #[test]
@@ -36,12 +35,12 @@ fn a_round_ends_with_its_response_and_later_records_wait() {
     let mut site = Site::offline(&with_linger(3600));
     site.store("readings", "a b");
     // A start forwards what it finds.
-    site.cluster.state().withholds = true;
-    site.cluster.state().is_up = true;
+    site.cluster.broker.withhold(ApiKey::PRODUCE);
+    site.cluster.come_up();
     site.gateway.restart();
     eventually(|| produce_requests(&site) == 1);
     site.store("readings", "c");
-    site.cluster.release();
+    site.cluster.broker.release();
     site.expect("readings", &[("accepted_records_total", 3), ("backlog_records", 1), ("link_up", 1), ("held", 0)]);
     sleep(Duration::from_millis(1500));
     assert_eq!(words(&site.cluster.records("readings")), "a b");

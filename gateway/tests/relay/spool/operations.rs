@@ -2,8 +2,7 @@
 
 use super::records::{PLAIN, Record, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::relay::node::eventually;
-use crate::support::NONE;
+use crate::support::{NONE, eventually};
 use kafka_view::ErrorCode;
 use kafka_view::records::partition_for_key;
 use std::fs;
@@ -107,7 +106,7 @@ fn a_missing_partition_holds_the_topic_until_it_is_added() {
     let [second, fifth] = [1, 4].map(|partition| [Record { partition, ..record("a") }]);
     assert_eq!(site.send("readings", PLAIN, &second), NONE);
     site.cluster.state().partitions = 1;
-    site.cluster.state().is_up = true;
+    site.cluster.come_up();
     // A reload asks the cluster at once.
     site.reload(READINGS);
     eventually(|| site.partitions("readings") == 1);
@@ -144,7 +143,7 @@ fn repartition_frees_a_backlog_that_was_taken_with_too_many_partitions() {
             assert_eq!(site.send("readings", PLAIN, std::slice::from_ref(record)), NONE);
         }
         site.cluster.state().partitions = 4;
-        site.cluster.state().is_up = true;
+        site.cluster.come_up();
         if !is_set_early {
             site.gateway.wait_for("set repartition = true");
             site.expect("readings", &[("held", 1)]);

@@ -2,23 +2,22 @@
 
 use super::records::{PLAIN, in_file, large, records, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::relay::node::eventually;
-use crate::support::NONE;
-use kafka_view::ErrorCode;
+use crate::support::{NONE, eventually};
+use kafka_view::{ApiKey, ErrorCode};
 
 #[test]
 fn a_shutdown_waits_for_the_clusters_answer_and_leaves_the_rest() {
     let mut site = Site::online(READINGS, &[]);
-    site.cluster.state().withholds = true;
+    site.cluster.broker.withhold(ApiKey::PRODUCE);
     site.store("readings", "sent");
     eventually(|| !site.cluster.records("readings").is_empty());
     site.gateway.signal("TERM");
     site.gateway.wait_for("requests in flight may finish");
-    site.cluster.release();
+    site.cluster.broker.release();
     assert!(site.gateway.process.wait().unwrap().success());
     assert_eq!(in_file(&site.path("readings/outbox")), []);
 
-    site.cluster.state().is_up = false;
+    site.cluster.go_down();
     site.gateway.restart();
     site.store("readings", "a b");
     site.gateway.signal("TERM");
@@ -43,7 +42,7 @@ fn a_removed_topic_drains_also_after_a_restart() {
         site.expect("events", &[("backlog_records", 2)]);
         assert!(site.gateway.line_with("its backlog drains").contains("events"));
 
-        site.cluster.state().is_up = true;
+        site.cluster.come_up();
         assert!(site.gateway.line_with("its backlog has drained").contains("events"));
         assert_eq!(words(&site.cluster.records("events")), "a b");
         eventually(|| site.metric("events", "backlog_records").is_none());

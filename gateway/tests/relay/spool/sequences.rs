@@ -3,8 +3,7 @@
 use super::cluster::Cluster;
 use super::records::{Record, large, record, records, words};
 use super::site::{READINGS, Site};
-use crate::relay::node::eventually;
-use crate::support::{NONE, Scratch};
+use crate::support::{NONE, Scratch, eventually};
 use kafka_view::ErrorCode;
 use kafka_view::messages::init_producer_id::InitProducerIdRequest;
 use kafka_view::messages::metadata::*;

@@ -2,9 +2,8 @@
 
 use super::cluster::Cluster;
 use super::records::{PLAIN, Record, Stamp, batch, records};
-use crate::relay::node::eventually;
 use crate::relay::topics_with;
-use crate::support::{Gateway, NONE, Scratch, retry};
+use crate::support::{Gateway, NONE, Scratch, eventually, retry};
 use kafka_view::compression::Codec;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
@@ -33,7 +32,7 @@ impl Site {
     pub fn online(listener: &str, configs: &[(&'static str, &'static str)]) -> Self {
         let cluster = Cluster::start();
         cluster.state().configs = configs.into();
-        cluster.state().is_up = true;
+        cluster.come_up();
         let site = Self::start(cluster, Scratch::new(), listener);
         eventually(|| site.partitions("readings") == 3);
         site
@@ -41,20 +40,20 @@ impl Site {
 
     /// The spool's `dir` is the scratch folder.
     pub fn start(cluster: Cluster, scratch: Scratch, listener: &str) -> Self {
-        Site { gateway: Gateway::start(&cluster.address, &with_dir(&scratch, listener)), cluster, scratch }
+        Site { gateway: Gateway::start(&cluster.broker.address, &with_dir(&scratch, listener)), cluster, scratch }
     }
 
     /// Starts another gateway with the same `dir` and cluster.
     pub fn rival(&self, listener: &str) -> Gateway {
-        Gateway::start(&self.cluster.address, &with_dir(&self.scratch, listener))
+        Gateway::start(&self.cluster.broker.address, &with_dir(&self.scratch, listener))
     }
 
     pub fn reload(&self, listener: &str) {
-        self.gateway.reload(&self.cluster.address, &with_dir(&self.scratch, listener));
+        self.gateway.reload(&self.cluster.broker.address, &with_dir(&self.scratch, listener));
     }
 
     pub fn restart_with(&mut self, listener: &str) {
-        self.gateway.configure(&self.cluster.address, &with_dir(&self.scratch, listener));
+        self.gateway.configure(&self.cluster.broker.address, &with_dir(&self.scratch, listener));
         self.gateway.restart();
     }
 
@@ -136,7 +135,7 @@ impl Site {
     /// Brings the link up. Waits until the topic has accepted this many records, and returns them from the cluster.
     #[track_caller]
     pub fn forward(&self, topic: &str, accepted: u64) -> Vec<Record> {
-        self.cluster.state().is_up = true;
+        self.cluster.come_up();
         eventually(|| self.cluster.state().topics.get(topic).is_some_and(|records| records.len() as u64 >= accepted));
         self.expect(topic, &[("accepted_records_total", accepted)]);
         self.cluster.records(topic)
@@ -146,7 +145,7 @@ impl Site {
     /// what the cluster has. It takes up to a second longer than `forward`, until the metrics are updated.
     #[track_caller]
     pub fn drain(&self, topic: &str, accepted: u64) -> Vec<Record> {
-        self.cluster.state().is_up = true;
+        self.cluster.come_up();
         self.expect(topic, &[("accepted_records_total", accepted), ("backlog_records", 0)]);
         self.cluster.records(topic)
     }

@@ -3,8 +3,7 @@
 use super::cluster::Cluster;
 use super::records::words;
 use super::site::{BOTH, READINGS, Site};
-use crate::relay::node::{Fault, Node, eventually};
-use crate::support::Scratch;
+use crate::support::{Broker, Fault, Scratch, eventually};
 use kafka_view::ApiKey;
 use std::thread::sleep;
 use std::time::Duration;
@@ -12,7 +11,7 @@ use std::time::Duration;
 #[test]
 fn an_idle_spool_keeps_one_connection_and_warns_of_wrong_topics_once() {
     let cluster = Cluster::start();
-    cluster.state().is_up = true;
+    cluster.come_up();
     cluster.state().missing = "events";
     let site = Site::start(cluster, Scratch::new(), BOTH);
     assert!(site.gateway.line_with("does not have the spool's topic").contains("events"));
@@ -22,21 +21,21 @@ fn an_idle_spool_keeps_one_connection_and_warns_of_wrong_topics_once() {
         "{warning}"
     );
 
-    let count = |api| site.cluster.state().requests.iter().filter(|asked| **asked == api).count();
+    let count = |api| site.cluster.broker.count(api);
     let (versions, metadata) = (count(ApiKey::API_VERSIONS), count(ApiKey::METADATA));
     // The missing topic is asked for after one second, and after two more. Without a spool, these checks would probe.
     eventually(|| site.gateway.page("/health/upstream").0 == 200 && count(ApiKey::METADATA) >= metadata + 2);
     assert_eq!((count(ApiKey::API_VERSIONS), count(ApiKey::DESCRIBE_CONFIGS)), (versions, 1));
-    assert_eq!(site.cluster.state().connections, 1);
+    assert_eq!(site.cluster.broker.state().connections, 1);
     assert_eq!(site.gateway.count("does not have the spool's topic"), 1);
 }
 
 #[test]
 fn a_leader_that_does_not_answer_is_named_and_shows_in_all_signals() {
-    let (cluster, leader) = (Cluster::start(), Node::start());
+    let (cluster, leader) = (Cluster::start(), Broker::minimal());
     leader.state().fault = Some(Fault::HangsUp);
-    cluster.state().is_up = true;
-    cluster.state().advertised_port = Some(leader.address.rsplit_once(':').unwrap().1.parse().unwrap());
+    cluster.come_up();
+    cluster.broker.state().nodes = vec![(1, leader.address.clone())];
     let site = Site::start(cluster, Scratch::new(), READINGS);
     site.store("readings", "a");
     let complaint = format!("{} does not answer", leader.address);
@@ -50,7 +49,7 @@ fn a_leader_that_does_not_answer_is_named_and_shows_in_all_signals() {
     });
     assert_eq!((site.gateway.count("forwards again"), site.gateway.page("/health").0), (0, 200));
 
-    site.cluster.state().advertised_port = None;
+    site.cluster.broker.state().nodes = vec![(1, site.cluster.broker.address.clone())];
     assert_eq!(words(&site.drain("readings", 1)), "a");
     site.gateway.wait_for("forwards again");
     eventually(|| site.gateway.page("/health/upstream").0 == 200);
@@ -60,7 +59,7 @@ fn a_leader_that_does_not_answer_is_named_and_shows_in_all_signals() {
 fn a_missing_topic_is_held_until_it_is_created() {
     let site = Site::offline(READINGS);
     site.cluster.state().missing = "readings";
-    site.cluster.state().is_up = true;
+    site.cluster.come_up();
     site.store("readings", "a");
     site.gateway.wait_for("does not have the spool's topic");
     site.expect("readings", &[("held", 1), ("link_up", 1)]);
@@ -80,15 +79,14 @@ fn link_up_follows_the_forwarding_after_an_outage() {
 
 #[test]
 fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
-    let (node, files) = (Node::start(), Scratch::new());
+    let (node, files) = (Broker::minimal(), Scratch::new());
     node.state().secret = Some("right");
     files.write("password", "wrong");
     let settings = format!(
         "{BOTH}\n[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_file = {:?}",
         files.path("password")
     );
-    let mut cluster = Cluster::start();
-    cluster.address.clone_from(&node.address);
+    let cluster = Cluster::with_broker(node.clone());
     let site = Site::start(cluster, Scratch::new(), &settings);
     for topic in ["readings", "events"] {
         site.store(topic, "a");
@@ -108,18 +106,17 @@ fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
 
 #[test]
 fn the_kept_connection_renews_its_login() {
-    let node = Node::start();
+    let node = Broker::minimal();
     node.state().secret = Some("kafka-view-gateway");
     node.state().session_lifetime_ms = 1;
     let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
-    let mut cluster = Cluster::start();
-    cluster.address.clone_from(&node.address);
+    let cluster = Cluster::with_broker(node.clone());
     let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n{login}"));
     site.gateway.wait_for("does not have the spool's topic");
 
     // This ends the session. The next question for the missing topic finds the login due.
     node.state().secret = Some("view-gateway");
-    let second = Node::start();
+    let second = Broker::minimal();
     node.state().nodes.push((2, second.address.clone()));
     site.gateway.wait_for(&second.address);
     let state = node.state();

@@ -1,0 +1,140 @@
+//! The gateway as a process.
+
+use super::client::Client;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::{Child, Command, Stdio};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+use test_support::ports::free_ports;
+
+/// The gateway under test. The variable `GATEWAY` selects another build.
+pub fn program() -> std::ffi::OsString {
+    std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into())
+}
+
+pub struct Gateway {
+    pub process: Child,
+    pub port: u16,
+    pub config: std::path::PathBuf,
+    log: Arc<Mutex<String>>,
+}
+
+impl Gateway {
+    /// Starts a gateway. `listener` is added to the settings of its listener.
+    pub fn start(broker: &str, listener: &str) -> Self {
+        let port = free_ports();
+        let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
+        std::fs::write(&config, configuration(broker, port, listener)).unwrap();
+        let (process, log) = spawn(&config);
+        let gateway = Gateway { process, port, config, log };
+        gateway.wait_for("clients connect to");
+        gateway
+    }
+
+    /// Ends the process with SIGKILL, if it still runs.
+    pub fn kill(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+
+    /// Kills the process, and starts another one with the same configuration.
+    pub fn restart(&mut self) {
+        self.kill();
+        (self.process, self.log) = spawn(&self.config);
+        self.wait_for("clients connect to");
+    }
+
+    /// Waits for a text in the log.
+    pub fn wait_for(&self, text: &str) {
+        for _ in 0..6000 {
+            if self.count(text) > 0 {
+                return;
+            }
+            thread::sleep(Duration::from_millis(10));
+        }
+        panic!("no {text:?} in the log");
+    }
+
+    /// Waits for a text in the log, and returns its line.
+    pub fn line_with(&self, text: &str) -> String {
+        self.wait_for(text);
+        self.log.lock().unwrap().lines().find(|line| line.contains(text)).unwrap().into()
+    }
+
+    /// How often the log has a text.
+    pub fn count(&self, text: &str) -> usize {
+        self.log.lock().unwrap().matches(text).count()
+    }
+
+    /// Writes another configuration, and waits until the gateway uses it.
+    pub fn reload(&self, broker: &str, listener: &str) {
+        self.configure(broker, listener);
+        self.log.lock().unwrap().clear();
+        self.signal("HUP");
+        self.wait_for("clients connect to");
+    }
+
+    /// Writes the configuration for the next reload or restart.
+    pub fn configure(&self, broker: &str, listener: &str) {
+        std::fs::write(&self.config, configuration(broker, self.port, listener)).unwrap();
+    }
+
+    /// The status and the body of a page of the gateway, such as `/metrics`.
+    pub fn page(&self, path: &str) -> (u16, String) {
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port + 9)).unwrap();
+        write!(stream, "GET {path} HTTP/1.1\r\nhost: x\r\n\r\n").unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+        (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
+    }
+
+    /// Maximum memory that the process has used so far, in KB.
+    pub fn peak_memory(&self) -> u32 {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("this test needs Linux");
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap().trim();
+        peak.strip_suffix(" kB").unwrap().parse().unwrap()
+    }
+
+    pub fn signal(&self, name: &str) {
+        let id = self.process.id().to_string();
+        assert!(Command::new("kill").args(["-s", name, &id]).status().unwrap().success());
+    }
+
+    pub fn client(&self) -> Client {
+        Client::connect(self.port)
+    }
+}
+
+/// Starts a process, and collects its log.
+fn spawn(config: &std::path::Path) -> (Child, Arc<Mutex<String>>) {
+    let mut process = Command::new(program()).arg("--config").arg(config).stderr(Stdio::piped()).spawn().unwrap();
+    let log = Arc::<Mutex<String>>::default();
+    let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
+    thread::spawn(move || {
+        stderr.lines().map_while(Result::ok).for_each(|line| *lines.lock().unwrap() += &(line + "\n"))
+    });
+    (process, log)
+}
+
+pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
+    let metrics = port + 9;
+    let brokers: Vec<_> = broker.split(',').collect();
+    format!(
+        "metrics = \"127.0.0.1:{metrics}\"\n[upstream]\nbootstrap = {brokers:?}\n\
+         [[listener]]\nlisten = \"127.0.0.1:{port}\"\nports = 8\n{listener}\n"
+    )
+}
+
+impl Drop for Gateway {
+    fn drop(&mut self) {
+        self.kill();
+        let _ = std::fs::remove_file(&self.config);
+        if thread::panicking() {
+            eprintln!("{}", self.log.lock().unwrap());
+        }
+    }
+}
