@@ -1,13 +1,12 @@
 //! The addresses that clients learn, and the nodes that they lead to.
 
 use crate::relay::all_topics;
-use crate::support::{Broker, Client, Gateway, NONE, ports};
+use crate::support::{Broker, Client, Gateway, NONE, Reply, eventually, ports};
 use kafka_view::Encode;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use std::io::Read;
-use std::time::Duration;
 
 #[test]
 fn clients_learn_only_the_gateway() {
@@ -27,7 +26,8 @@ fn clients_learn_only_the_gateway() {
 #[test]
 fn the_port_of_an_unknown_node_leads_to_any_node() {
     let broker = Broker::start();
-    broker.state().delay = Duration::from_millis(200);
+    // Discovery gets no answer, so the gateway learns the node from the response to the client.
+    broker.set_handler(|request| (!request.is_from_client).then_some(Reply::Nothing));
     let gateway = Gateway::start(&broker.address.replace("127.0.0.1", "localhost"), "nodes = [1]");
     let mut client = Client::connect(gateway.port + 2);
     assert_eq!(client.call(&MetadataRequest::default(), 12, |response| response.brokers.len()), 1);
@@ -86,7 +86,7 @@ fn nodes_without_a_port_are_reported_once() {
         });
         assert_eq!(ports.iter().filter(|port| **port == 0).count(), 2, "{ports:?}");
     }
-    gateway.wait_for("raise ports");
+    eventually(|| gateway.count("raise ports") >= 2);
     assert_eq!(gateway.count("raise ports"), 2);
 }
 

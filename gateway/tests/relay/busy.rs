@@ -1,7 +1,7 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
 use crate::support::pki::{DAY, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, body_of};
+use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, body_of, eventually};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest};
 use kafka_view::{ApiKey, Encode, Uuid};
@@ -65,10 +65,12 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
     let (broker, stuck) = start_broker(has_tls.then(|| ca.issue(subject("broker", DAY)).server()), responses);
     let [listener, upstream] = install_ca(&ca, &files);
     let tls = if has_tls { format!("{listener}client_ca = {:?}\n{upstream}", files.path("ca.pem")) } else { "".into() };
-    let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}"));
+    // All connections start at once, and the first ones keep the gateway busy.
+    let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}\n[limits]\nconnect_seconds = 600"));
     let client = has_tls.then(|| ca.client(&TLS13, Some(&ca.issue(subject("device", DAY)))));
     let stall = || {
         let socket = small_socket();
+        socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
         socket.connect(&SocketAddr::from(([127, 0, 0, 1], gateway.port)).into()).unwrap();
         let mut wire = Wire::client(socket.into(), client.as_ref()).unwrap();
         write_until_stuck(&mut wire, &requests);
@@ -82,9 +84,12 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
             threads.into_iter().map(|thread| thread.join().unwrap()).collect()
         });
         let brokers: Vec<_> = (0..count).map(|_| stuck.recv_timeout(Duration::from_secs(60)).unwrap()).collect();
-        while std::mem::replace(&mut metrics, gateway.page("/metrics").1) != metrics {
+        eventually(|| {
+            let earlier = gateway.page("/metrics").1;
             thread::sleep(Duration::from_millis(500));
-        }
+            metrics = gateway.page("/metrics").1;
+            metrics == earlier
+        });
         (gateway.peak_memory(), clients, brokers)
     });
     assert_eq!(gateway.count("WARN"), 0);

@@ -94,6 +94,7 @@ fn wave(gateway: &Gateway, tls: Option<&Arc<ClientConfig>>, loads: &[Load], mann
     let open = |port| {
         let socket = Client::connect(port).stream;
         socket.set_read_timeout(Some(PATIENCE))?;
+        socket.set_write_timeout(Some(PATIENCE))?;
         Wire::client(socket, tls)
     };
     let connect = |port| {
@@ -111,7 +112,9 @@ fn wave(gateway: &Gateway, tls: Option<&Arc<ClientConfig>>, loads: &[Load], mann
         for ((load, manner), client) in bad {
             scope.spawn(move || {
                 let mut stream = Ok(client.stream);
-                while stream.and_then(|stream| misbehave(stream, &load.frames, manner, is_over)).is_err() {
+                while stream.and_then(|stream| misbehave(stream, &load.frames, manner, is_over)).is_err()
+                    && !is_over.load(Ordering::Relaxed)
+                {
                     thread::sleep(Duration::from_secs(1));
                     stream = open(load.port);
                 }

@@ -1,38 +1,51 @@
 //! How connections start and end, and how the gateway shuts down.
 
-use crate::support::{Broker, Gateway, eventually};
+use crate::support::{Broker, Client, Gateway, eventually, wait_for_exit, within_window};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{Read, Write};
 use std::time::Duration;
 
+/// Connects a client, and waits until the broker withholds the response to its request.
+fn waiting_client(broker: &Broker, gateway: &Gateway) -> Client {
+    let earlier = broker.count(ApiKey::HEARTBEAT);
+    broker.withhold(ApiKey::HEARTBEAT);
+    let mut client = gateway.client();
+    client.send(&HeartbeatRequest::default(), 4);
+    eventually(|| broker.count(ApiKey::HEARTBEAT) == earlier + 1);
+    client
+}
+
 #[test]
 fn requests_in_flight_finish_before_the_end() {
-    let broker = Broker::start();
-    let mut gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1\nshutdown_seconds = 60");
-    let (mut client, mut idle, _silent) = (gateway.client(), gateway.client(), gateway.client());
-    idle.call(&HeartbeatRequest::default(), 4, |_| ());
-    broker.state().delay = Duration::from_millis(2500);
-    client.send(&HeartbeatRequest::default(), 4);
-    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 2);
+    let (broker, mut gateway, [mut client, _idle], connect_timeout) = within_window(|window| {
+        let broker = Broker::start();
+        let limits = format!("[limits]\nconnect_seconds = {}\nshutdown_seconds = 60", window.as_secs());
+        let gateway = Gateway::start(&broker.address, &limits);
+        let mut idle = gateway.client();
+        idle.call(&HeartbeatRequest::default(), 4, |_| ());
+        let client = waiting_client(&broker, &gateway);
+        (broker, gateway, [client, idle], window)
+    });
+    let _silent = gateway.client();
     gateway.signal("TERM");
+    gateway.wait_for("requests in flight may finish");
+    std::thread::sleep(connect_timeout + Duration::from_millis(1500));
+    broker.release();
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
     // Clients without a request do not hold up the end.
-    eventually(|| gateway.process.try_wait().unwrap().is_some_and(|status| status.success()));
+    assert!(wait_for_exit(&mut gateway.process).success());
 }
 
 #[test]
 fn a_second_signal_ends_the_gateway_at_once() {
     let broker = Broker::start();
     let mut gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
-    let mut client = gateway.client();
-    broker.withhold(ApiKey::HEARTBEAT);
-    client.send(&HeartbeatRequest::default(), 4);
-    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
+    let _client = waiting_client(&broker, &gateway);
     gateway.signal("TERM");
     gateway.wait_for("requests in flight may finish");
     gateway.signal("TERM");
-    eventually(|| gateway.process.try_wait().unwrap().is_some_and(|status| status.success()));
+    assert!(wait_for_exit(&mut gateway.process).success());
 }
 
 #[test]
@@ -45,18 +58,19 @@ fn silent_clients_hold_no_place() {
         silent.stream.write_all(start).unwrap();
         assert_eq!(silent.stream.read(&mut [0; 1]).unwrap(), 0);
     }
+    // A reload keeps the count of connections, and gives the next client more than a second.
+    gateway.reload(&broker.address, "[limits]\nconnections = 1");
     gateway.client().call(&HeartbeatRequest::default(), 4, |_| ());
 }
 
 #[test]
 fn clients_that_have_left_hold_no_place() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1");
-    let mut client = gateway.client();
-    broker.withhold(ApiKey::HEARTBEAT);
-    client.send(&HeartbeatRequest::default(), 4);
-    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
-    drop(client);
+    let gateway = within_window(|window| {
+        let gateway = Gateway::start(&broker.address, &format!("[limits]\nconnect_seconds = {}", window.as_secs()));
+        drop(waiting_client(&broker, &gateway));
+        gateway
+    });
     let none = format!("gateway_connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port);
     eventually(|| gateway.page("/metrics").1.contains(&none));
 }

@@ -34,6 +34,7 @@ fn health_follows_an_outage() {
 fn idle_connections_do_not_block_the_health_check() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "");
+    gateway.wait_for("the node has a new address");
     for start in ["", "GET /health HTTP/1.1\r\n"] {
         let mut idle = [(); 100].map(|()| {
             let mut stream = TcpStream::connect(("127.0.0.1", gateway.port + 9)).unwrap();

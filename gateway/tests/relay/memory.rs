@@ -17,7 +17,7 @@ use test_support::cases::one_of;
 /// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
 #[test]
 fn messages_can_be_larger_than_memory() {
-    let records: Vec<u8> = (0..40_000_000u32).map(|i| (i % 251) as u8).collect();
+    let records = Vec::from_iter(0..251u8).repeat(160_000);
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
     let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
     let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
@@ -57,6 +57,17 @@ fn large_messages_share_memory() {
     assert!(peak < 32_000, "{peak} KB");
 }
 
+/// Sends the start of a request, and returns when the gateway has turned to it.
+///
+/// A heartbeat precedes it in the same write. The gateway reads on while the heartbeat is on its way to the broker.
+fn start_request(gateway: &Gateway, start: &[u8]) -> Client {
+    let heartbeat = support::framed(&support::content_of(&HeartbeatRequest::default(), 4));
+    let mut client = gateway.client();
+    client.stream.write_all(&[&heartbeat, start].concat()).unwrap();
+    client.receive();
+    client
+}
+
 /// A message that streams does not wait for the memory of those that have to be seen whole.
 #[test]
 fn a_slow_client_holds_up_no_other() {
@@ -69,9 +80,7 @@ fn a_slow_client_holds_up_no_other() {
     let mut bytes = Vec::new();
     let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
     frame::append_request(&request, 12, 1, None, &mut bytes).unwrap();
-    let mut slow = gateway.client();
-    slow.stream.write_all(&bytes[..100_000]).unwrap();
-    std::thread::sleep(Duration::from_millis(300));
+    let mut slow = start_request(&gateway, &bytes[..100_000]);
 
     let request = ProduceRequest { acks: -1, topic_data: topics[..1].into(), ..Default::default() };
     for version in [12, 13] {
@@ -95,9 +104,7 @@ fn tenants_do_not_take_the_memory_of_others() {
     let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
     let mut bytes = Vec::new();
     frame::append_request(&request, 12, 1, None, &mut bytes).unwrap();
-    let mut greedy: Vec<_> = (0..5).map(|_| gateway.client()).collect();
-    greedy.iter_mut().for_each(|client| client.stream.write_all(&bytes[..100_000]).unwrap());
-    std::thread::sleep(Duration::from_millis(300));
+    let mut greedy: Vec<_> = (0..5).map(|_| start_request(&gateway, &bytes[..100_000])).collect();
     Client::connect(port).call(&request, 12, |_| ());
     // None had to be disconnected for that.
     std::thread::scope(|scope| {
@@ -171,12 +178,10 @@ fn responses_wait_for_slow_clients() {
 
     let mut slow = gateway.client();
     slow.send(&FetchRequest::default(), 17);
-    while broker.state().next_body.is_some() {
-        std::thread::sleep(Duration::from_millis(1));
-    }
+    // The response has started to arrive, and is too large for the sockets.
+    slow.stream.peek(&mut [0]).unwrap();
     for _ in 0..20 {
         quick.call(&HeartbeatRequest::default(), 4, |_| ());
-        std::thread::sleep(Duration::from_millis(10));
     }
     let answer = slow.receive();
     let (_, response) = frame::decode_response::<FetchRequest>(&answer, 17).unwrap();
@@ -199,7 +204,7 @@ fn refusing_takes_little_memory() {
     gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
     gateway.wait_for("more than 20,000 parts");
     // Answers are longer than the requests, and come only after the response to the first request.
-    broker.state().delay = Duration::from_millis(1000);
+    broker.state().delay = Duration::from_secs(1);
     let acls = vec![Default::default(); 1000];
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
     let mut clients: Vec<_> = (0..30 / one_of(5)).map(|_| gateway.client()).collect();

@@ -7,7 +7,6 @@ use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use std::io::{Read, Write};
 use std::process::Command;
-use std::time::Duration;
 
 #[test]
 fn a_new_configuration_needs_free_addresses() {
@@ -109,13 +108,13 @@ fn a_removed_listener_closes_its_ports_and_drains_its_connections() {
     // Its connections are now from two configurations.
     gateway.reload(&broker.address, &second);
     let mut busy = Client::connect(port);
-    broker.state().delay = Duration::from_millis(2000);
+    broker.withhold(ApiKey::HEARTBEAT);
     busy.send(&HeartbeatRequest::default(), 4);
     eventually(|| !broker.requests_to(ApiKey::HEARTBEAT).is_empty());
 
     gateway.reload(&broker.address, "");
+    broker.release();
     busy.receive();
-    broker.state().delay = Duration::from_millis(0);
     let request = support::content_of(&HeartbeatRequest::default(), 4);
     assert_eq!([stays, idle, busy].map(|mut client| client.survives(&request)), [true, false, false]);
     assert_eq!(broker.requests_to(ApiKey::HEARTBEAT).len(), 2);

@@ -1,13 +1,12 @@
 //! The log and the metrics.
 
 use crate::relay::all_topics;
-use crate::support::{self, Broker, Client, Gateway};
+use crate::support::{self, Broker, Client, Gateway, eventually, wait_for_exit};
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use openmetrics_parser::openmetrics::parse_openmetrics;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 /// For example, the program that reads the log has ended.
 #[test]
@@ -56,7 +55,7 @@ fn an_unread_log_does_not_prevent_the_exit() {
     let mut client = Client::connect(port);
     (0..1000).for_each(|_| client.call(&HeartbeatRequest::default(), 4, |_| ()));
     gateway.terminate();
-    assert!(gateway.0.wait().unwrap().success());
+    assert!(wait_for_exit(&mut gateway.0).success());
 }
 
 #[test]
@@ -101,10 +100,10 @@ impl Logging {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"));
         command.args(["--upstream", broker, "--listen", &port.to_string(), "--log", level]).stderr(log);
         let mut gateway = Logging(command.spawn().unwrap());
-        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+        eventually(|| {
             assert!(gateway.0.try_wait().unwrap().is_none());
-            std::thread::sleep(Duration::from_millis(10));
-        }
+            TcpStream::connect(("127.0.0.1", port)).is_ok()
+        });
         (gateway, port)
     }
 
@@ -115,7 +114,10 @@ impl Logging {
     /// Shuts the gateway down, and returns its log.
     fn stop(mut self) -> String {
         self.terminate();
-        std::io::read_to_string(self.0.stderr.take().unwrap()).unwrap()
+        let stderr = self.0.stderr.take().unwrap();
+        let reader = std::thread::spawn(|| std::io::read_to_string(stderr).unwrap());
+        wait_for_exit(&mut self.0);
+        reader.join().unwrap()
     }
 }
 

@@ -1,13 +1,14 @@
 //! The gateway as a process.
 
 use super::client::Client;
+use super::wait::poll;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
-use test_support::ports::free_ports;
+use test_support::ports::PortBlock;
 
 /// The gateway under test. The variable `GATEWAY` selects another build.
 pub fn program() -> std::ffi::OsString {
@@ -19,16 +20,19 @@ pub struct Gateway {
     pub port: u16,
     pub config: std::path::PathBuf,
     log: Arc<Mutex<String>>,
+    _ports: PortBlock,
 }
 
 impl Gateway {
     /// Starts a gateway. `listener` is added to the settings of its listener.
     pub fn start(broker: &str, listener: &str) -> Self {
-        let port = free_ports();
+        raise_open_files_limit();
+        let ports = PortBlock::reserve();
+        let port = ports.first;
         let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
         std::fs::write(&config, configuration(broker, port, listener)).unwrap();
         let (process, log) = spawn(&config);
-        let gateway = Gateway { process, port, config, log };
+        let gateway = Gateway { process, port, config, log, _ports: ports };
         gateway.wait_for("clients connect to");
         gateway
     }
@@ -47,14 +51,10 @@ impl Gateway {
     }
 
     /// Waits for a text in the log.
+    #[track_caller]
     pub fn wait_for(&self, text: &str) {
-        for _ in 0..6000 {
-            if self.count(text) > 0 {
-                return;
-            }
-            thread::sleep(Duration::from_millis(10));
-        }
-        panic!("no {text:?} in the log");
+        let error = format!("no {text:?} in the log");
+        poll(Duration::from_secs(60), || if self.count(text) > 0 { Ok(()) } else { Err(&error) });
     }
 
     /// Waits for a text in the log, and returns its line.
@@ -83,7 +83,7 @@ impl Gateway {
 
     /// The status and the body of a page of the gateway, such as `/metrics`.
     pub fn page(&self, path: &str) -> (u16, String) {
-        let mut stream = TcpStream::connect(("127.0.0.1", self.port + 9)).unwrap();
+        let mut stream = Client::connect(self.port + 9).stream;
         write!(stream, "GET {path} HTTP/1.1\r\nhost: x\r\n\r\n").unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).unwrap();
@@ -107,6 +107,13 @@ impl Gateway {
     pub fn client(&self) -> Client {
         Client::connect(self.port)
     }
+}
+
+/// The tests hold more sockets than the 256 that macOS allows by default.
+fn raise_open_files_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.current.map(|current| current.max(4096));
+    let _ = setrlimit(Resource::Nofile, limit);
 }
 
 /// Starts a process, and collects its log.

@@ -1,28 +1,58 @@
-//! Waits with a deadline.
+//! Waiting, in ways that a busy machine does not break.
 
 use kafka_view::ErrorCode;
+use std::fmt::Display;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::process::{Child, ExitStatus};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Waits for a condition, for less than the minute between the gateway's routine probes.
+/// Less than the minute between the gateway's routine probes, so that a test cannot pass because of one.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+const MAX_PAUSE: Duration = Duration::from_millis(100);
+
+/// Waits for a condition.
 #[track_caller]
 pub fn eventually(mut is_true: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !is_true() {
-        assert!(start.elapsed() < Duration::from_secs(30), "the condition stays false");
-        thread::sleep(Duration::from_millis(100));
-    }
+    poll(TIMEOUT, || is_true().then_some(()).ok_or("the condition stays false"));
 }
 
 /// Asks until there is no error.
-pub fn retry<T>(mut ask: impl FnMut() -> Result<T, ErrorCode>) -> T {
-    let mut error = ErrorCode::NONE;
-    for _ in 0..200 {
-        match ask() {
+#[track_caller]
+pub fn retry<T>(ask: impl FnMut() -> Result<T, ErrorCode>) -> T {
+    poll(TIMEOUT, ask)
+}
+
+#[track_caller]
+pub fn wait_for_exit(process: &mut Child) -> ExitStatus {
+    poll(TIMEOUT, || process.try_wait().unwrap().ok_or("the process does not exit"))
+}
+
+/// Repeats an attempt until it succeeds. After the timeout, panics with the last error.
+#[track_caller]
+pub fn poll<T, E: Display>(timeout: Duration, mut attempt: impl FnMut() -> Result<T, E>) -> T {
+    let start = Instant::now();
+    loop {
+        match attempt() {
             Ok(value) => return value,
-            Err(code) => error = code,
+            Err(error) => assert!(start.elapsed() < timeout, "{error}"),
         }
-        thread::sleep(Duration::from_millis(50));
+        thread::sleep((start.elapsed() / 4).clamp(Duration::from_millis(2), MAX_PAUSE));
     }
-    panic!("{error}");
+}
+
+/// Runs steps that must finish before a timer of the gateway does. The steps set that timer to the given window.
+///
+/// A failure within the window fails the test. A later one may be due to the timer, so the steps get a longer window.
+pub fn within_window<T>(mut steps: impl FnMut(Duration) -> T) -> T {
+    for window in [1, 4].map(Duration::from_secs) {
+        let start = Instant::now();
+        match catch_unwind(AssertUnwindSafe(|| steps(window))) {
+            Ok(value) => return value,
+            Err(failure) if start.elapsed() < window => resume_unwind(failure),
+            Err(_) => eprintln!("the steps took longer than their window of {window:?}, and run again"),
+        }
+    }
+    steps(Duration::from_secs(12))
 }

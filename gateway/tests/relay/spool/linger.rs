@@ -20,11 +20,11 @@ fn a_steady_stream_leaves_in_one_request_per_linger() {
     let site = Site::online(&with_linger(2), &[]);
     let start = Instant::now();
     let mut sent = 0;
-    while produce_requests(&site) < 2 {
+    eventually(|| {
         site.store("readings", "a");
         sent += 1;
-        sleep(Duration::from_millis(20));
-    }
+        produce_requests(&site) >= 2
+    });
     assert!(start.elapsed() >= Duration::from_secs(4));
     assert_eq!(site.drain("readings", sent).len() as u64, sent);
     assert!(produce_requests(&site) <= 3);

@@ -4,7 +4,7 @@ use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
 use crate::relay::topics_with;
-use crate::support::{NONE, Scratch, content_of, framed};
+use crate::support::{NONE, Scratch, content_of, framed, wait_for_exit};
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::*;
 use kafka_view::{ErrorCode, Uuid, frame};
@@ -55,7 +55,7 @@ fn each_kind_of_refusal_is_logged_for_each_topic_and_repeats_are_counted() {
 
     // The log has its summary at the end.
     site.gateway.signal("TERM");
-    site.gateway.process.wait().unwrap();
+    wait_for_exit(&mut site.gateway.process);
     assert!(site.gateway.line_with("repeats=15").contains("for readings with CORRUPT_MESSAGE"));
     for (text, count) in [
         ("for readings with CORRUPT_MESSAGE", 6),

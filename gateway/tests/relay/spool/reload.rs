@@ -2,7 +2,7 @@
 
 use super::records::{PLAIN, in_file, large, records, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::support::{NONE, eventually};
+use crate::support::{NONE, eventually, wait_for_exit};
 use kafka_view::{ApiKey, ErrorCode};
 
 #[test]
@@ -14,14 +14,14 @@ fn a_shutdown_waits_for_the_clusters_answer_and_leaves_the_rest() {
     site.gateway.signal("TERM");
     site.gateway.wait_for("requests in flight may finish");
     site.cluster.broker.release();
-    assert!(site.gateway.process.wait().unwrap().success());
+    assert!(wait_for_exit(&mut site.gateway.process).success());
     assert_eq!(in_file(&site.path("readings/outbox")), []);
 
     site.cluster.go_down();
     site.gateway.restart();
     site.store("readings", "a b");
     site.gateway.signal("TERM");
-    assert!(site.gateway.process.wait().unwrap().success());
+    assert!(wait_for_exit(&mut site.gateway.process).success());
     assert_eq!(in_file(&site.path("readings/outbox")), records("a b"));
 
     site.gateway.restart();
