@@ -34,6 +34,7 @@ const WHOLE: usize = 32_500;
 const WHOLE_WITH_TLS: usize = 16_200;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn short_messages_stay_within_the_limit() {
     for (has_tls, len) in [(false, WHOLE), (true, WHOLE_WITH_TLS), (true, WHOLE)].into_iter().step_by(one_of(3)) {
         measure(&format!("{len} bytes"), has_tls, TENANT, &produce(["t"], len), &fetched(len));
@@ -41,6 +42,7 @@ fn short_messages_stay_within_the_limit() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn messages_that_stream_stay_within_the_limit() {
     for (has_tls, prefix) in [(true, TENANT), (true, ""), (false, "")].into_iter().step_by(one_of(3)) {
         measure("streaming", has_tls, prefix, &produce(["t"], LARGE), &fetched(LARGE));
@@ -48,6 +50,7 @@ fn messages_that_stream_stay_within_the_limit() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn names_beyond_the_buffer_stay_within_the_limit() {
     // Such short records are copied, whereas longer ones pass.
     measure("piecewise", true, TENANT, &produce(["t"; 1700], 3000), &fetched(WHOLE_WITH_TLS));

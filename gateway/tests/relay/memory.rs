@@ -16,6 +16,7 @@ use test_support::cases::one_of;
 
 /// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn messages_can_be_larger_than_memory() {
     let records = Vec::from_iter(0..251u8).repeat(160_000);
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
@@ -38,6 +39,7 @@ fn messages_can_be_larger_than_memory() {
 
 /// Messages that have to be seen whole wait for each other, so that many of them fit into a small machine.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn large_messages_share_memory() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
@@ -193,6 +195,7 @@ fn responses_wait_for_slow_clients() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn refusing_takes_little_memory() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, &format!("prefix = '{}.'", "a".repeat(99)));

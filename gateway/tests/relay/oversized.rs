@@ -34,6 +34,7 @@ fn names(prefix: &str, count: usize) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn a_backlog_of_several_topics_passes_in_little_memory() {
     let (broker, gateway) = start(TENANT);
     let records: Vec<u8> = (0..1_000_000u32).map(|i| (i % 251) as u8).collect();
