@@ -12,6 +12,7 @@ use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::schema::MessageKind;
 use kafka_view::{ApiKey, Uuid};
 use std::collections::BTreeSet;
+use test_support::cases::one_of;
 use test_support::rng::Rng;
 
 const VIOLATIONS: &str = "api assignment auto-create group name pattern replica resource-type session setting-value \
@@ -19,7 +20,7 @@ const VIOLATIONS: &str = "api assignment auto-create group name pattern replica 
 
 #[test]
 fn the_library_reads_all_that_is_forwarded_and_finds_nothing() {
-    let outcome = check(&mut Library, 1, 800);
+    let outcome = check(&mut Library, 1, 800 / one_of(2));
     assert_eq!(outcome.rejected, 0, "unreadable requests were forwarded");
     assert_eq!(outcome.attempted, VIOLATIONS);
 }

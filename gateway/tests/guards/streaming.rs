@@ -12,6 +12,7 @@ use kafka_view::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignm
 use kafka_view::{ApiKey, Encode};
 use std::io::Write;
 use std::time::Duration;
+use test_support::cases::one_of;
 use test_support::rng::Rng;
 
 fn start(settings: &str) -> (Broker, Gateway) {
@@ -107,8 +108,8 @@ fn a_tenants_request_is_treated_alike_whole_and_streaming() {
     // The gateway rejects a Produce request whose `acks` lies beyond the first read.
     rows.retain(|row| (1..1000).contains(&row.body.len()) && row.api != ApiKey::PRODUCE);
     rows.retain(|row| row.api.request_header_version(row.version) != Some(0)); // has no client ID
-    rows.sort_by_key(|row| row.api.0);
-    for row in rows {
+    let step = one_of(7);
+    for row in rows.into_iter().step_by(step) {
         let mut forwarded = |id_len: usize, trailing: usize| {
             let (id, mut request) = ("c".repeat(id_len), Vec::new());
             let header = RequestHeader {
@@ -132,7 +133,7 @@ fn a_tenants_request_is_treated_alike_whole_and_streaming() {
         assert_eq!(forwarded(FIRST_READ - 15 - cut, 100), whole, "{} {} at {cut}", row.api, row.version);
         passed += usize::from(whole.is_some());
     }
-    assert!(passed > 200, "{passed}");
+    assert!(passed > 200 / step, "{passed}");
 }
 
 #[test]

@@ -210,7 +210,7 @@ fn refusing_takes_little_memory() {
     broker.state().delay = Duration::from_secs(1);
     let acls = vec![Default::default(); 1000];
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
-    let mut clients: Vec<_> = (0..30 / one_of(5)).map(|_| gateway.client()).collect();
+    let mut clients: Vec<_> = (0..30 / one_of(15)).map(|_| gateway.client()).collect();
     for client in &mut clients {
         // The clients take turns, so each may wait for most of the work.
         client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();

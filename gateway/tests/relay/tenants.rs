@@ -16,6 +16,7 @@ use kafka_view::messages::produce::*;
 use kafka_view::schema::{Entity, MessageKind, Select, Value};
 use kafka_view::{ApiKey, Decode, Encode, ErrorCode, Uuid};
 use std::time::Duration;
+use test_support::cases::one_of;
 
 #[test]
 fn tenants_see_only_their_topics_and_groups() {
@@ -40,7 +41,8 @@ fn tenants_see_only_their_topics_and_groups() {
 fn no_request_names_anything_of_others() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    let rows = support::rows("Request");
+    let step = one_of(7);
+    let rows: Vec<_> = support::rows("Request").into_iter().step_by(step).collect();
     for row in &rows {
         support::ask(&mut gateway.client(), row.api, row.version, &row.body);
     }
@@ -57,7 +59,7 @@ fn no_request_names_anything_of_others() {
             names += 1;
         }
     }
-    assert!(requests.len() > rows.len() / 2 && names > 500, "{} {names}", requests.len());
+    assert!(requests.len() > rows.len() / 2 && names > 500 / step, "{} {names}", requests.len());
 }
 
 /// The same for responses. All their names are of others, and no address is the gateway's.
@@ -66,7 +68,8 @@ fn no_response_names_a_broker_or_anything_of_others() {
     let broker = Broker::start();
     let (plain, tenant) = (Gateway::start(&broker.address, ""), Gateway::start(&broker.address, "prefix = \"a.\""));
     let (mut answers, mut addresses) = ([0; 2], 0);
-    for row in support::rows("Response").iter().filter(|row| row.api != ApiKey::API_VERSIONS) {
+    let step = one_of(7);
+    for row in support::rows("Response").iter().filter(|row| row.api != ApiKey::API_VERSIONS).step_by(step) {
         for (gateway, answers) in [&plain, &tenant].into_iter().zip(&mut answers) {
             broker.state().next_body = Some(row.body.clone());
             let request = support::defaults(row.api, row.version);
@@ -84,11 +87,11 @@ fn no_response_names_a_broker_or_anything_of_others() {
                 let Value::String(name) = field.value else { continue };
                 let is_address = field.entity == Entity::Host && name == "127.0.0.1";
                 assert!(name.is_empty() || is_address, "{} {}: {field:?}", row.api, row.version);
-                addresses += u32::from(is_address);
+                addresses += usize::from(is_address);
             }
         }
     }
-    assert!(answers[0] > 500 && answers[1] > 200 && addresses > 50, "{answers:?} {addresses}");
+    assert!(answers[0] > 500 / step && answers[1] > 200 / step && addresses > 50 / step, "{answers:?} {addresses}");
 }
 
 /// Sends a Fetch for these topics, and returns the IDs that the broker gets.

@@ -24,6 +24,8 @@ pub fn rows(kind: &str) -> Vec<Row> {
         }
     }
     assert!(rows.len() > 500);
+    // The order of the files differs between systems, but a sample of the rows must not.
+    rows.sort_by_key(|row| row.api.0);
     rows
 }
 
