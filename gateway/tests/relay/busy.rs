@@ -1,10 +1,12 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
 use crate::support::pki::{DAY, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, body_of, eventually};
-use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
+use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, eventually};
+use kafka_view::messages::fetch::{
+    FetchRequest, FetchRequestView, FetchResponse, FetchableTopicResponse, PartitionData,
+};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest};
-use kafka_view::{ApiKey, Encode, Uuid};
+use kafka_view::{ApiKey, Decode, Encode, Uuid};
 use socket2::{Domain, Socket, Type};
 use std::io::{ErrorKind, Write};
 use std::net::SocketAddr;
@@ -25,6 +27,9 @@ const VERSION: i16 = 12;
 
 /// Nearly as many requests as the gateway keeps in flight.
 const FETCHES: usize = 29;
+
+/// Marks the last Fetch for the broker.
+const LAST_MIN_BYTES: i32 = 7;
 
 /// More than the gateway can send to a peer that does not read: Linux buffers up to 4 MiB.
 const LARGE: usize = 5 << 20;
@@ -61,7 +66,8 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
     const MEASURED: u32 = 40;
     let (ca, files) = (root_ca("ca"), Scratch::new());
     let fetch = support::framed(&support::content_of(&FetchRequest::default(), VERSION));
-    let last_fetch = support::framed(&support::content_of(&last_fetch(), VERSION));
+    let last_fetch = FetchRequest { min_bytes: LAST_MIN_BYTES, ..Default::default() };
+    let last_fetch = support::framed(&support::content_of(&last_fetch, VERSION));
     let requests = [fetch.repeat(FETCHES - 1), last_fetch, request.repeat(LARGE.div_ceil(request.len()))].concat();
     let responses = response.repeat(LARGE.div_ceil(response.len()).min(FETCHES));
     let responses_len = responses.len();
@@ -140,18 +146,13 @@ fn start_broker(tls: Option<Arc<ServerConfig>>, responses: Vec<u8>) -> (String, 
         let _ = sender.send(wire);
     };
     broker.set_handler(move |request| match request.api {
-        ApiKey::FETCH if request.body == body_of(&last_fetch(), VERSION) => {
+        ApiKey::FETCH if FetchRequestView::decode(request.body, VERSION).unwrap().min_bytes == LAST_MIN_BYTES => {
             Some(Reply::HandOver(Box::new(stall.clone())))
         }
         ApiKey::FETCH => Some(Reply::Nothing),
         _ => None,
     });
     (broker.address, stuck)
-}
-
-/// A request that the broker can tell from the earlier ones.
-fn last_fetch() -> FetchRequest<'static> {
-    FetchRequest { min_bytes: 7, ..Default::default() }
 }
 
 /// A small window and small segments also keep the gateway's send buffer small.
