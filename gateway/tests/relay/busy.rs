@@ -1,7 +1,7 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
 use crate::support::pki::{DAY, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, eventually};
+use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, poll};
 use kafka_view::messages::fetch::{
     FetchRequest, FetchRequestView, FetchResponse, FetchableTopicResponse, PartitionData,
 };
@@ -19,6 +19,9 @@ use tokio_rustls::rustls::version::TLS13;
 
 /// The limit that the manual promises, in KB.
 const LIMIT: u32 = 148;
+
+/// On a busy machine, an unoptimized gateway needs long to fill all buffers.
+const PATIENCE: Duration = Duration::from_secs(180);
 
 const TENANT: &str = "prefix = 'a.'";
 
@@ -74,12 +77,12 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
     let (broker, stuck) = start_broker(has_tls.then(|| ca.issue(subject("broker", DAY)).server()), responses);
     let [listener, upstream] = install_ca(&ca, &files);
     let tls = if has_tls { format!("{listener}client_ca = {:?}\n{upstream}", files.path("ca.pem")) } else { "".into() };
-    // All connections start at once, and the first ones keep the gateway busy.
-    let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}\n[limits]\nconnect_seconds = 600"));
+    let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}"));
+    gateway.wait_for("the node has a new address");
     let client = has_tls.then(|| ca.client(&TLS13, Some(&ca.issue(subject("device", DAY)))));
     let stall = || {
         let socket = small_socket();
-        socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+        socket.set_read_timeout(Some(PATIENCE)).unwrap();
         socket.connect(&SocketAddr::from(([127, 0, 0, 1], gateway.port)).into()).unwrap();
         let mut wire = Wire::client(socket.into(), client.as_ref()).unwrap();
         write_until_stuck(&mut wire, &requests);
@@ -92,12 +95,12 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
             let threads: Vec<_> = (0..count).map(|_| scope.spawn(stall)).collect();
             threads.into_iter().map(|thread| thread.join().unwrap()).collect()
         });
-        let brokers: Vec<_> = (0..count).map(|_| stuck.recv_timeout(Duration::from_secs(60)).unwrap()).collect();
-        eventually(|| {
+        let brokers: Vec<_> = (0..count).map(|_| stuck.recv_timeout(PATIENCE).unwrap()).collect();
+        poll(PATIENCE, || {
             let earlier = gateway.page("/metrics").1;
             thread::sleep(Duration::from_millis(500));
             metrics = gateway.page("/metrics").1;
-            metrics == earlier
+            (metrics == earlier).then_some(()).ok_or("the connections keep moving")
         });
         (gateway.peak_memory(), clients, brokers)
     });

@@ -54,6 +54,8 @@ fn run(cluster: &str, [listener_tls, upstream_tls]: [String; 2], tls: Option<&Ar
         listener(compressing, "compress = 'zstd'"),
     ];
     let settings = settings.map(|listener| listener + &listener_tls).concat() + &upstream_tls;
+    // This restores the default, which `Gateway::start` would raise.
+    let settings = settings + "[limits]\nconnect_seconds = 10";
     let gateway = Gateway::start(cluster, &settings);
     let loads = load::all(&Ports { small_tenant: gateway.port, large_tenant, read_only, compressing });
 

@@ -202,7 +202,9 @@ fn refusing_takes_little_memory() {
     // With the prefix, the names take 20 MB.
     let groups = vec!["".into(); 200_000];
     let request = DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() };
-    gateway.client().call(&request, 2, |_| ());
+    let mut client = gateway.client();
+    client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();
+    client.call(&request, 2, |_| ());
     let acls = vec![Default::default(); 100_000];
     gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
     gateway.wait_for("more than 20,000 parts");

@@ -128,12 +128,23 @@ fn spawn(config: &std::path::Path) -> (Child, Arc<Mutex<String>>) {
 }
 
 pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
+    let listener = with_long_connect_timeout(listener);
     let metrics = port + 9;
     let brokers: Vec<_> = broker.split(',').collect();
     format!(
         "metrics = \"127.0.0.1:{metrics}\"\n[upstream]\nbootstrap = {brokers:?}\n\
          [[listener]]\nlisten = \"127.0.0.1:{port}\"\nports = 8\n{listener}\n"
     )
+}
+
+/// Raises `connect_seconds`, unless the test sets it. On a busy machine, a client can need more than the default to encode its
+/// first request.
+fn with_long_connect_timeout(settings: &str) -> String {
+    if settings.contains("connect_seconds") {
+        return settings.into();
+    }
+    let (before, limits) = settings.split_once("[limits]").unwrap_or((settings, ""));
+    format!("{before}\n[limits]\nconnect_seconds = 600\n{limits}")
 }
 
 impl Drop for Gateway {
