@@ -7,21 +7,15 @@ use kafka_view::io::{self, IoError};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::controlled_shutdown::ControlledShutdownRequest;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::messages::metadata::{
-    MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
-};
 use kafka_view::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, OffsetFetchResponseEvent, OffsetFetchResponseGroup,
     OffsetFetchResponsePartitions, OffsetFetchResponseTopics, OffsetFetchResponseView,
 };
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::messages::share_fetch::ShareFetchRequest;
-use kafka_view::records::BatchEvent;
 use kafka_view::schema::MessageKind;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
 use kafka_view::{
-    ApiKey, Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, ErrorCode, ReadError, Request, Response, Uuid,
-    Window,
+    ApiKey, Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, ErrorCode, ReadError, Request, Response, Window,
 };
 use std::cell::Cell;
 use std::convert::Infallible;

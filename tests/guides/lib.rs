@@ -100,6 +100,9 @@ mod performance_spool {}
 #[doc = include_str!("../../docs/performance/stack.md")]
 mod performance_stack {}
 
+#[doc = include_str!("../../docs/performance/sweep.md")]
+mod performance_sweep {}
+
 #[doc = include_str!("../../docs/performance/work.md")]
 mod performance_work {}
 

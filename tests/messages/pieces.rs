@@ -1,27 +1,16 @@
 //! Messages that are encoded without copying their records, or into a `Vec`: the bytes are those of `encode`.
 
-use kafka_view::frame::{self, FrameKind, PREFIX};
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use kafka_view::frame::{self, PREFIX};
 use kafka_view::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsRequestView};
 use kafka_view::messages::fetch::{AbortedTransaction, FetchResponse, FetchableTopicResponse, PartitionData};
-use kafka_view::messages::header::RequestHeaderView;
-use kafka_view::messages::init_producer_id::InitProducerIdResponse;
-use kafka_view::messages::metadata::{
-    MetadataRequestView, MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
-    MetadataResponseView,
-};
+use kafka_view::messages::metadata::{MetadataResponse, MetadataResponseTopic, MetadataResponseView};
 use kafka_view::messages::produce::{
-    NodeEndpoint, PartitionProduceData, PartitionProduceDataView, PartitionProduceResponse, ProduceRequest,
-    ProduceRequestView, ProduceResponse, ProduceResponseView, TopicProduceData, TopicProduceResponse,
+    NodeEndpoint, PartitionProduceData, PartitionProduceDataView, ProduceRequest, ProduceRequestView, ProduceResponse,
+    ProduceResponseView, TopicProduceData,
 };
-use kafka_view::{
-    ApiKey, Decode, Encode, EncodeError, EncodeErrorKind, ErrorCode, Pieces, Records, Request, Response, Str,
-    TaggedField,
-};
+use kafka_view::{Decode, Encode, EncodeError, EncodeErrorKind, Pieces, Records, Request, Response, Str, TaggedField};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
 
 /// The size of a buffer for any message in this file.
 const ENOUGH: usize = 1 << 14;
