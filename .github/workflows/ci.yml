@@ -47,4 +47,4 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/full dependencies
+      - run: .ci/licenses

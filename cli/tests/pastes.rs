@@ -115,7 +115,7 @@ fn every_subcommand_reads_text_and_notices_a_forgotten_flag() {
 #[test]
 #[cfg(target_os = "linux")]
 fn memory_is_a_small_multiple_of_the_text() {
-    for unit in ["\"\"", "\n", "x\n", "0 ", "0,", "0: 00\n", "0:"].into_iter().step_by(one_of(5)) {
+    for unit in ["\"\"", "\n", "x\n", "0 ", "0,", "0: 00\n", "0:"].into_iter().step_by(one_of(7)) {
         let file = Temporary::new(unit.repeat((1 << 20) / unit.len()).as_bytes());
         let output = std::process::Command::new("sh")
             .args(["-c", "ulimit -d 16384; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])

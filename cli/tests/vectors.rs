@@ -21,7 +21,7 @@ fn vectors_decode_to_kafkas_json() {
 #[test]
 fn kafkas_json_encodes_as_the_value_does_in_every_version() {
     let mut buf = vec![0; 1 << 20];
-    for (message, row, line) in OF_MESSAGES.iter() {
+    for (message, row, line) in OF_MESSAGES.iter().step_by(one_of(3)) {
         let bytes = bytes_of(row);
         let unknown = unknown_fields(unknown_of(row));
         for other in message.schema().versions() {

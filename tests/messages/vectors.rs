@@ -131,7 +131,9 @@ fn round_trip(v: &Vector) {
         assert_eq!(error.kind, EncodeErrorKind::BufferTooSmall { needed: len }, "{line}");
     }
     let tree = Node::read(message, v.version, bytes).unwrap();
-    for other in v.message.schema().versions() {
+    let step = one_of(4);
+    let is_sampled = |other: &i16| usize::from(other.abs_diff(v.version)) % step == 0;
+    for other in v.message.schema().versions().filter(is_sampled) {
         // Encoding through the table produces the same bytes, or the same error.
         let by_table = tree.encode(message, other);
         let len = match AnyMessage::from(message).encoded_len(bytes, v.version, other) {

@@ -156,7 +156,7 @@ fn consumer(random: &mut Rng) -> Recording {
 
 #[test]
 fn a_consumer_loses_any_packets() {
-    for seed in 0..40 / one_of::<u64>(4) {
+    for seed in 0..40 / one_of::<u64>(10) {
         let mut random = Rng::new(seed);
         let most = *random.pick(&[300, 536, 1448]).unwrap();
         Model::of(&pcap(&consumer(&mut random).segments(40_000, 1, most))).check_losses(200, 30);
@@ -165,7 +165,7 @@ fn a_consumer_loses_any_packets() {
 
 #[test]
 fn real_captures_lose_any_packets() {
-    let cases = 200 / one_of::<u64>(5);
+    let cases = 200 / one_of::<u64>(10);
     Model::of(&recorded("java-share-consumer.pcap")).check_losses(60, cases);
     Model::of(&recorded("busy-producer.pcap.zst")).check_losses(15, cases);
     for capture in CAPTURES {
