@@ -1,4 +1,4 @@
-# Runs each part of .ci/full once a week.
+# Runs each part of .ci/full, .ci/soak and .ci/release once a week.
 name: Slow checks
 
 on:
@@ -17,7 +17,9 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - id: list
-        run: echo "parts=$(.ci/full --names | jq --raw-input . | jq --slurp --compact-output .)" >>"$GITHUB_OUTPUT"
+        run: |
+          for script in full soak release; do .ci/$script --names | sed "s/^/$script /"; done >parts
+          echo "parts=$(<parts jq --raw-input . | jq --slurp --compact-output .)" >>"$GITHUB_OUTPUT"
 
   part:
     needs: list
@@ -34,4 +36,4 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/prepare
-      - run: .ci/full ${{ matrix.part }}
+      - run: .ci/${{ matrix.part }}

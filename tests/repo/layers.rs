@@ -95,7 +95,13 @@ fn cycles_are_found() {
 #[test]
 fn every_file_of_tests_is_in_a_program() {
     let subjects = ["connection", "kafka", "messages", "records", "repo"].map(|name| format!("tests/{name}/mod.rs"));
-    let programs = ["tests/all.rs", "tests/no_alloc/main.rs", "cli/tests/all.rs"];
+    let programs = [
+        "tests/all.rs",
+        "tests/no_alloc/main.rs",
+        "cli/tests/all.rs",
+        "client/tests/examples/main.rs",
+        "gateway/tests/all.rs",
+    ];
     let manifest = fs::read_to_string(project("Cargo.toml")).unwrap();
     for index in subjects.iter().map(project).chain(programs.map(project)) {
         let modules = fs::read_to_string(&index).unwrap();

@@ -1,6 +1,6 @@
 //! How many cases slow tests take.
 
-/// Whether tests take all cases, as in CI.
+/// Whether tests take all cases, as in `.ci/full tests`.
 pub fn is_thorough() -> bool {
     std::env::var_os("KAFKA_VIEW_THOROUGH").is_some_and(|value| !value.is_empty())
 }

@@ -1,6 +1,6 @@
 //! What passes the link: streamed batches on small memory, and the sizes of a host's responses.
 
-use super::{requests, world};
+use super::world;
 use client_simulation::app::{ConsumerApp, Size};
 use client_simulation::model::Fault;
 use client_simulation::{App, BOOTSTRAP, Incident, World};
@@ -288,7 +288,8 @@ mod hosts {
             app.world.cluster.fetches.evict_sessions();
             finish(app);
             assert_eq!((transfers(app.world), app.world.cluster.fetches.sessions_opened), (1.0, 2));
-            assert_eq!((requests(app.world, ApiKey::METADATA).len(), app.consumer.last_error()), (1, None));
+            let metadata_requests = crate::cases::requests(app.world, ApiKey::METADATA);
+            assert_eq!((metadata_requests.len(), app.consumer.last_error()), (1, None));
         });
     }
 
