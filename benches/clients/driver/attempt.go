@@ -66,13 +66,20 @@ func (a *attempt) run(ctx context.Context) {
 	a.ledger = newLedger(a.draw, a.input)
 	a.err = a.runClient(ctx)
 	a.restarts.Wait()
-	if a.err == nil && a.role.sends() {
-		a.err = a.topic.readAll(a.ledger.addStored)
-	}
-	if a.err == nil {
-		a.err = a.ledger.check()
+	a.ledger.isUnfinished = a.err == errUnfinished
+	if a.err == nil || a.ledger.isUnfinished {
+		a.err = cmp.Or(a.verify(), a.err)
 	}
 	a.log.Print(a)
+}
+
+func (a *attempt) verify() error {
+	if a.role.sends() {
+		if err := a.topic.readAll(a.ledger.addStored); err != nil {
+			return err
+		}
+	}
+	return a.ledger.check()
 }
 
 func (a *attempt) runClient(ctx context.Context) error {
@@ -146,7 +153,8 @@ func (a *attempt) advance(step time.Duration) error {
 	switch {
 	case a.elapsed > max(a.progressAt, a.excusedUntil)+stallTime:
 		return errStalled
-	// A client that has stopped gets the time to prove a stall.
+	// Only a record after the time limit ends the attempt here. Testing elapsed instead would hide a stall that begins shortly
+	// before the limit.
 	case a.progressAt > attemptTime:
 		return errUnfinished
 	}
@@ -171,6 +179,7 @@ func (a *attempt) onBreak(broker netip.AddrPort) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	a.log.Printf("the event: %s at %s", a.event, broker)
+	a.ledger.hasConnectionBroken = true
 	a.excusedUntil = a.elapsed
 	switch a.event {
 	case silence:

@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"bench/records"
@@ -26,6 +27,13 @@ const (
 	received = "received"
 )
 
+const (
+	// Both producers' default limit for a batch of several records, before compression.
+	producerBatchSize = 1_000_000
+	// The least that a batch adds to each key and value.
+	minRecordOverhead = 7
+)
+
 // A ledger tracks each record of an attempt, and checks the guarantees of the manual.
 type ledger struct {
 	draw
@@ -36,6 +44,9 @@ type ledger struct {
 
 	finished                     int // the records that a sender has an outcome for, or that a consumer has received
 	repeated, possibleDuplicates int
+
+	hasConnectionBroken bool
+	isUnfinished        bool // the client ran out of time and was killed, so its output is incomplete
 }
 
 type entry struct {
@@ -106,7 +117,7 @@ func (l *ledger) addArrival(number int, at position) error {
 		return nil
 	}
 	if number < l.latest[at.partition] && l.role != shareServer {
-		return fmt.Errorf("a wrong order: record %d follows record %d", number, l.latest[at.partition])
+		return fmt.Errorf("out of order: record %d follows record %d", number, l.latest[at.partition])
 	}
 	e.hasArrived = true
 	e.found = at
@@ -114,7 +125,7 @@ func (l *ledger) addArrival(number int, at position) error {
 	return nil
 }
 
-// check returns the first guarantee that a finished client has broken.
+// check returns the first guarantee that the client has broken.
 func (l *ledger) check() error {
 	for number, e := range l.entries {
 		if err := l.checkEntry(number, e); err != nil {
@@ -124,11 +135,16 @@ func (l *ledger) check() error {
 	if l.repeated > 0 && !l.mayRepeat() {
 		return errors.New("duplicates beyond the guarantees")
 	}
+	if l.refusesBatch() {
+		return l.checkRefusedBatch()
+	}
 	return nil
 }
 
 func (l *ledger) checkEntry(number int, e entry) error {
 	switch {
+	case e.outcome == "" && l.isUnfinished:
+		return nil
 	case e.outcome == "" && l.role == producer:
 		return fmt.Errorf("record %d has no outcome", number)
 	case e.outcome == refused && e.hasArrived:
@@ -145,24 +161,63 @@ func (l *ledger) checkEntry(number int, e entry) error {
 	return nil
 }
 
+// refusesBatch reports whether the event's record fails its whole batch.
+func (l *ledger) refusesBatch() bool { return l.event == futureRecord && l.role == producer }
+
+// checkRefusedBatch checks that the refused records are consecutive in one partition, and fit one batch.
+func (l *ledger) checkRefusedBatch() error {
+	first := slices.IndexFunc(l.entries, func(e entry) bool { return e.outcome == refused })
+	if first < 0 {
+		return nil
+	}
+	partition := l.entries[first].reported.partition
+	batchLen := 0
+	hasBatchEnded := false
+	for number := first; number < len(l.entries); number++ {
+		switch e := l.entries[number]; {
+		case e.hasArrived && e.found.partition == partition:
+			hasBatchEnded = true
+		case e.outcome == refused:
+			batchLen += minRecordOverhead + records.KeyLen + len(l.input[number].value)
+			if e.reported.partition != partition || hasBatchEnded || number > first && batchLen > producerBatchSize {
+				return fmt.Errorf("a loss: records %d and %d are refused, but cannot be in one batch", first, number)
+			}
+		}
+	}
+	return nil
+}
+
 func (l *ledger) mayRefuse(number int) bool {
-	if l.event == futureRecord && l.role == producer {
-		// An invalid record fails its whole batch.
-		return l.entries[number].reported.partition == l.entries[l.eventRecord].reported.partition
+	if l.refusesBatch() {
+		// A client can be killed while it prints the batch's outcomes.
+		outcome := l.entries[l.eventRecord].outcome
+		return outcome == refused || outcome == "" && l.isUnfinished && number < l.eventRecord
 	}
 	return l.event.refusesRecord() && number == l.eventRecord
 }
 
 // isResendUnsafe reports whether a batch can be in doubt at a broker that may have forgotten its producer.
-func (l *ledger) isResendUnsafe() bool { return l.isOld && l.event.breaksConnection() }
+func (l *ledger) isResendUnsafe() bool { return l.isOld && l.hasConnectionBroken }
 
 func (l *ledger) mayRepeat() bool {
 	switch l.role {
 	case producer, partitionConsumer:
 		return false
 	case outboxProducer:
-		return l.isResendUnsafe() && l.repeated <= l.possibleDuplicates
+		// A killed outbox may not have printed its latest count.
+		return l.isResendUnsafe() && (l.isUnfinished || l.repeated <= l.possibleDuplicates)
 	}
 	// Groups deliver at least once, but a single member repeats a job only if it loses its session or an acknowledgement.
-	return l.event.breaksConnection()
+	return l.hasConnectionBroken
+}
+
+// missedEvent describes an event that has not happened, or returns "".
+func (l *ledger) missedEvent() string {
+	switch {
+	case l.event.breaksConnection() && !l.hasConnectionBroken:
+		return "no connection broke"
+	case l.event.refusesRecord() && l.entries[l.eventRecord].outcome != refused:
+		return "the bad record was not refused"
+	}
+	return ""
 }

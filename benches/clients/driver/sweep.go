@@ -71,13 +71,17 @@ func newSweep(programs string, arguments []string) *sweep {
 	return s
 }
 
-// run reports whether no draw has failed.
+// run reports whether at least one draw has run, and none has failed.
 func (s *sweep) run(addresses []string) bool {
 	var running sync.WaitGroup
 	for _, address := range addresses {
 		running.Go(func() { s.runOn(newCluster(address)) })
 	}
 	running.Wait()
+	if len(s.verdicts) == 0 {
+		log.Print("no draw has run: none matches the arguments and the clusters")
+		return false
+	}
 	fmt.Printf("\n%d ok\n", len(s.verdicts[passed]))
 	for _, v := range []verdict{reported, failed} {
 		fmt.Println(len(s.verdicts[v]), v, s.verdicts[v])
@@ -187,14 +191,21 @@ func judge(our, peer *attempt) (v verdict, reason string) {
 		return failed, ""
 	}
 	var reasons []string
-	if our.err == errUnfinished {
+	if our.err == errUnfinished || our.elapsed > attemptTime {
 		reasons = append(reasons, "more than a minute")
 	}
 	if our.role.sends() && our.ledger.repeated > 0 {
 		reasons = append(reasons, "duplicates within the guarantees")
 	}
+	for _, a := range []*attempt{our, peer} {
+		if missed := a.ledger.missedEvent(); a.err == nil && missed != "" {
+			reasons = append(reasons, fmt.Sprintf("%s for %s", missed, a.client))
+		}
+	}
 	if peer.err == nil {
 		reasons = append(reasons, compare(our, peer)...)
+	} else if peer.err != errUnfinished && peer.err != errStalled {
+		reasons = append(reasons, "no comparison because librdkafka failed")
 	}
 	if reasons == nil {
 		return passed, ""

@@ -213,7 +213,10 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 			if err := visit(record); err != nil {
 				return err
 			}
-			remaining--
+			// A killed sender's last requests can still add records.
+			if record.Offset < ends[record.Partition] {
+				remaining--
+			}
 		}
 	}
 	return nil
