@@ -14,7 +14,7 @@ use core::ops::RangeInclusive;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
-use kafka_view::{ApiKey, ErrorCode, frame};
+use kafka_view::{ApiKey, ErrorCode, Str, frame};
 
 /// The version of SaslHandshake from which SASL messages are wrapped in SaslAuthenticate requests.
 const HANDSHAKE_VERSION: i16 = 1;
@@ -80,12 +80,7 @@ impl Login {
             | LoginProgress::NoResponseAfterSkip
             | LoginProgress::ApiVersionsAnswered
             | LoginProgress::NothingToExplain => None,
-            LoginProgress::Rejected => {
-                let version =
-                    self.versions.highest_common_version(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
-                let response = decode_response::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
-                Some(LoginFailure::Rejected(response.error_message))
-            }
+            LoginProgress::Rejected => Some(LoginFailure::Rejected(sasl_error_message(body))),
             LoginProgress::UnsupportedMechanism => {
                 let response = decode_response::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default();
                 Some(LoginFailure::Mechanisms(response.mechanisms))
@@ -209,6 +204,14 @@ fn check_sasl_error_code(pipeline: &RequestPipeline<'_>) -> Result<(), Error> {
         ErrorCode::ILLEGAL_SASL_STATE if api == ApiKey::SASL_HANDSHAKE => Err(AuthError::NotEnabled.into()),
         _ => Err(Error::Broker(api, code)),
     }
+}
+
+/// The error message of a SaslAuthenticate response, which follows the error code. The later fields are not read, because Azure
+/// Event Hubs sends null for `auth_bytes`, which is not nullable.
+fn sasl_error_message(body: &[u8]) -> Option<Str<'_>> {
+    let (len, rest) = body.get(size_of::<i16>()..)?.split_first_chunk()?;
+    let len = usize::try_from(i16::from_be_bytes(*len)).ok()?;
+    rest.get(..len).map(Str::from)
 }
 
 /// Writes the length of `request[start..]` into the four bytes before `start`.
