@@ -31,7 +31,7 @@ mod state;
 mod topics;
 mod warnings;
 
-pub(crate) use backoff::Backoff;
+pub(crate) use backoff::{Backoff, FAILURES_UNTIL_STUCK};
 pub(crate) use broker_error::BrokerError;
 #[cfg(feature = "std")]
 pub(crate) use brokers::BlamedPeer;

@@ -41,6 +41,8 @@ pub enum Error {
     JobTooLong,
     /// The client has found its own state inconsistent, which is a bug. It sends and confirms nothing more, so replace it.
     Internal,
+    /// The broker closes the connection whenever it gets a certain large record, as it does for a request above its size limit.
+    RequestTooLarge,
 }
 
 impl Error {
@@ -92,6 +94,9 @@ impl fmt::Display for Error {
                  during long jobs after recv, do not block the thread in a job of serve, or raise both session_timeout_ms and \
                  the group's consumer.session.timeout.ms",
             ),
+            Error::RequestTooLarge => {
+                f.write_str("the broker keeps closing the connection on a large record, which may exceed its request limit")
+            }
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
     }
@@ -289,7 +294,7 @@ pub enum Invalid {
     Timeout,
     /// An idempotent producer does not wait for all replicas.
     Acks,
-    /// `log_append_time` is set, but a broker kept the producer's timestamps.
+    /// `log_append_time` is set, but a broker reports no append time. The client only logs this, because some brokers never do.
     LogAppendTime,
     /// `max_in_flight` is out of range.
     MaxInFlight,
@@ -339,6 +344,8 @@ pub enum Invalid {
     FlashTooShort,
     /// The `READ_SIZE` of a flash driver does not divide 32.
     FlashReadSize,
+    /// A broker refuses the codec. The client only logs this, and sends the records uncompressed.
+    Compression,
 }
 
 impl fmt::Display for Invalid {
@@ -347,7 +354,8 @@ impl fmt::Display for Invalid {
             Invalid::Bootstrap => "bootstrap must be a list like host:9092,[::1]:9092",
             Invalid::Timeout => "timeouts and intervals must not be 0",
             Invalid::Acks => "idempotence needs Acks::All",
-            Invalid::LogAppendTime => "log_append_time is set, but a topic uses CreateTime",
+            Invalid::Compression => "the broker refuses the codec, so the records are sent uncompressed",
+            Invalid::LogAppendTime => "no append time is reported; log_append_time needs message.timestamp.type=LogAppendTime",
             Invalid::MaxInFlight => "max_in_flight must be 1 to 5",
             Invalid::TopicName => "a topic name has 1 to 249 letters, digits, '.', '_' or '-'",
             Invalid::Partition => "a partition must not be negative",

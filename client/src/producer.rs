@@ -4,10 +4,11 @@
 
 // `state` is the public facade, and `outbox_producer` is the facade for the outbox. The `partitioner` routes a record to a
 // `producer_batch`, which waits in the `accumulator`. `dispatch` sends the batch, `response` reads the broker's answer, and
-// `delivery` hands the outcome to the application. The `sequencer` enforces the rules of idempotence, the `pool` owns the
-// batches' memory, and the `window` limits the size of requests.
+// `delivery` hands the outcome to the application. The `sequencer` enforces the rules of idempotence, `retry` decides how a
+// failed batch is resent, the `pool` owns the batches' memory, and the `window` limits the size of requests.
 mod accumulator;
 mod arena;
+mod backlog;
 mod config;
 mod delivery;
 mod dispatch;
@@ -25,7 +26,9 @@ mod producer_id;
 mod ready;
 mod ready_queues;
 mod record;
+mod rejection;
 mod response;
+mod retry;
 mod sequence_state;
 mod sequencer;
 mod state;
@@ -39,6 +42,6 @@ pub use flushed::Flushed;
 pub use memory::Memory;
 pub(crate) use outbox_producer::{BatchFailure, BatchSizing, OutboxFailureReason, OutboxProducer};
 pub use outcome::{Outcome, ProduceError};
-pub(crate) use producer_batch::MAX_REFUSED_PROBES;
 pub use record::Record;
+pub(crate) use retry::{MAX_REFUSED_PROBES, RetryHistory};
 pub use state::Producer;

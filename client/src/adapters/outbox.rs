@@ -139,8 +139,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The storage has failed, or a topic has contradicted `log_append_time`. Any other trouble with the cluster only shows in
-    /// the [`status`](Self::status).
+    /// The storage has failed. Trouble with the cluster only shows in the [`status`](Self::status).
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
         let mut held_since = NEVER;
@@ -152,7 +151,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// # Errors
     ///
     /// The errors of [`sync`](Self::sync) and [`run_for`](Self::run_for). Also, the records are [held](OutboxError::Held) for
-    /// something that needs an operator, or some have been [refused](OutboxError::Refused) since the last `flush`.
+    /// something that needs an operator, or some have been [refused](OutboxError::Refused) or found
+    /// [damaged](OutboxError::Damaged) since the last `flush`.
     pub async fn flush(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.flush_timeout(Duration::MAX).await.map(drop)
     }
@@ -172,7 +172,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.machine.flush();
         let mut held_since = NEVER;
         self.forward_until(OutboxWaitCondition::Empty, deadline, &mut held_since).await?;
-        match self.machine.take_refused() {
+        match self.machine.take_refused().or_else(|| self.machine.take_damaged()) {
             Some(error) => Err(error),
             None if self.machine.is_empty() => Ok(Flushed::All),
             None => Ok(Flushed::TimedOut),

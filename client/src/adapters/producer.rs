@@ -117,7 +117,9 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.send_with_backpressure(|machine, now| machine.send(&record, now)).await
     }
 
-    /// Does the I/O that is due, waits while the memory is full, and queues a record. A later call sends it.
+    /// Does the I/O that is due, waits for room, and queues a record. A later call sends it.
+    ///
+    /// There is no room while the memory is full, or while a working link could not carry the record within the delivery timeout.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
@@ -140,7 +142,9 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            let is_queued = !self.machine.is_step_due(now) && self.machine.send(&record, now).is_ok();
+            let is_queued = !self.machine.is_step_due(now)
+                && self.machine.check_backlog().is_ok()
+                && self.machine.send(&record, now).is_ok();
             if !is_queued {
                 self.send_record(&record).await?;
                 now = self.network.now();
@@ -254,7 +258,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
                 self.drive_until(condition, deadline).await?;
                 now = self.network.now();
             }
-            match send(&mut self.machine, now) {
+            match self.machine.check_backlog().and_then(|()| send(&mut self.machine, now)) {
                 Err(Error::Full) => wait = Some((ProducerWaitCondition::Room, now.uptime() + SEND_RETRY_MS)),
                 result => return Ok(result?),
             }

@@ -161,6 +161,11 @@ impl<'m> Brokers<'m> {
         self.nodes.connect_state(node).map(|state| state.backoff().ends_at())
     }
 
+    /// Whether a broker is unknown, or connecting to it has failed. A broken connection alone is no outage.
+    pub fn is_down(&self, node: i32) -> bool {
+        self.nodes.connect_state(node).is_none_or(|state| state.is_down)
+    }
+
     /// Whether a broker is known, and has not failed recently. A failure stops counting after the request timeout, because
     /// only another attempt can show that the broker is back.
     #[inline(never)]
@@ -393,6 +398,7 @@ impl<'m> Brokers<'m> {
         if let SocketPeer::Node(id, _) = pooled.peer() {
             if let Some(state) = self.nodes.connect_state_mut(id) {
                 state.on_connection_outcome(&outcome, &mut self.context);
+                state.is_down = outcome.is_err() && pooled.is_opening();
             }
         }
         #[cfg(feature = "std")]

@@ -26,10 +26,13 @@ pub(super) struct BrokerConnectState {
     last_attempt_number: u32,
     /// The kind of connection that was asked for in this step, if the broker is waiting for a socket.
     waiting_for: Option<ConnectionKind>,
+    /// Whether the latest connection has failed before it was established.
+    pub is_down: bool,
 }
 
 impl BrokerConnectState {
-    pub const NEW: Self = BrokerConnectState { backoff: Backoff::NONE, last_attempt_number: 0, waiting_for: None };
+    pub const NEW: Self =
+        BrokerConnectState { backoff: Backoff::NONE, last_attempt_number: 0, waiting_for: None, is_down: false };
 
     /// The backoff after failed connections.
     pub fn backoff(&self) -> &Backoff {

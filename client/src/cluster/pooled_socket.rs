@@ -108,7 +108,7 @@ impl<'m> PooledSocket<'m> {
         self.stage == SocketAvailability::Reopening
     }
 
-    fn is_opening(&self) -> bool {
+    pub(super) fn is_opening(&self) -> bool {
         matches!(self.stage, SocketAvailability::Opening | SocketAvailability::Reopening)
     }
 

@@ -156,6 +156,11 @@ impl SentRequest {
         sockets[self.socket].connection.status(self.id) == Status::Lost
     }
 
+    /// Whether the request was sent on the connection that `socket` has now.
+    pub fn was_sent_on_connection(self, sockets: &SocketPool<'_>, socket: SocketSlot) -> bool {
+        self.socket == socket && sockets[socket].connection.has_sent(self.id)
+    }
+
     /// The length of the response's body, once the body is next in its socket's window.
     pub fn response_len(self, sockets: &SocketPool<'_>) -> Option<usize> {
         match sockets[self.socket].connection.status(self.id) {

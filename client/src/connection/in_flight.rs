@@ -15,6 +15,8 @@ pub(super) struct InFlightRequests {
     /// The correlation ID of the oldest request. IDs continue across reconnections, so that a lost request is not mistaken for
     /// a new one.
     oldest_id: i32,
+    /// The correlation ID of the first request since the latest `clear`.
+    first_id: i32,
     /// Indexed by correlation ID.
     ring: [InFlightEntry; RING_LEN],
 }
@@ -35,7 +37,8 @@ impl InFlightEntry {
 }
 
 impl InFlightRequests {
-    pub const EMPTY: Self = InFlightRequests { len: 0, oldest_id: 0, ring: [InFlightEntry::NONE; RING_LEN] };
+    pub const EMPTY: Self =
+        InFlightRequests { len: 0, oldest_id: 0, first_id: 0, ring: [InFlightEntry::NONE; RING_LEN] };
 
     pub fn len(&self) -> usize {
         self.len.into()
@@ -47,6 +50,11 @@ impl InFlightRequests {
 
     pub fn contains(&self, id: i32) -> bool {
         (id.wrapping_sub(self.oldest_id) as usize) < self.len()
+    }
+
+    /// Whether a request was sent on the current connection, and not on an earlier one.
+    pub fn has_sent(&self, id: i32) -> bool {
+        (id.wrapping_sub(self.first_id) as u32) < self.next_id().wrapping_sub(self.first_id) as u32
     }
 
     pub fn oldest_id(&self) -> i32 {
@@ -91,6 +99,7 @@ impl InFlightRequests {
     /// Drops all requests, which are then lost. Their correlation IDs are not used again.
     pub fn clear(&mut self) {
         self.oldest_id = self.next_id();
+        self.first_id = self.oldest_id;
         self.len = 0;
     }
 }
@@ -110,6 +119,6 @@ mod tests {
         assert_eq!(in_flight.oldest().api, ApiKey::METADATA);
         in_flight.clear();
         assert_ne!(in_flight.push(ApiKey::FETCH, 4, 0), ids[1]);
-        assert!(!in_flight.contains(ids[1]));
+        assert!(!in_flight.contains(ids[1]) && !in_flight.has_sent(ids[1]));
     }
 }

@@ -257,6 +257,11 @@ impl<'m> Connection<'m> {
         self.pipeline.incoming.unread_response_len()
     }
 
+    /// Whether a request was sent since the connection last closed.
+    pub(crate) fn has_sent(&self, id: i32) -> bool {
+        self.pipeline.in_flight().has_sent(id)
+    }
+
     /// The number of requests in flight.
     pub(crate) fn in_flight_count(&self) -> usize {
         self.pipeline.in_flight().len()

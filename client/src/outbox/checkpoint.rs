@@ -65,19 +65,10 @@ impl Checkpoint {
         self.bound_cluster_hash.is_none_or(|bound| bound == cluster)
     }
 
-    /// Counts the records of the round as possible duplicates, and gives up the round's epoch for the lanes that wait for their
-    /// repair. Does nothing if the round has been counted already.
+    /// Counts the records of the round as possible duplicates, unless they have been counted already. Counting never changes
+    /// what is sent, because the brokers may still recognize the batches.
     #[inline(never)]
     pub fn count_round_as_duplicates(&mut self) {
-        if !self.round.is_counted_as_duplicates {
-            self.round.whole_attempt_in_doubt = None;
-        }
-        self.count_round_and_keep_epoch();
-    }
-
-    /// Counts the records of the round as possible duplicates, unless they have been counted already.
-    #[inline(never)]
-    pub fn count_round_and_keep_epoch(&mut self) {
         if !self.round.is_counted_as_duplicates {
             self.round.is_counted_as_duplicates = true;
             self.count_duplicates(self.round.end.saturating_add(self.round.dropped_in_flight));
@@ -95,10 +86,10 @@ impl Checkpoint {
 
     /// Adapts a stored checkpoint to a log whose records end at the number `end`: clamps the cursor, and closes a round that is
     /// empty or reaches beyond the log. The waiting records before `maybe_sent_end` are counted as possible duplicates, because
-    /// they may have been sent under a later checkpoint that is lost.
+    /// they may have been sent under a later checkpoint that is lost. Their round is closed too, because it may have been split.
     pub fn clamp_to_log_end(&mut self, end: u64, maybe_sent_end: u64) {
         self.cursor = self.cursor.min(end);
-        if self.round.end > end || self.round.end <= self.cursor {
+        if self.round.end > end || self.round.end <= self.cursor.max(maybe_sent_end) {
             self.round.close();
         }
         self.count_duplicates(maybe_sent_end.min(end));

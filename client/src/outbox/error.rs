@@ -41,6 +41,12 @@ pub enum OutboxError<E> {
     /// end of its log is damaged. Nothing is written, and the next call reads the storage again. An outbox that is opened
     /// afterwards continues with the entries that remain.
     RolledBack,
+    /// These records are lost, because the storage is damaged.
+    #[non_exhaustive]
+    Damaged {
+        /// The number of records.
+        records: u64,
+    },
 }
 
 impl<E> From<Error> for OutboxError<E> {
@@ -61,6 +67,7 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
             OutboxError::Unconfirmed { records } => write!(f, "{records} records may not have reached the storage"),
             OutboxError::Held(obstacle) => write!(f, "the outbox holds its records: {obstacle}"),
             OutboxError::Refused { records, cause } => write!(f, "the cluster refused {records} records: {cause}"),
+            OutboxError::Damaged { records } => write!(f, "{records} records are lost, because the storage is damaged"),
             OutboxError::RolledBack => f.write_str("the storage lacks entries that were synced to it"),
         }
     }

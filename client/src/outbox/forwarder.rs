@@ -180,10 +180,11 @@ impl<'m> OutboxForwarder<'m> {
         self.restart_from_checkpoint();
     }
 
-    /// Counts the round as possible duplicates, and makes sure that the attempt's producer epoch is not used again.
+    /// Counts the round as possible duplicates, and makes sure that none of its epochs is used again.
     fn abandon_attempt(&mut self) {
         self.checkpoint.count_round_as_duplicates();
         self.checkpoint.round.attempt = None;
+        self.checkpoint.round.whole_attempt_in_doubt = None;
         self.is_checkpoint_saved = false;
         self.work_due_at = 0;
     }

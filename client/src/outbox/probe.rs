@@ -1,12 +1,13 @@
-//! Splits a batch that the broker may have stored already, and that may be too large for the network link.
+//! Splits a batch that may be too large for the network link, or whose partition accepts no records.
 //!
-//! The batch's first piece is a *probe*: its first few records, sent in the batch's epoch. If the broker accepts the probe, the
+//! The batch's first piece is a *probe*: its first few records, sent in the batch's epoch if the batch is in doubt.
+//! If the broker accepts the probe, the
 //! repair continues in pieces that fit the send window. If the broker refuses the probe as out of order, it probably has the
 //! original batch. The original is then *restored*: it is rebuilt and sent with more time, so that the broker can confirm it.
 //! Only if that keeps failing does the round count as possible duplicates.
 
 use super::checkpoint::Checkpoint;
-use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
+use crate::producer::{MAX_REFUSED_PROBES, RetryHistory};
 
 /// The role of the current or next piece of a repair. It is not stored.
 #[derive(Clone, Copy, PartialEq)]
@@ -20,9 +21,13 @@ pub(super) enum RepairPieceKind {
 }
 
 impl RepairPieceKind {
-    /// What limits the size of the piece's batch, if the piece is in doubt.
-    pub fn batch_sizing(self) -> BatchSizing {
-        if self == RepairPieceKind::Probe { BatchSizing::Probe } else { BatchSizing::Rebuilt }
+    /// The history of the piece's batch, if the piece is in doubt.
+    pub fn retry_history(self) -> RetryHistory {
+        match self {
+            RepairPieceKind::Probe => RetryHistory::NEW,
+            RepairPieceKind::RestoredBatch => RetryHistory::RESTORED,
+            RepairPieceKind::FromCheckpoint | RepairPieceKind::Ordinary => RetryHistory::REBUILT,
+        }
     }
 
     /// Returns the record number at which the original batch ends, if the piece may be a probe. That batch is restored if the

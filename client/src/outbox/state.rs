@@ -41,6 +41,8 @@ pub struct Outbox<'m, S: Storage, H = ()> {
     read_position: LogPosition,
     /// The number of records that were refused since the last report, and the latest reason.
     unreported_refusals: Option<(u64, Error)>,
+    /// The number of records that were skipped as damaged since the last report.
+    unreported_damage: u64,
     writer: LogWriter<'m, S>,
     forwarder: OutboxForwarder<'m>,
     handler: H,
@@ -79,6 +81,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
             when_full: config.when_full,
             read_position: LogPosition::default(),
             unreported_refusals: None,
+            unreported_damage: 0,
             writer,
             forwarder: OutboxForwarder::new(producer, limits),
             handler: (),
@@ -87,11 +90,19 @@ impl<'m, S: Storage> Outbox<'m, S> {
 
     /// Passes refused records to a handler. A handler that keeps notes must be added before the first `send`, at every start.
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
-        let Outbox { when_full, read_position, unreported_refusals, mut writer, forwarder, handler: () } = self;
+        let Outbox {
+            when_full,
+            read_position,
+            unreported_refusals,
+            unreported_damage,
+            mut writer,
+            forwarder,
+            handler: (),
+        } = self;
         if H::KEEPS_NOTES {
             writer.enable_notes();
         }
-        Outbox { when_full, read_position, unreported_refusals, writer, forwarder, handler }
+        Outbox { when_full, read_position, unreported_refusals, unreported_damage, writer, forwarder, handler }
     }
 }
 
@@ -153,13 +164,9 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// # Errors
     ///
-    /// The storage has failed or is no outbox, or a topic has contradicted `log_append_time`.
+    /// The storage has failed or is no outbox.
     pub async fn work(&mut self, now: Time) -> Result<(), OutboxError<S::Error>> {
-        self.run_storage_task(StorageTask::Forward(now)).await?;
-        match self.forwarder.producer.cluster.take_error() {
-            Some(error @ Error::Invalid(Invalid::LogAppendTime)) => Err(error.into()),
-            _ => Ok(()),
-        }
+        self.run_storage_task(StorageTask::Forward(now)).await
     }
 
     /// Makes the accepted records due at once, instead of after `linger_ms`.
@@ -216,6 +223,18 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// Returns an [`OutboxError::Refused`] for the records that were refused since the last call.
     pub fn take_refused(&mut self) -> Option<OutboxError<S::Error>> {
         self.unreported_refusals.take().map(|(records, cause)| OutboxError::Refused { records, cause })
+    }
+
+    /// Removes and returns the latest warning that holds up no record: [`Invalid::Compression`] or [`Invalid::LogAppendTime`].
+    /// The client's log has these too.
+    pub fn take_warning(&mut self) -> Option<Error> {
+        self.forwarder.producer.take_warning()
+    }
+
+    /// Returns an [`OutboxError::Damaged`] for the records that were skipped as damaged since the last call.
+    pub(crate) fn take_damaged(&mut self) -> Option<OutboxError<S::Error>> {
+        let records = core::mem::take(&mut self.unreported_damage);
+        (records > 0).then_some(OutboxError::Damaged { records })
     }
 
     /// Forwards only to the cluster with this ID from now on, or with `None` to the next one that answers.

@@ -13,11 +13,12 @@ use super::pool::BatchPool;
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::ready::{DueLeader, ReadyPartitions};
-use super::sequencer::{AttemptFailure, PartitionSequencer};
+use super::retry::Setback;
+use super::sequencer::PartitionSequencer;
 use super::window::SendWindow;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
-use crate::error::{Error, Invalid};
+use crate::error::{Error, Invalid, NetworkError};
 use crate::slot::{BatchSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ErrorCode};
@@ -26,6 +27,9 @@ pub(super) const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::L
 
 /// Scanning this many partitions, or twice as many batches, is cheap enough to do for each new batch or step.
 const CHEAP_SCAN_LEN: usize = 32;
+
+/// A connection that breaks within this fraction of the request timeout after a request began was closed *at once*.
+const AT_ONCE_DIVISOR: u32 = 10;
 
 /// The batches of all partitions, from their first record to their outcome.
 pub(super) struct RecordAccumulator<'m> {
@@ -36,11 +40,19 @@ pub(super) struct RecordAccumulator<'m> {
     pub sequencers: Table<'m, PartitionSlot, PartitionSequencer>,
     pub ready: ReadyPartitions<'m>,
     pub window: SendWindow,
-    /// Whether batches are sent whole even if they exceed the send window. An outbox sets this, because it has to record each
-    /// split in its storage, and therefore sizes its batches for the window itself.
-    keeps_batches_whole: bool,
+    owner: BatchOwner,
+    /// The latest setting that a broker has contradicted, although it accepts the records.
+    pub warning: Option<Invalid>,
     /// The uptime at which the next step is due.
     next_step_at: u64,
+}
+
+/// Who may split, renumber or give up a batch.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum BatchOwner {
+    Producer,
+    /// An outbox has to record each such change in its storage first, so the accumulator only resends its batches.
+    Outbox,
 }
 
 /// What a Produce response says about one partition.
@@ -51,7 +63,7 @@ pub(super) struct ProducePartitionResult {
     pub base_offset: i64,
     /// The partition's log start offset, or -1 before Produce 5.
     pub log_start_offset: i64,
-    /// Whether the topic keeps the producer's timestamps instead of setting `LogAppendTime`.
+    /// Whether the response lacks an append time. In Kafka, that means that the topic keeps the producer's timestamps.
     pub has_create_time: bool,
 }
 
@@ -69,7 +81,8 @@ impl<'m> RecordAccumulator<'m> {
             sequencers,
             ready,
             window: SendWindow::new(config.client.request_timeout_ms),
-            keeps_batches_whole: false,
+            owner: BatchOwner::Producer,
+            warning: None,
             next_step_at: NEVER,
         }
     }
@@ -78,14 +91,12 @@ impl<'m> RecordAccumulator<'m> {
         self.config
     }
 
-    /// Stops splitting batches that exceed the send window.
-    pub fn keep_batches_whole(&mut self) {
-        self.keeps_batches_whole = true;
+    pub fn owner(&self) -> BatchOwner {
+        self.owner
     }
 
-    /// The size to which a batch is split if the send window has room for `window_len` bytes.
-    pub fn split_limit(&self, window_len: usize) -> usize {
-        if self.keeps_batches_whole { usize::MAX } else { window_len }
+    pub fn hand_batches_to_outbox(&mut self) {
+        self.owner = BatchOwner::Outbox;
     }
 
     /// The most bytes in a batch of several records. `partition` is `None` while the records wait for metadata.
@@ -245,6 +256,12 @@ impl RecordAccumulator<'_> {
 
 /// Responses, lost requests and timeouts.
 impl RecordAccumulator<'_> {
+    /// A partition's batch that is in flight with `request`.
+    pub fn batch_in_request(&self, slot: PartitionSlot, request: SentRequest) -> Option<BatchSlot> {
+        let mut batches = self.pool.iter_queue_from(self.sequencers[slot].queue.first());
+        batches.find(|(_, batch)| batch.sent_request() == Some(request)).map(|(sent, _)| sent)
+    }
+
     /// Applies the result for one partition to the batch that `request` carried.
     pub fn on_partition_result(
         &mut self,
@@ -253,10 +270,9 @@ impl RecordAccumulator<'_> {
         result: &ProducePartitionResult,
     ) {
         let Some(slot) = result.slot else { return };
+        let Some(sent) = self.batch_in_request(slot, request) else { return };
+        let batch = &self.pool[sent];
         let sequencer = &mut self.sequencers[slot];
-        let sent =
-            self.pool.iter_queue_from(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(request));
-        let Some((sent, batch)) = sent else { return };
         if self.pool.has_overflow(&sequencer.queue) {
             // Taking the outcome frees a slot for an overflow batch, which then has to be sent.
             brokers.context.wake_now();
@@ -269,20 +285,31 @@ impl RecordAccumulator<'_> {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
             }
             if self.config.log_append_time && result.has_create_time && !batch.is_in_doubt() {
-                brokers.context.report_error(Invalid::LogAppendTime.into());
+                // This is no error, because some brokers never report an append time.
+                self.warning = Some(log_warning(brokers, slot, Invalid::LogAppendTime));
             }
         }
-        if matches!(result.code, ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER) {
+        // For the first part of a batch in doubt, this error leaves open whether the broker has the other parts too.
+        let is_duplicate = result.code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER && !batch.is_split_in_doubt();
+        if result.code.is_ok() || is_duplicate {
+            sequencer.on_size_accepted(&self.pool, sent, self.config);
             sequencer.on_stored(&mut self.pool, sent, result.base_offset, result.log_start_offset);
             return;
         }
         let broker_error = BrokerError::new(ApiKey::PRODUCE, result.code);
+        if self.config.compression.is_some() && sequencer.try_without_codec(&mut self.pool, sent, result.code) {
+            self.warning = Some(log_warning(brokers, slot, Invalid::Compression));
+            return;
+        }
         broker_error.log_for_partition(brokers, request.socket(), slot);
         // Even if it only reports a timeout, the broker may be a former leader that is cut off from its cluster.
         if broker_error.is_transient() {
             brokers.on_leader_error(Some(request.socket()), result.code, &sequencer.backoff);
         }
-        sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(broker_error), self.config.acks);
+        let would_recur = sequencer.on_error(&mut self.pool, sent, broker_error, self.config.acks);
+        if would_recur && self.owner == BatchOwner::Producer {
+            sequencer.recover_head(&mut self.pool, sent, broker_error.error());
+        }
     }
 
     /// Requeues the batches of a partition's lost requests, and then looks at its head, the oldest unconfirmed batch. The head is
@@ -296,12 +323,14 @@ impl RecordAccumulator<'_> {
         clock: &ProducerExpiryClock,
     ) {
         self.requeue_lost_batches(brokers, slot);
-        let sequencer = &mut self.sequencers[slot];
+        let sequencer = &self.sequencers[slot];
         let Some(head) = sequencer.pending_head(&self.pool) else { return };
         let is_idle = sequencer.idle_head(&self.pool).is_some();
         if is_idle && self.pool[head].needs_backoff() {
-            self.pool[head].clear_needs_backoff();
-            brokers.context.back_off(&mut sequencer.backoff);
+            self.back_off(brokers, slot, head);
+        }
+        if self.owner == BatchOwner::Outbox {
+            return;
         }
         let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();
         if has_timed_out || (is_idle && !PartitionSequencer::is_safe_to_send(&self.pool, head, clock)) {
@@ -311,15 +340,28 @@ impl RecordAccumulator<'_> {
         if !is_idle {
             return;
         }
-        let limit = self.split_limit(self.window.len());
         let sequencer = &mut self.sequencers[slot];
         let has_new_outcomes = sequencer.expire_predecessors(&mut self.pool, head, clock);
         if has_new_outcomes {
             brokers.context.wake_now();
             return;
         }
-        sequencer.probe_if_oversized(&mut self.pool, head, limit, clock);
+        sequencer.probe_if_needed(&mut self.pool, head, self.window.len(), clock);
         sequencer.reset_sequence_if_needed(&mut self.pool, head, producer_ids, clock);
+    }
+
+    /// Starts the pause before the next attempt at a partition's head.
+    fn back_off(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BatchSlot) {
+        self.pool[head].clear_needs_backoff();
+        let backoff = &mut self.sequencers[slot].backoff;
+        brokers.context.back_off(backoff);
+        let retries = &self.pool[head].retries;
+        if retries.is_stuck() {
+            let stuck = self.pool.batches().filter(|batch| batch.retries.is_stuck());
+            let stuck_len = stuck.map(|batch| batch.encoded.front.len).sum();
+            let pause_ms = retries.min_pause_ms(stuck_len, self.config.delivery_timeout_ms);
+            backoff.pause_until(backoff.ends_at().max(brokers.context.now() + pause_ms));
+        }
     }
 
     /// Queues the batches that were in flight again, and lets all partitions send without a backoff.
@@ -340,13 +382,19 @@ impl RecordAccumulator<'_> {
         let mut next = sequencer.head(pool);
         for _ in 0..MAX_IN_FLIGHT {
             let Some(batch) = next else { break };
-            if pool[batch].sent_request().is_some_and(|request| request.is_finished_or_lost(&brokers.sockets)) {
+            let is_lost = pool[batch].sent_request().is_some_and(|it| it.is_finished_or_lost(&brokers.sockets));
+            if let Some(snapshot) = pool[batch].send_snapshot().filter(|_| is_lost) {
                 let cause = brokers.context.last_error_or_timeout();
                 debug!("a batch for {} has no answer: {}", brokers.topics.partition_name(slot), cause);
-                if let Some(snapshot) = pool[batch].send_snapshot() {
-                    self.window.on_loss(snapshot, cause, brokers.context.now());
-                }
-                sequencer.on_failure(pool, batch, AttemptFailure::Lost(cause), self.config.acks);
+                let now = brokers.context.now();
+                let is_at_once = snapshot.age_ms(now) < self.config.client.request_timeout_ms / AT_ONCE_DIVISOR;
+                let setback = match cause {
+                    Error::TimedOut | Error::Network(NetworkError::TimedOut) => Setback::TimedOut,
+                    Error::Network(_) if is_at_once => Setback::ClosedAtOnce,
+                    _ => Setback::Broken,
+                };
+                self.window.on_loss(snapshot, setback, now);
+                sequencer.on_lost(pool, batch, cause, setback);
             }
             next = pool.next_in_queue(batch);
         }
@@ -393,4 +441,16 @@ impl RecordAccumulator<'_> {
     pub fn capped_delivery_deadline(&self, queued_at: u64, limit_ms: u32) -> u64 {
         self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| queued_at + u64::from(timeout_ms.min(limit_ms)))
     }
+}
+
+/// Logs a warning about a partition's topic, and returns it.
+fn log_warning(brokers: &mut Brokers<'_>, slot: PartitionSlot, warning: Invalid) -> Invalid {
+    let topic = brokers.topics[slot].topic;
+    warn_if!(
+        brokers.admit_topic_warning(topic, warning.into()),
+        "{}: {}",
+        brokers.topics.name(topic),
+        Error::from(warning)
+    );
+    warning
 }

@@ -4,7 +4,7 @@
 //! batch's header and checksum. The batches are not copied into the request. Instead, a *splice* tells the connection where each
 //! batch lies: in the pool, or as a compressed copy in the *scratch* buffer.
 
-use super::accumulator::RecordAccumulator;
+use super::accumulator::{BatchOwner, RecordAccumulator};
 use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, ProducerConfig, TOPIC_OVERHEAD};
 use super::encoded_batch::{BatchFront, EncodedBatch, ID_LEN, ProducerFields};
 use super::expiry_clock::ProducerExpiryClock;
@@ -30,7 +30,7 @@ const SATURATING_REQUEST_COUNT: usize = 2;
 
 /// While the broker or link is kept busy, an open batch below this size waits for more records, because each batch costs a header
 /// and work in the broker.
-const SMALL_BATCH_LEN: usize = 32 << 10;
+const WORTHWHILE_BATCH_LEN: usize = 32 << 10;
 
 /// Sends the batches that are due, and tells each socket where the batches of its request lie.
 pub(super) struct ProduceDispatcher<'m> {
@@ -159,7 +159,7 @@ impl<'m> ProduceDispatcher<'m> {
         }
         let is_kept_busy =
             accumulator.window.are_requests_queueing() && connection.in_flight_count() >= SATURATING_REQUEST_COUNT;
-        if is_kept_busy && accumulator.is_next_batch_open_and_small(leader, SMALL_BATCH_LEN) {
+        if is_kept_busy && accumulator.is_next_batch_open_and_small(leader, WORTHWHILE_BATCH_LEN) {
             return None;
         }
         let oldest_supported = *connection.versions(ApiKey::PRODUCE).start();
@@ -225,7 +225,7 @@ impl<'m> ProduceDispatcher<'m> {
             return ControlFlow::Continue(());
         };
         let config = accumulator.config();
-        let split_limit = accumulator.split_limit(request.max_len);
+        let owner = accumulator.owner();
         let pool = &mut accumulator.pool;
         let sequencer = &mut accumulator.sequencers[slot];
 
@@ -243,7 +243,11 @@ impl<'m> ProduceDispatcher<'m> {
         pool.close(next);
         let start = pool.byte_range(next).start;
         let (batch, memory) = pool.batch_and_memory_mut(next);
-        let fields = sequencer.assign_sequence(batch, memory, split_limit, clock);
+        if owner == BatchOwner::Producer {
+            sequencer.split_to_fit(batch, memory, request.max_len);
+        }
+        sequencer.on_sending(brokers, request.socket);
+        let fields = sequencer.assign_sequence(batch, clock);
         producer_ids.on_batch_sent(&fields, sequencer.has_resent_batch_in_doubt());
         batch.encoded.seal(memory, &fields);
         let mut sealed = SealedBatch {
@@ -251,7 +255,8 @@ impl<'m> ProduceDispatcher<'m> {
             batch: next,
             splice: RecordsSplice { encoded_len_before: 0, start, len: batch.encoded.front.len },
         };
-        if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.encoded.finished_codec) {
+        let compression = config.compression.as_ref().filter(|_| !sequencer.is_codec_refused());
+        if let (Some(compression), None | Some(Codec::None)) = (compression, batch.encoded.finished_codec) {
             self.compress_batch(pool, request, &mut sealed, compression, &fields)?;
         }
         request.insert_after(last_of_topic, sealed);
@@ -362,8 +367,7 @@ impl<'m> ProduceDispatcher<'m> {
         // The broker should time out before the client, so that the other partitions of the request get their results.
         let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
-        let len = batches.iter().map(|sealed| accumulator.pool[sealed.batch].encoded.front.len).sum();
-        let extra_time_ms = accumulator.window.extra_timeout_ms(len);
+        let extra_time_ms = extra_timeout_ms(accumulator, batches);
         sender.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
@@ -408,7 +412,7 @@ impl ProduceRequestBuilder {
         }
         let next = sequencer.next_sendable(pool, accumulator.config().max_in_flight, clock)?;
         // Only the head is split, so a batch that is too large waits until the batches before it are stored.
-        let needs_split = pool[next].encoded.front.len > accumulator.split_limit(self.max_len);
+        let needs_split = pool[next].encoded.front.len > self.max_len;
         if needs_split && sequencer.head(pool) != Some(next) {
             return None;
         }
@@ -432,6 +436,20 @@ impl ProduceRequestBuilder {
         }
         let _ = self.batches.push(sealed);
     }
+}
+
+/// The extra timeout for a large request. Unless one of its batches has timed out before, it leaves time for a retry, because the
+/// connection may be dead.
+fn extra_timeout_ms(accumulator: &RecordAccumulator<'_>, batches: &[SealedBatch]) -> u32 {
+    let batches = || batches.iter().map(|sealed| &accumulator.pool[sealed.batch]);
+    let needed_ms = accumulator.window.extra_timeout_ms(batches().map(|batch| batch.encoded.front.len).sum());
+    if batches().any(|batch| batch.retries.has_timed_out()) {
+        return needed_ms;
+    }
+    let config = accumulator.config();
+    let plausible_ms = config.client.request_timeout_ms.max(accumulator.window.latest_response_ms());
+    let affordable_ms = config.delivery_timeout_ms.unwrap_or(u32::MAX) / 4;
+    needed_ms.min(plausible_ms).min(affordable_ms)
 }
 
 fn sockets_writing_records(brokers: &Brokers<'_>) -> impl Iterator<Item = SocketSlot> {

@@ -38,7 +38,7 @@ impl BatchFront {
 }
 
 /// The fields of a batch header by which a broker detects duplicates: producer ID, epoch and base sequence.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) struct ProducerFields {
     pub producer_id: i64,
     pub epoch: i16,
@@ -47,6 +47,11 @@ pub(crate) struct ProducerFields {
 
 impl ProducerFields {
     pub const NONE: Self = ProducerFields { producer_id: -1, epoch: -1, sequence: -1 };
+
+    /// Whether `other` has the same producer ID, and no later epoch.
+    pub fn is_same_or_later_epoch(&self, other: &Self) -> bool {
+        self.producer_id == other.producer_id && self.epoch >= other.epoch
+    }
 }
 
 /// The sequence number that follows `count` records. It wraps from `i32::MAX` to 0.
@@ -186,6 +191,11 @@ impl EncodedBatch {
 
     pub fn can_split(&self) -> bool {
         self.finished_codec.is_none() && self.front.count > 1
+    }
+
+    /// The length of the shortest front to which the batch can be split.
+    pub fn min_front_len(&self, memory: &[u8]) -> usize {
+        if self.can_split() { self.read_record_at(memory, HEADER_LEN).1.end } else { self.front.len }
     }
 
     /// Adds a record if it fits into `memory` and the batch stays within `limit` bytes. Returns the bytes into which the caller

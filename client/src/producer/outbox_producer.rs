@@ -6,6 +6,7 @@
 
 // `fill` adds the records and `seal` numbers the batches. This file sends the batches, and frees those that have ended.
 mod fill;
+mod invalid_records;
 mod seal;
 
 use super::accumulator::{NO_LEADER, RecordAccumulator};
@@ -14,9 +15,9 @@ use super::dispatch::ProduceDispatcher;
 use super::encoded_batch::ProducerFields;
 use super::expiry_clock::ProducerExpiryClock;
 use super::memory::{Memory, ProducerParts};
-use super::outcome::Outcome;
 use super::partitioner::{NO_SUCH_PARTITION, Partitioner};
 use super::producer_id::ProducerIdManager;
+use super::rejection::Rejection;
 use super::response::ProduceResponseReader;
 use super::sequence_state::{SequenceReset, SequenceState};
 use crate::cluster::Cluster;
@@ -24,7 +25,7 @@ use crate::error::Error;
 use crate::machine::Socket;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
-use kafka_view::ErrorCode;
+use invalid_records::InvalidRecords;
 
 /// Builds and sends the batches of an outbox's current round.
 pub(crate) struct OutboxProducer<'m> {
@@ -36,8 +37,10 @@ pub(crate) struct OutboxProducer<'m> {
     responses: ProduceResponseReader<'m>,
     /// The latest producer ID and epoch that a round has used, from which the next round's epoch follows.
     sequence_state: SequenceState,
-    /// The producer ID and epoch of the sealed batches.
-    round_producer_fields: ProducerFields,
+    /// The attempts from before a restart that have been resent, of which a checkpoint has at most two. A rebuilt cluster may
+    /// hand out their producer IDs again.
+    inherited_attempts: [ProducerFields; 2],
+    pub invalid_records: InvalidRecords,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     has_unknown_leaders: bool,
     /// The bytes of the records that have been added since the producer was last empty.
@@ -73,12 +76,12 @@ pub(crate) struct BatchFailure {
 pub(crate) enum OutboxFailureReason {
     /// The broker has refused its records, or their size.
     RecordsRefused(Error),
-    /// The batch is in doubt, and exceeds the send window.
-    ExceedsWindow,
-    /// The broker may have stored another batch with the same sequence numbers.
-    OutOfOrderSequence,
-    /// The broker no longer accepts its producer ID or epoch.
-    ProducerIdRefused,
+    /// Its failed attempts call for a probe.
+    NeedsProbe,
+    /// The broker seems to have a longer batch with the same first sequence number.
+    OriginalStored,
+    /// The broker has any other objection to its producer ID, epoch or sequence numbers.
+    SequenceMismatch,
     /// The outbox has withdrawn the batch.
     Withdrawn,
 }
@@ -86,13 +89,8 @@ pub(crate) enum OutboxFailureReason {
 impl BatchFailure {
     /// Whether its size is to blame, and not one of its records.
     pub fn is_too_large(&self) -> bool {
-        matches!(
-            self.reason,
-            OutboxFailureReason::RecordsRefused(Error::Broker(
-                _,
-                ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
-            ))
-        )
+        let OutboxFailureReason::RecordsRefused(error) = self.reason else { return false };
+        Rejection::of(error) == Some(Rejection::TooLarge)
     }
 }
 
@@ -107,7 +105,7 @@ impl<'m> OutboxProducer<'m> {
         let (parts, spare) = memory.divide_into_parts(config, spare_len, entropy)?;
         let ProducerParts { mut cluster, partitioner, mut accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_partial_topics();
-        accumulator.keep_batches_whole();
+        accumulator.hand_batches_to_outbox();
         let producer = OutboxProducer {
             accumulator,
             partitioner,
@@ -116,7 +114,8 @@ impl<'m> OutboxProducer<'m> {
             cluster,
             responses,
             sequence_state: SequenceState::NEW,
-            round_producer_fields: ProducerFields::NONE,
+            inherited_attempts: [ProducerFields::NONE; 2],
+            invalid_records: InvalidRecords::new(),
             has_unknown_leaders: false,
             round_content_len: 0,
         };
@@ -140,6 +139,10 @@ impl<'m> OutboxProducer<'m> {
         self.cluster.disconnect();
         self.producer_ids.on_disconnected();
         self.accumulator.on_disconnected(&self.cluster.brokers);
+    }
+
+    pub fn take_warning(&mut self) -> Option<Error> {
+        self.accumulator.warning.take().map(Error::from)
     }
 
     pub fn error_message(&self) -> Option<kafka_view::Str<'_>> {
@@ -168,7 +171,6 @@ impl OutboxProducer<'_> {
             let failure = self.free_failed_batch(slot, batch, OutboxFailureReason::Withdrawn);
             failed(&failure);
         }
-        self.accumulator.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
@@ -182,6 +184,8 @@ impl OutboxProducer<'_> {
         let record_count = self.accumulator.pool[batch].encoded.record_count();
         let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
         self.free_batch(slot, batch);
+        // The partition may still be in its leader's queue.
+        self.accumulator.ready.request_full_scan();
         BatchFailure { topic: partition.topic, partition: partition.index, record_count, is_in_doubt, reason }
     }
 
@@ -214,83 +218,63 @@ impl OutboxProducer<'_> {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
         for socket in brokers.sockets.slots() {
-            self.responses.receive(brokers, accumulator, socket);
+            self.responses.receive(brokers, accumulator, socket, &mut |error| self.invalid_records.insert(error));
         }
         let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing_metadata();
         self.has_unknown_leaders &= !has_refreshed;
         has_new_producer_id || has_refreshed
     }
 
-    /// Frees the batches that are stored or have failed, calls `failed` for each failure, and queues the other batches again.
+    /// Frees the batches that are stored or have failed, and calls `failed` for each failure.
     /// Returns an error that is holding up one of the remaining batches. If the client's tables are corrupt, it frees no batch
     /// and returns `Error::Internal`.
     pub fn free_finished_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) -> Option<Error> {
-        let mut cause: Option<Error> = None;
-        for slot in self.cluster.brokers.topics.partition_slots() {
-            let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
-            let outcome = self.accumulator.pool[batch].outcome();
-            // A corrupt table may show another batch's outcome. Freeing this batch would let the outbox drop its records.
-            if self.cluster.brokers.context.are_tables_corrupt() {
-                return Some(Error::Internal);
-            }
-            if let Some(Outcome::Stored { .. }) = outcome {
-                self.free_batch(slot, batch);
-                self.cluster.brokers.context.clear_last_error();
-                continue;
-            }
-            if let Some(error) = self.batch_error(slot, batch) {
-                if let Some(reason) = failure_reason(error) {
-                    if matches!(
-                        reason,
-                        OutboxFailureReason::OutOfOrderSequence | OutboxFailureReason::ProducerIdRefused
-                    ) {
-                        self.sequence_state
-                            .require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
-                    }
-                    let failure = self.free_failed_batch(slot, batch, reason);
-                    failed(&failure);
-                    continue;
-                }
-                self.accumulator.sequencers[slot].set_producer_fields(self.round_producer_fields);
-                self.accumulator.pool[batch].requeue_unchanged();
-                self.accumulator.ready.mark_changed(slot);
-            }
-            // Prefer an error that retrying cannot fix, because an operator has to act on it.
-            if cause.is_none_or(|cause| cause.is_retriable()) {
-                cause = self.blocking_error(slot).or(cause);
-            }
-        }
         self.accumulator.check_changed_partitions(
             &mut self.cluster.brokers,
             &mut self.producer_ids,
             &ProducerExpiryClock::NEVER_EXPIRES,
         );
-        self.fail_oversized_in_doubt(failed);
+        let mut cause: Option<Error> = None;
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
+            debug_assert_eq!(self.accumulator.pool[batch].encoded.held_back_count, 0, "only the outbox splits a batch");
+            let is_stored = self.accumulator.pool[batch].is_stored();
+            // A corrupt table may show another batch's outcome. Freeing this batch would let the outbox drop its records.
+            if self.cluster.brokers.context.are_tables_corrupt() {
+                return Some(Error::Internal);
+            }
+            if self.cluster.brokers.is_down(self.cluster.brokers.topics[slot].leader) {
+                self.accumulator.pool[batch].retries.on_outage();
+            }
+            if is_stored {
+                self.free_batch(slot, batch);
+                self.cluster.brokers.context.clear_last_error();
+            } else if let Some(reason) = self.failure_reason(slot, batch) {
+                if matches!(reason, OutboxFailureReason::OriginalStored | OutboxFailureReason::SequenceMismatch) {
+                    self.sequence_state.require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
+                }
+                let failure = self.free_failed_batch(slot, batch, reason);
+                failed(&failure);
+            } else if cause.is_none_or(|cause| cause.is_retriable()) {
+                // Prefer an error that retrying cannot fix, because an operator has to act on it.
+                cause = self.blocking_error(slot).or(cause);
+            }
+        }
         cause
     }
 
-    /// The error for which the sequencer has given up a batch, or would now split or renumber it.
-    fn batch_error(&self, slot: PartitionSlot, batch: BatchSlot) -> Option<Error> {
-        let sequencer = &self.accumulator.sequencers[slot];
+    /// Why a batch must not be sent again as it is.
+    fn failure_reason(&self, slot: PartitionSlot, batch: BatchSlot) -> Option<OutboxFailureReason> {
         let batch = &self.accumulator.pool[batch];
-        match batch.outcome() {
-            Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
-            None if batch.encoded.held_back_count > 0 || sequencer.needs_sequence_reset() => sequencer.last_error(),
-            _ => None,
+        if batch.is_queued() && batch.needs_probe(self.accumulator.window.len()) {
+            return Some(OutboxFailureReason::NeedsProbe);
         }
-    }
-
-    /// Frees the batches in doubt that exceed the send window.
-    fn fail_oversized_in_doubt(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
-        for slot in self.cluster.brokers.topics.partition_slots() {
-            let RecordAccumulator { sequencers, pool, window, ready, .. } = &mut self.accumulator;
-            let Some(batch) = sequencers[slot].queue.first() else { continue };
-            if pool[batch].is_queued() && pool[batch].needs_probe(window.len()) {
-                ready.request_full_scan();
-                let failure = self.free_failed_batch(slot, batch, OutboxFailureReason::ExceedsWindow);
-                failed(&failure);
-            }
-        }
+        let error = self.accumulator.sequencers[slot].last_error()?;
+        Some(match Rejection::of(error)? {
+            Rejection::TooLarge | Rejection::InvalidRecords => OutboxFailureReason::RecordsRefused(error),
+            _ if batch.retries.points_to_original(error) => OutboxFailureReason::OriginalStored,
+            _ => OutboxFailureReason::SequenceMismatch,
+        })
     }
 
     /// The error that keeps a partition's batch from being stored, if one is known.
@@ -300,12 +284,26 @@ impl OutboxProducer<'_> {
         let partition = &topics[slot];
         let count = topics.partition_count(topics[slot].topic);
         topics.error(partition.topic).or(match partition.leader {
+            0.. if self.exceeds_request_limit(slot) => Some(Error::RequestTooLarge),
             0.. => error,
             _ if count == 0 => None,
             _ if partition.index as usize >= count => Some(NO_SUCH_PARTITION),
             _ if self.has_unknown_leaders => None,
             _ => Some(NO_LEADER),
         })
+    }
+
+    /// Whether a partition's batch is a single record that seems to exceed the broker's request limit. Smaller batches may only
+    /// have shared its connections.
+    fn exceeds_request_limit(&self, slot: PartitionSlot) -> bool {
+        let pool = &self.accumulator.pool;
+        let Some(batch) = self.accumulator.sequencers[slot].queue.first().map(|first| &pool[first]) else {
+            return false;
+        };
+        let len = batch.encoded.front.len;
+        batch.retries.suggests_request_limit(len)
+            && !batch.encoded.can_split()
+            && pool.batches().all(|other| other.encoded.front.len <= len)
     }
 
     /// The topic and the partition of a batch that `error` holds up.
@@ -355,27 +353,6 @@ impl OutboxProducer<'_> {
     }
 }
 
-/// Why an error ends a batch, or `None` if the same batch may succeed later.
-fn failure_reason(error: Error) -> Option<OutboxFailureReason> {
-    use ErrorCode as E;
-    match error {
-        Error::Broker(
-            _,
-            E::MESSAGE_TOO_LARGE
-            | E::RECORD_LIST_TOO_LARGE
-            | E::INVALID_RECORD
-            | E::INVALID_TIMESTAMP
-            | E::INVALID_TOPIC_EXCEPTION,
-        ) => Some(OutboxFailureReason::RecordsRefused(error)),
-        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(OutboxFailureReason::OutOfOrderSequence),
-        Error::Broker(
-            _,
-            E::UNKNOWN_PRODUCER_ID | E::INVALID_PRODUCER_EPOCH | E::INVALID_PRODUCER_ID_MAPPING | E::PRODUCER_FENCED,
-        ) => Some(OutboxFailureReason::ProducerIdRefused),
-        _ => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -389,8 +366,8 @@ mod tests {
             let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 6, 500)]);
             let (mut producer, _) = OutboxProducer::new(&config, &mut memory, 0, [0; 32]).unwrap();
             let topic = producer.find_or_add_topic("t").unwrap();
-            producer.add_record(topic, 0, 0, &[1, 1, 0], BatchSizing::Rebuilt).unwrap();
-            producer.close_and_number_batches(None);
+            producer.add_record(topic, 0, 0, 0, &[1, 1, 0], BatchSizing::Rebuilt).unwrap();
+            producer.close_and_number_batches(ProducerExpiryClock::NEVER_EXPIRES.attempt_time());
             let snapshot = producer.accumulator.window.snapshot(0);
             producer.accumulator.pool.for_each(&|batch| {
                 batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), snapshot);

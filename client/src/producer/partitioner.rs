@@ -69,6 +69,11 @@ impl<'m> Partitioner<'m> {
         slots(if self.may_have_unassigned { brokers.topics.topic_slot_count() } else { 0 })
     }
 
+    /// The topics that have records without a partition.
+    pub fn topics_awaiting_metadata(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> {
+        self.topics_with_unassigned(brokers).filter(|topic| !self.topics[*topic].unassigned.is_empty())
+    }
+
     /// Decides where a record goes. Its topic and partition get slots, if need be by evicting idle topics.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn route_record(

@@ -87,6 +87,11 @@ impl<'m> BatchPool<'m> {
         self.arena.region_count()
     }
 
+    /// The bytes that the batches occupy, with their slack.
+    pub fn used_len(&self) -> usize {
+        self.bytes().len() - self.arena.free_len()
+    }
+
     /// The maximum number of batches.
     pub fn capacity(&self) -> usize {
         self.arena.capacity()

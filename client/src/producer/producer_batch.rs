@@ -5,12 +5,15 @@
 //! divides its records into the *front*, which is sent next, and the *held-back* records after it.
 
 use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
+use super::expiry_clock::FirstAttemptTime;
 use super::outcome::Outcome;
+use super::retry::RetryHistory;
 use super::window::{MIN_WINDOW_LEN, SendWindowSnapshot};
 use crate::cluster::SentRequest;
 use crate::error::Error;
 use crate::slot::BatchSlot;
 use core::num::NonZeroU32;
+use kafka_view::records::TimestampType;
 
 /// A batch with its delivery state. Its bytes are in the pool.
 #[derive(Clone, Copy)]
@@ -24,35 +27,16 @@ pub(super) struct ProducerBatch {
     /// those of the front.
     sequence: Option<NonNegativeI32>,
     doubt_scope: DoubtScope,
-    probe_state: ProbeState,
-    /// How often the broker has refused a probe.
-    refused_probes: u8,
+    pub retries: RetryHistory,
     /// Whether the batch has just been queued again, so that a backoff has to come first.
     needs_backoff: bool,
     /// Whether the delivery timeout has been restarted because the application did not drive the producer.
     has_restarted_timeout: bool,
     /// The uptime from which lingering and the delivery timeout count.
     queued_at: u64,
-    /// The uptime of the first attempt if brokers set the timestamps, and otherwise `CREATE_TIME`.
-    append_time: i64,
-}
-
-/// The `append_time` of a batch whose topic keeps the producer's timestamps.
-const CREATE_TIME: i64 = i64::MIN;
-
-/// After this many refused probes, a batch ends as unknown. The broker can only confirm the whole batch, and the link is
-/// evidently unable to carry it.
-pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
-
-/// A *probe* consists of the first records of a batch in doubt that may be too large for the link. See rule 7 of the sequencer.
-#[derive(Clone, Copy, PartialEq)]
-enum ProbeState {
-    /// The front may be replaced by a probe.
-    Allowed,
-    /// The front is a probe. The value is the length of the original front, in bytes.
-    Active(u32),
-    /// The next attempt sends the whole front, because the broker has answered the front or has refused its probe.
-    RuledOut,
+    /// The time of the first attempt, by the `ProducerExpiryClock`.
+    first_sent_at: i64,
+    timestamp_type: TimestampType,
 }
 
 /// Which records of a batch an earlier attempt may have stored.
@@ -60,7 +44,7 @@ enum ProbeState {
 enum DoubtScope {
     None,
     Front,
-    /// The batch was split while it was in doubt, so held-back records may be stored too.
+    /// The batch was split while it was in doubt, so the records after the front may be stored too.
     All,
     /// No record can be stored, even if a response is lost. The batch's sequence numbers follow a gap, so the broker refuses it.
     Impossible,
@@ -105,12 +89,12 @@ impl ProducerBatch {
             partition: None,
             sequence: None,
             doubt_scope: DoubtScope::None,
-            probe_state: ProbeState::Allowed,
-            refused_probes: 0,
+            retries: RetryHistory::NEW,
             needs_backoff: false,
             has_restarted_timeout: false,
             queued_at,
-            append_time: CREATE_TIME,
+            first_sent_at: 0,
+            timestamp_type: TimestampType::Create,
         }
     }
 
@@ -193,16 +177,15 @@ impl ProducerBatch {
     /// The timestamp from which a broker that stores the front counts the producer's expiry. It is `None` until the batch has
     /// a sequence number. See `ProducerExpiryClock`.
     pub fn broker_timestamp(&self) -> Option<i64> {
-        let broker_timestamp =
-            if self.append_time == CREATE_TIME { self.encoded.front.max_timestamp } else { self.append_time };
-        self.sequence.map(|_| broker_timestamp)
+        let first_attempt = FirstAttemptTime { at: self.first_sent_at, timestamp_type: self.timestamp_type };
+        self.sequence.map(|_| first_attempt.broker_timestamp(&self.encoded.front))
     }
 
-    /// Numbers the batch. `append_time` is the uptime of its first attempt if brokers set the timestamps, and otherwise `None`.
-    pub fn set_sequence(&mut self, sequence: i32, append_time: Option<i64>) {
+    pub fn set_sequence(&mut self, sequence: i32, first_attempt: FirstAttemptTime) {
         debug_assert!(self.sequence.is_none() && !self.is_in_doubt(), "renumbering could duplicate the batch");
         self.sequence = Some(NonNegativeI32::new(sequence));
-        self.append_time = append_time.unwrap_or(CREATE_TIME);
+        self.first_sent_at = first_attempt.at;
+        self.timestamp_type = first_attempt.timestamp_type;
     }
 
     pub fn clear_sequence(&mut self) {
@@ -222,10 +205,15 @@ impl ProducerBatch {
         self.is_in_doubt() || self.sent_request().is_some()
     }
 
-    /// Notes that the numbered batch may have been stored before a restart.
-    pub fn mark_in_doubt(&mut self) {
+    /// Whether the front is only the start of what an earlier attempt may have stored.
+    pub fn is_split_in_doubt(&self) -> bool {
+        self.doubt_scope == DoubtScope::All || self.retries.original_len().is_some()
+    }
+
+    /// Notes that the numbered batch, which an outbox has rebuilt, may be stored. If `is_split`, so may the records after it.
+    pub fn mark_in_doubt(&mut self, is_split: bool) {
         debug_assert!(self.sequence.is_some());
-        self.doubt_scope = self.doubt_scope.max(DoubtScope::Front);
+        self.doubt_scope = if is_split { DoubtScope::All } else { DoubtScope::Front };
     }
 
     /// Whether an attempt with the batch's current sequence numbers is in doubt or in flight.
@@ -250,37 +238,23 @@ impl ProducerBatch {
         }
     }
 
-    /// Whether the batch is in doubt, exceeds `limit`, and could be replaced by a probe.
-    pub fn needs_probe(&self, limit: usize) -> bool {
-        self.is_in_doubt()
-            && self.encoded.front.len > limit
-            && self.encoded.can_split()
-            && self.probe_state == ProbeState::Allowed
+    /// Whether the next attempt should send only a probe.
+    pub fn needs_probe(&self, window_len: usize) -> bool {
+        self.encoded.can_split() && self.retries.calls_for_probe(self.encoded.front.len, window_len)
     }
 
-    /// Shortens the front to a probe.
+    /// Shortens the front to a probe. Only a front in doubt may have to be restored.
     pub fn start_probe(&mut self, memory: &[u8]) {
-        self.probe_state = ProbeState::Active(u32::try_from(self.encoded.front.len).unwrap_or(u32::MAX));
+        if self.is_in_doubt() {
+            self.retries.start_probe(self.encoded.front.len);
+        }
         self.encoded.shorten_front(memory, MIN_WINDOW_LEN);
     }
 
-    /// Makes the next attempt send the whole front, unless the front is a probe already.
-    pub fn rule_out_probe(&mut self) {
-        if self.probe_state == ProbeState::Allowed {
-            self.probe_state = ProbeState::RuledOut;
-        }
-    }
-
-    /// Restores the original front after the broker has refused a probe. Returns `false` if the front is not a probe, or if too
-    /// many probes have been refused.
-    pub fn restore_after_probe(&mut self, memory: &[u8]) -> bool {
-        let ProbeState::Active(len) = self.probe_state else { return false };
-        if self.refused_probes == MAX_REFUSED_PROBES {
-            return false;
-        }
-        self.refused_probes += 1;
-        self.probe_state = ProbeState::RuledOut;
-        self.encoded.extend_front(memory, len as usize);
+    /// Restores the original front if the broker has refused a probe, and may confirm the original. Returns whether it did.
+    pub fn restore_after_probe(&mut self, memory: &[u8], error: Error) -> bool {
+        let Some(len) = self.retries.end_refused_probe(error) else { return false };
+        self.encoded.extend_front(memory, len);
         true
     }
 
@@ -300,9 +274,6 @@ impl ProducerBatch {
             "the batch should be sealed"
         );
         self.state = ProducerBatchState::InFlight(request, snapshot);
-        if self.probe_state == ProbeState::RuledOut {
-            self.probe_state = ProbeState::Allowed;
-        }
     }
 
     pub fn on_stored(&mut self, base_offset: Option<i64>) {
@@ -366,8 +337,8 @@ impl ProducerBatch {
         }
         if self.doubt_scope == DoubtScope::All {
             self.encoded.extend_front(memory, usize::MAX);
-        } else if let ProbeState::Active(len) = self.probe_state {
-            self.encoded.extend_front(memory, len as usize);
+        } else if let Some(len) = self.retries.original_len() {
+            self.encoded.extend_front(memory, len);
         }
         self.state = ProducerBatchState::Done(if self.is_in_doubt() {
             Outcome::Unknown(error)
@@ -396,8 +367,8 @@ impl ProducerBatch {
         self.state = ProducerBatchState::Closed;
         self.sequence = None;
         self.doubt_scope = DoubtScope::None;
-        self.probe_state = ProbeState::Allowed;
-        self.refused_probes = 0;
+        self.retries = RetryHistory::NEW;
+        self.needs_backoff = false;
     }
 
     /// Drops the front, which has its outcome, and queues the held-back records.
@@ -413,14 +384,6 @@ impl ProducerBatch {
         self.encoded.drop_front(memory);
     }
 
-    /// Queues the batch again although it has an outcome, and requires a backoff first. The batch keeps its sequence numbers, and
-    /// stays in doubt if it was in doubt.
-    pub fn requeue_unchanged(&mut self) {
-        debug_assert!(self.sequence.is_some() && self.sent_request().is_none());
-        self.state = ProducerBatchState::Closed;
-        self.needs_backoff = true;
-    }
-
     /// Gives a requeued batch a new delivery timeout, which starts with a backoff.
     pub fn restart_timeout_with_backoff(&mut self, now: u64) {
         self.queued_at = now;
@@ -430,6 +393,7 @@ impl ProducerBatch {
 
 #[cfg(test)]
 mod tests {
+    use super::super::expiry_clock::ProducerExpiryClock;
     use super::super::window::SendWindow;
     use super::*;
     use crate::slot::SocketSlot;
@@ -439,7 +403,7 @@ mod tests {
     fn outcome(attempts: &[Option<bool>]) -> Option<Outcome> {
         let mut batch = ProducerBatch::new(EncodedBatch::new(0), 0);
         batch.close();
-        batch.set_sequence(0, None);
+        batch.set_sequence(0, ProducerExpiryClock::NEVER_EXPIRES.attempt_time());
         for may_be_stored in attempts {
             batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
             match may_be_stored {

@@ -3,7 +3,7 @@
 //! All partitions share the ID, but each partition bumps its own epoch, without asking a broker (KIP-360).
 
 use super::encoded_batch::ProducerFields;
-use crate::cluster::{BrokerError, Brokers, RequestSender, RetryingRequest, SentRequest};
+use crate::cluster::{BrokerError, Brokers, FAILURES_UNTIL_STUCK, RequestSender, RetryingRequest, SentRequest};
 use crate::error::{Error, ProtocolError};
 use core::task::Poll;
 use kafka_view::messages::init_producer_id::InitProducerIdRequest;
@@ -61,6 +61,11 @@ impl ProducerIdManager {
             ProducerIdState::Wanted => None,
             ProducerIdState::Known(id) => Some(id),
         }
+    }
+
+    /// Whether batches wait for an ID that has been requested in vain several times.
+    pub fn is_stuck(&mut self) -> bool {
+        self.current().is_none() && self.request.backoff().failures() >= FAILURES_UNTIL_STUCK.into()
     }
 
     /// Asks for another ID in place of the current one.

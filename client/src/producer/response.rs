@@ -6,15 +6,16 @@
 use super::accumulator::{ProducePartitionResult, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::BATCHES_PER_REQUEST;
+use super::encoded_batch::record_id;
 use crate::cluster::{ArrivingResponse, Brokers, SentRequest};
 use crate::connection::chunked_response_decoder;
 use crate::error::{Error, ProtocolError};
 use crate::platform::HostOnly;
-use crate::slot::{SocketSlot, Table, TopicSlot};
+use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;
 use kafka_view::messages::produce::{ProduceRequest, ProduceResponseEvent as Event, ProduceResponseView};
-use kafka_view::{ApiKey, ChunkedEvents, Str};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Str};
 
 const API: ApiKey = ApiKey::PRODUCE;
 
@@ -49,6 +50,29 @@ pub(super) struct PartialProduceResponse {
     events: ChunkedEvents<ProduceResponseView<'static>>,
 }
 
+/// A record that the broker has named as a cause of its batch's error.
+#[derive(Clone, Copy)]
+pub(super) struct RecordError {
+    pub partition: PartitionSlot,
+    pub id: u32,
+    pub code: ErrorCode,
+}
+
+impl RecordError {
+    /// Identifies the record at `index` of the batch that `result` is about.
+    fn find(
+        accumulator: &RecordAccumulator<'_>,
+        request: SentRequest,
+        result: &ProducePartitionResult,
+        index: i32,
+    ) -> Option<Self> {
+        let partition = result.slot?;
+        let batch = accumulator.batch_in_request(partition, request)?;
+        let index = usize::try_from(index).ok().filter(|index| *index < accumulator.pool[batch].encoded.front.count)?;
+        Some(RecordError { partition, id: record_id(accumulator.pool.memory(batch), index), code: result.code })
+    }
+}
+
 impl<'m> ProduceResponseReader<'m> {
     /// Creates a reader. `responses` holds each socket's progress through a chunked response. Without it, responses are read
     /// whole.
@@ -73,13 +97,20 @@ impl<'m> ProduceResponseReader<'m> {
     /// Reads the Produce responses that have arrived on a socket. If a response has no result for one of the request's batches,
     /// that batch later counts as lost.
     #[inline(never)]
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, socket: SocketSlot) {
+    pub fn receive(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        socket: SocketSlot,
+        on_record_error: &mut dyn FnMut(RecordError),
+    ) {
         while let Some((request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
             let result = match self.chunked.get_mut() {
-                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => request
-                    .poll_response(brokers, |brokers, arriving| {
-                        reader.read_arrived_chunk(brokers, accumulator, request, arriving)
-                    }),
+                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => {
+                    request.poll_response(brokers, |brokers, arriving| {
+                        reader.read_arrived_chunk(brokers, accumulator, request, arriving, on_record_error)
+                    })
+                }
                 _ => read_whole_response(brokers, accumulator, request),
             };
             match result {
@@ -100,6 +131,7 @@ impl ChunkedProduceReader<'_> {
         accumulator: &mut RecordAccumulator<'_>,
         request: SentRequest,
         arriving: ArrivingResponse,
+        on_record_error: &mut dyn FnMut(RecordError),
     ) -> Poll<Result<(), Error>> {
         let response = match &mut self.responses[request.socket()] {
             Some(response) if response.request == request => response,
@@ -140,6 +172,12 @@ impl ChunkedProduceReader<'_> {
                         let _ = self.error_message.extend_from_slice(truncated);
                     }
                     accumulator.on_partition_result(brokers, request, &result);
+                }
+                Ok((Next::Event(Event::BatchIndexAndErrorMessage(part)), _)) => {
+                    let (Some(result), Some(index)) = (&response.pending_result, part.batch_index()) else { continue };
+                    if let Some(error) = RecordError::find(accumulator, request, result, index) {
+                        on_record_error(error);
+                    }
                 }
                 Ok((Next::End, _)) => return Poll::Ready(Ok(())),
                 Ok((Next::More, _)) => return Poll::Pending,

@@ -5,7 +5,9 @@
 //! The rules follow from that:
 //!
 //! 1. The records of a batch in doubt keep their sequence numbers. They are repeated only while the broker must remember them.
-//! 2. Batches are pipelined only while the broker must know the producer, so that it refuses one that overtakes another.
+//! 2. Batches are pipelined only on evidence. An acknowledgement on the same connection shows that the broker knows the
+//!    producer, and so refuses a batch that overtakes another. A batch's first record travels alone if it is larger than what
+//!    the partition has acknowledged, because its refusal would leave all records behind it in doubt for good.
 //! 3. After a failure, the oldest unconfirmed batch, the *head*, is sent alone. Only the head is given up or split.
 //! 4. A sequence number belongs to one record. After a gap, a new epoch starts once no batch is in doubt.
 //! 5. The first attempt of a repeated batch may still be on its way. Old timestamps would make the broker forget that
@@ -13,39 +15,32 @@
 //! 6. A batch is split within its epoch, even in doubt. The broker accepts the first part only if it has not stored the
 //!    original, and then refuses the original. Otherwise it answers `OUT_OF_ORDER_SEQUENCE_NUMBER`. That confirms nothing,
 //!    because the leader answers from its own log before replication, so the whole batch ends as unknown.
-//! 7. A batch in doubt that exceeds the send window is split in the same way, into a small *probe* and the rest. If the broker
-//!    refuses the probe, the whole batch is sent again with more time, so that the broker can confirm it as a duplicate.
+//! 7. A batch that [keeps failing](super::retry) is split in the same way, into a small *probe* and the rest. If the broker
+//!    refuses the probe as out of order, the whole batch is sent again, so that the broker can confirm it as a duplicate.
 //! 8. A broker that restarts keeps only the last batch, and answers the repeat of an earlier one with
 //!    `OUT_OF_ORDER_SEQUENCE_NUMBER`. That batch then *awaits its successor*, which becomes the head. A broker that
 //!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both. A broker also forgets
 //!    a producer whose records retention has deleted, so the log must still contain the last acknowledged batch.
 
-use super::config::Acks;
+use super::config::{Acks, ProducerConfig};
 use super::encoded_batch::ProducerFields;
 use super::expiry_clock::ProducerExpiryClock;
 use super::pool::{BatchPool, BatchQueue};
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
+use super::rejection::{Rejection, is_returned_before_append, may_blame_codec};
+use super::retry::{SMALL_BATCH_LEN, Setback};
 use super::sequence_state::{SequenceReset, SequenceState};
 use super::window::MIN_WINDOW_LEN;
-use crate::cluster::{Backoff, BrokerError, SentRequest};
+use crate::cluster::{Backoff, BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BatchSlot, SocketSlot};
-use kafka_view::{ApiKey, ErrorAction, ErrorCode};
+use kafka_view::{ApiKey, ErrorCode};
 
 /// After a broker has refused a batch as too large, each stored batch raises the partition's size limit by this fraction, because
 /// the topic's limit may have been raised. If the topic's limit is unchanged, one batch in about 45 is refused and split.
 const BATCH_LIMIT_GROWTH_DIVISOR: usize = 64;
-
-/// Why an attempt to store a batch has failed.
-#[derive(Clone, Copy)]
-pub(super) enum AttemptFailure {
-    /// The broker has answered with an error.
-    Refused(BrokerError),
-    /// The response is lost, for this reason.
-    Lost(Error),
-}
 
 /// The batch queue of one partition, and the state that decides which batch may be sent next, and with which sequence numbers.
 #[derive(Clone, Copy)]
@@ -64,8 +59,13 @@ pub(super) struct PartitionSequencer {
     /// The base offset of the last acknowledged head. It becomes `NOT_IN_LOG` as soon as an acknowledgement's log start offset
     /// fails to show that the log still contains that batch.
     last_acked_head_offset: i64,
-    /// Whether a head has been stored in this epoch, and no attempt has failed since. Batches are pipelined only then.
-    is_epoch_confirmed: bool,
+    /// The request that has stored a head in this epoch, unless an attempt has failed or the connection has changed since.
+    /// Batches are pipelined only while there is one.
+    confirming_request: Option<SentRequest>,
+    /// The size up to which the partition is known to accept a batch with one record.
+    accepted_len: usize,
+    /// Whether batches are sent uncompressed, because the broker has refused the codec.
+    is_codec_refused: bool,
 }
 
 const NOT_IN_LOG: i64 = -1;
@@ -81,7 +81,9 @@ impl PartitionSequencer {
         sequence_state: SequenceState::NEW,
         last_batch_timestamp: i64::MIN,
         last_acked_head_offset: NOT_IN_LOG,
-        is_epoch_confirmed: false,
+        confirming_request: None,
+        accepted_len: SMALL_BATCH_LEN,
+        is_codec_refused: false,
     };
 
     /// The size to which batches are split.
@@ -92,6 +94,10 @@ impl PartitionSequencer {
     /// Why the latest attempt failed.
     pub fn last_error(&self) -> Option<Error> {
         self.last_error
+    }
+
+    pub fn is_codec_refused(&self) -> bool {
+        self.is_codec_refused
     }
 
     /// The oldest batch that is neither stored nor awaits its successor.
@@ -141,22 +147,22 @@ impl PartitionSequencer {
         }
     }
 
-    /// Shortens the idle head to a probe if the head is in doubt and exceeds `limit`. The head stays whole if the probe's records
+    /// Shortens the idle head to a probe if its history calls for one. A head in doubt stays whole if the probe's records
     /// are so old that a broker would forget the producer after storing them.
-    pub fn probe_if_oversized(
+    pub fn probe_if_needed(
         &mut self,
         pool: &mut BatchPool<'_>,
         head: BatchSlot,
-        limit: usize,
+        window_len: usize,
         clock: &ProducerExpiryClock,
     ) {
         let (batch, memory) = pool.batch_and_memory_mut(head);
-        if !batch.needs_probe(limit) {
+        if !batch.needs_probe(window_len) {
             return;
         }
         let mut probe = *batch;
         probe.start_probe(memory);
-        if !clock.is_batch_expired(&probe) {
+        if !probe.is_in_doubt() || !clock.is_batch_expired(&probe) {
             *batch = probe;
             self.lower_last_batch_timestamp(&probe);
         }
@@ -217,12 +223,12 @@ impl PartitionSequencer {
             let mut front_only = pool[head].encoded;
             // The send window may shorten the front down to this size.
             front_only.shorten_front(pool.memory(head), self.max_batch_len.min(MIN_WINDOW_LEN));
-            if clock.is_timestamp_expired(clock.append_time().unwrap_or(front_only.front.max_timestamp)) {
+            if clock.would_expire_once_stored(&front_only.front) {
                 self.sequence_state.require_reset(
                     SequenceReset::ProducerId,
                     "old timestamps would make the broker forget a repeated batch",
                 );
-                self.is_epoch_confirmed = false;
+                self.confirming_request = None;
             }
         }
         if self.sequence_state.needs_reset() {
@@ -241,7 +247,7 @@ impl PartitionSequencer {
         let is_gap = batch.sequence().is_some() && batch.is_queued() && !batch.is_in_doubt();
         // A broker that forgot the producer too early accepts a later batch despite the gap, and then refuses the head's numbers.
         let may_be_overtaken = find_in_sent_range(pool, Some(head), &ProducerBatch::is_stored).is_some()
-            || self.last_error.is_some_and(is_sequence_mismatch);
+            || self.last_error.and_then(Rejection::of).is_some_and(Rejection::is_sequence_mismatch);
         if is_gap
             && !may_be_overtaken
             && find_in_sent_range(pool, Some(head), &ProducerBatch::has_unresolved_attempt).is_some()
@@ -249,11 +255,6 @@ impl PartitionSequencer {
             self.sequence_state.on_batch_repeated();
             for_each_in_sent_range(pool, head, &ProducerBatch::on_sequence_gap_before);
         }
-    }
-
-    /// Whether the head would get other sequence numbers before it is sent again.
-    pub fn needs_sequence_reset(&self) -> bool {
-        self.sequence_state.needs_reset()
     }
 
     /// Whether records have been sent again with this producer ID while their first attempt may still arrive.
@@ -283,7 +284,7 @@ impl PartitionSequencer {
 
     pub fn on_cluster_replaced(&mut self) {
         self.sequence_state.on_cluster_replaced();
-        self.is_epoch_confirmed = false;
+        self.confirming_request = None;
     }
 
     /// The batch that may be sent next.
@@ -297,7 +298,8 @@ impl PartitionSequencer {
         if self.idle_head(pool).is_some() {
             return (!self.sequence_state.needs_reset() || pool[head].is_in_doubt()).then_some(head);
         }
-        if !self.is_epoch_confirmed
+        if self.confirming_request.is_none()
+            || self.starts_with_untried_size(&pool[head], pool.memory(head))
             || clock.is_timestamp_expired(self.last_batch_timestamp)
             || !Self::is_producer_remembered(pool, head, clock)
         {
@@ -314,40 +316,60 @@ impl PartitionSequencer {
         } else {
             batch.encoded.front.len <= self.max_batch_len
         };
-        (batch.is_queued() && can_be_pipelined && !clock.would_expire_once_stored(batch)).then_some(slot)
+        let needs_to_be_head = clock.would_expire_once_stored(&batch.encoded.front)
+            || self.starts_with_untried_size(batch, pool.memory(slot));
+        (batch.is_queued() && can_be_pipelined && !needs_to_be_head).then_some(slot)
     }
 
-    /// Gives a closed batch sequence numbers, unless it has some, and returns its header fields. A batch that is not in doubt
-    /// is first split to `limit` and to the topic's limit.
-    pub fn assign_sequence(
-        &mut self,
-        batch: &mut ProducerBatch,
-        memory: &[u8],
-        limit: usize,
-        clock: &ProducerExpiryClock,
-    ) -> ProducerFields {
+    /// Whether the batch's first record may be too large for the partition.
+    fn starts_with_untried_size(&self, batch: &ProducerBatch, memory: &[u8]) -> bool {
+        batch.encoded.front.len > self.accepted_len && batch.encoded.min_front_len(memory) > self.accepted_len
+    }
+
+    /// Ends pipelining unless the broker has confirmed the epoch on the connection that is about to get a batch. A broker that
+    /// has restarted may have forgotten the producer.
+    pub fn on_sending(&mut self, brokers: &Brokers<'_>, socket: SocketSlot) {
+        self.confirming_request.take_if(|request| !request.was_sent_on_connection(&brokers.sockets, socket));
+    }
+
+    /// Splits a closed batch to `limit`, to the topic's limit, and as rule 2 requires. A batch in doubt stays as it is.
+    pub fn split_to_fit(&self, batch: &mut ProducerBatch, memory: &[u8], limit: usize) {
+        if !batch.is_in_doubt() {
+            let limit = if self.starts_with_untried_size(batch, memory) { 0 } else { self.max_batch_len.min(limit) };
+            batch.hold_back_beyond(memory, limit);
+        }
+    }
+
+    /// Gives a closed batch sequence numbers, unless it has some, and returns its header fields.
+    pub fn assign_sequence(&mut self, batch: &mut ProducerBatch, clock: &ProducerExpiryClock) -> ProducerFields {
         if batch.is_in_doubt() {
             self.sequence_state.on_batch_repeated();
-        } else {
-            batch.hold_back_beyond(memory, self.max_batch_len.min(limit));
         }
         let sequence = match batch.sequence() {
             Some(sequence) => sequence,
             None => {
                 let sequence = self.sequence_state.reserve_sequence_numbers(batch.encoded.record_count());
-                batch.set_sequence(sequence, clock.append_time());
+                batch.set_sequence(sequence, clock.attempt_time());
                 sequence
             }
         };
         self.sequence_state.producer_fields(sequence)
     }
 
+    /// Notes the size of an acknowledged batch. If it may have been compressed, its size says little about a single record's.
+    pub fn on_size_accepted(&mut self, pool: &BatchPool<'_>, slot: BatchSlot, config: &ProducerConfig<'_>) {
+        let batch = &pool[slot].encoded;
+        let len = if config.compression.is_some() { batch.min_front_len(pool.memory(slot)) } else { batch.front.len };
+        self.accepted_len = self.accepted_len.max(len);
+        self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / BATCH_LIMIT_GROWTH_DIVISOR + 1);
+    }
+
     /// Marks an acknowledged batch as stored. If it is the head, this also gives an outcome to the batches that await it. Either
     /// offset is -1 if the response does not include it.
     pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: i64, log_start_offset: i64) {
         let is_head = self.head(pool) == Some(slot);
+        let request = pool[slot].sent_request();
         pool[slot].on_stored((base_offset >= 0).then_some(base_offset));
-        self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / BATCH_LIMIT_GROWTH_DIVISOR + 1);
         if !(0..=self.last_acked_head_offset).contains(&log_start_offset) {
             self.last_acked_head_offset = NOT_IN_LOG;
         }
@@ -358,11 +380,11 @@ impl PartitionSequencer {
             self.give_up_predecessors(pool, slot);
         }
         self.confirm_up_to(pool, slot);
+        self.confirming_request = request.filter(|_| !self.sequence_state.needs_reset());
         self.last_acked_head_offset = base_offset.max(NOT_IN_LOG);
     }
 
-    /// Confirms the batches that await the acknowledged batch `stored`. Unless a new epoch is pending, this also ends the backoff
-    /// and allows pipelining.
+    /// Confirms the batches that await the acknowledged batch `stored`. Unless a new epoch is pending, this also ends the backoff.
     fn confirm_up_to(&mut self, pool: &mut BatchPool<'_>, stored: BatchSlot) {
         while let Some(slot) = self.oldest_awaiting_predecessor(pool, stored) {
             pool[slot].confirm_by_successor();
@@ -375,7 +397,6 @@ impl PartitionSequencer {
             pool.iter_queue_from(Some(stored)).take(MAX_IN_FLIGHT).filter(|(_, batch)| batch.is_stored()).last();
         let last = later.map_or(&pool[stored], |(_, batch)| batch);
         self.last_batch_timestamp = last.broker_timestamp().unwrap_or(i64::MIN);
-        self.is_epoch_confirmed = true;
         self.clear_failure();
     }
 
@@ -401,58 +422,78 @@ impl PartitionSequencer {
         true
     }
 
-    /// Queues a batch again after a failed attempt. If it is the head, this also decides how the partition goes on.
-    pub fn on_failure(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, failure: AttemptFailure, acks: Acks) {
+    /// Queues a batch again whose response is lost.
+    pub fn on_lost(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, cause: Error, setback: Setback) {
         let is_head = self.head(pool) == Some(slot);
         let batch = &mut pool[slot];
-        match failure {
-            AttemptFailure::Refused(broker_error) if is_returned_before_append(broker_error.code, acks) => {
-                batch.on_attempt_refused()
-            }
-            _ => batch.on_attempt_in_doubt(),
+        batch.on_attempt_in_doubt();
+        batch.retries.record(setback);
+        self.confirming_request = None;
+        if is_head {
+            self.last_error = Some(cause);
+            batch.require_backoff();
         }
-        let error = match failure {
-            AttemptFailure::Refused(broker_error) => {
-                // The link has carried the whole batch.
-                batch.rule_out_probe();
-                broker_error.error()
-            }
-            AttemptFailure::Lost(cause) => cause,
-        };
-        self.is_epoch_confirmed = false;
+    }
+
+    /// Queues a batch again that the broker has answered with an error. Returns whether the batch is the head, and the broker
+    /// would return the same error for its next attempt.
+    pub fn on_error(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, error: BrokerError, acks: Acks) -> bool {
+        let is_head = self.head(pool) == Some(slot);
+        let batch = &mut pool[slot];
+        let is_refused = is_returned_before_append(error.code, acks);
+        if is_refused {
+            batch.on_attempt_refused();
+        } else {
+            batch.on_attempt_in_doubt();
+        }
+        self.confirming_request = None;
+        // The error of a later batch may follow from the head's.
         if !is_head {
-            return;
+            return false;
         }
-        self.last_error = Some(error);
-        match failure {
-            AttemptFailure::Refused(broker_error) if !broker_error.is_transient() => {
-                self.on_head_refused(pool, slot, broker_error)
-            }
-            _ => batch.require_backoff(),
+        let rejection = Rejection::of(error.error());
+        if rejection == Some(Rejection::TooLarge) && batch.encoded.can_split() {
+            debug!("splitting a batch of {} bytes, because it is too large", batch.encoded.front.len);
+            self.max_batch_len = batch.encoded.front.len / 2;
+            self.accepted_len = self.accepted_len.min(self.max_batch_len).max(SMALL_BATCH_LEN);
         }
+        if rejection.is_none() {
+            batch.require_backoff();
+        }
+        batch.retries.record(if is_refused && rejection.is_none() { Setback::Blocked } else { Setback::Answered });
+        self.last_error = Some(error.error());
+        !error.is_transient()
+    }
+
+    /// Stops compressing if the broker may have refused the head's codec, and queues the head again. Returns whether it did.
+    pub fn try_without_codec(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, code: ErrorCode) -> bool {
+        if self.is_codec_refused || !may_blame_codec(code) || self.head(pool) != Some(slot) {
+            return false;
+        }
+        self.is_codec_refused = true;
+        self.confirming_request = None;
+        pool[slot].on_attempt_refused();
+        true
     }
 
     /// Handles an error that the broker would return again for the same head. Depending on the error, the head is split,
     /// renumbered, restored after its probe, left to await its successor, or given up.
-    fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, broker_error: BrokerError) {
-        let error = broker_error.error();
+    pub fn recover_head(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, error: Error) {
         let (batch, memory) = pool.batch_and_memory_mut(head);
-        match broker_error.action {
-            ErrorAction::SplitBatch if batch.encoded.can_split() => {
-                debug!("splitting a batch of {} bytes, because it is too large", batch.encoded.front.len);
-                self.max_batch_len = batch.encoded.front.len / 2;
+        let rejection = Rejection::of(error);
+        if rejection == Some(Rejection::Fenced) {
+            self.sequence_state.require_reset(SequenceReset::ProducerId, "the broker has fenced it");
+        }
+        match rejection {
+            Some(Rejection::TooLarge) if batch.encoded.can_split() => {
                 batch.hold_back_beyond(memory, self.max_batch_len);
             }
-            ErrorAction::RenewProducerId if !batch.is_in_doubt() => {
+            Some(rejection) if rejection.is_sequence_mismatch() && !batch.is_in_doubt() => {
                 self.sequence_state.require_reset(SequenceReset::Epoch, "the broker expects other numbers");
                 batch.require_backoff();
             }
-            _ if broker_error.code == ErrorCode::INVALID_PRODUCER_EPOCH && !batch.is_in_doubt() => {
-                self.sequence_state.require_reset(SequenceReset::ProducerId, "the broker knows a later epoch");
-                batch.require_backoff();
-            }
-            _ if error == OUT_OF_ORDER => {
-                let is_restored = batch.restore_after_probe(memory);
+            Some(Rejection::OutOfOrder) => {
+                let is_restored = batch.restore_after_probe(memory, error);
                 if is_restored {
                     return;
                 }
@@ -471,7 +512,7 @@ impl PartitionSequencer {
             self.sequence_state.require_reset(SequenceReset::Epoch, "a batch that was given up leaves a gap");
         }
         self.clear_doubts_after_gap(pool, head);
-        self.is_epoch_confirmed = false;
+        self.confirming_request = None;
         self.give_up_predecessors(pool, head);
         pool.give_up(head, error);
     }
@@ -498,55 +539,8 @@ fn for_each_in_sent_range(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dy
     }
 }
 
-/// Whether an error says that a batch's producer ID, epoch or sequence number does not match the broker's state.
-fn is_sequence_mismatch(error: Error) -> bool {
-    matches!(
-        error,
-        Error::Broker(
-            _,
-            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
-                | ErrorCode::UNKNOWN_PRODUCER_ID
-                | ErrorCode::INVALID_PRODUCER_EPOCH
-        )
-    )
-}
-
-/// Whether a broker returns this error only before it appends.
-///
-/// `KAFKA_STORAGE_ERROR` can interrupt an append.
-fn is_returned_before_append(code: ErrorCode, acks: Acks) -> bool {
-    // With `acks=all`, a broker also returns these errors after appending, while the request waits for the replicas.
-    if matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
-        return acks == Acks::Leader;
-    }
-    matches!(
-        code,
-        ErrorCode::CORRUPT_MESSAGE
-            | ErrorCode::LEADER_NOT_AVAILABLE
-            | ErrorCode::MESSAGE_TOO_LARGE
-            | ErrorCode::INVALID_TOPIC_EXCEPTION
-            | ErrorCode::RECORD_LIST_TOO_LARGE
-            | ErrorCode::NOT_ENOUGH_REPLICAS
-            | ErrorCode::INVALID_REQUIRED_ACKS
-            | ErrorCode::TOPIC_AUTHORIZATION_FAILED
-            | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
-            | ErrorCode::INVALID_TIMESTAMP
-            | ErrorCode::UNSUPPORTED_VERSION
-            | ErrorCode::INVALID_REQUEST
-            | ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT
-            | ErrorCode::POLICY_VIOLATION
-            | ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
-            | ErrorCode::INVALID_PRODUCER_EPOCH
-            | ErrorCode::UNKNOWN_PRODUCER_ID
-            | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE
-            | ErrorCode::INVALID_RECORD
-            | ErrorCode::THROTTLING_QUOTA_EXCEEDED
-    )
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::config::ProducerConfig;
     use super::super::encoded_batch::{EncodedBatch, RecordInfo};
     use super::super::expiry_clock::MIN_UNIX_MS;
     use super::super::pool::{AllocationPolicy, with_pool};
@@ -585,10 +579,16 @@ mod tests {
         }
         let slot = sequencer.next_sendable(pool, 5, &clock(NOW))?;
         pool.close(slot);
-        let (batch, memory) = pool.batch_and_memory_mut(slot);
-        let fields = sequencer.assign_sequence(batch, memory, usize::MAX, &clock(NOW));
+        let batch = &mut pool[slot];
+        let fields = sequencer.assign_sequence(batch, &clock(NOW));
         batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
         Some((fields.epoch, fields.sequence))
+    }
+
+    fn refuse(sequencer: &mut PartitionSequencer, pool: &mut BatchPool<'_>, head: BatchSlot, code: ErrorCode) {
+        let error = BrokerError::new(ApiKey::PRODUCE, code);
+        assert!(sequencer.on_error(pool, head, error, Acks::All));
+        sequencer.recover_head(pool, head, error.error());
     }
 
     #[test]
@@ -606,7 +606,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            sequencer.on_failure(pool, first, AttemptFailure::Lost(Error::TimedOut), Acks::All);
+            sequencer.on_lost(pool, first, Error::TimedOut, Setback::TimedOut);
             assert_eq!(
                 [NOW, NOW + 86_400_000].map(|now| PartitionSequencer::is_safe_to_send(pool, first, &clock(now))),
                 [true, false]
@@ -626,13 +626,8 @@ mod tests {
                 sequencer.on_stored(pool, first, 0, 0);
                 send(&mut sequencer, pool);
                 send(&mut sequencer, pool);
-                sequencer.on_failure(pool, third, AttemptFailure::Lost(Error::TimedOut), Acks::All);
-                sequencer.on_failure(
-                    pool,
-                    second,
-                    AttemptFailure::Refused(BrokerError::new(ApiKey::PRODUCE, code)),
-                    Acks::All,
-                );
+                sequencer.on_lost(pool, third, Error::TimedOut, Setback::TimedOut);
+                refuse(&mut sequencer, pool, second, code);
                 send(&mut sequencer, pool);
                 assert_eq!(pool[third].is_in_doubt(), stays_in_doubt);
             });
@@ -644,8 +639,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            let broker_error = BrokerError::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
-            sequencer.on_failure(pool, first, AttemptFailure::Refused(broker_error), Acks::All);
+            refuse(&mut sequencer, pool, first, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
             assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
         });
     }

@@ -1,6 +1,7 @@
 //! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
 use super::accumulator::{AppendContext, RecordAccumulator};
+use super::backlog::exceeds_working_link;
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::ProduceDispatcher;
@@ -207,6 +208,17 @@ impl<'m> Producer<'m> {
         self.is_flush_waiting = is_awaited;
     }
 
+    /// Fails with [`Error::Full`] if a caller that can wait should not add a record, because it might expire in the queue.
+    pub(crate) fn check_backlog(&mut self) -> Result<(), Error> {
+        if exceeds_working_link(&self.cluster.brokers, &self.partitioner, &self.accumulator)
+            && !self.producer_ids.is_stuck()
+        {
+            self.flush();
+            return Err(Error::Full);
+        }
+        Ok(())
+    }
+
     /// A number that changes whenever there may be room after [`Error::Full`].
     pub(crate) fn dequeued_batch_count(&self) -> usize {
         self.accumulator.pool.dequeued_count()
@@ -290,7 +302,7 @@ impl<'m> Machine<'m> for Producer<'m> {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
         for socket in brokers.sockets.slots() {
-            self.responses.receive(brokers, accumulator, socket);
+            self.responses.receive(brokers, accumulator, socket, &mut |_| {});
         }
         if !accumulator.pool.is_empty() {
             let clock = ProducerExpiryClock::new(accumulator.config(), now);

@@ -7,7 +7,7 @@
 //! a fraction of the request timeout and of the time between two breaks. It shrinks when a request is lost, or when the link
 //! delays one beyond twice the target time. All brokers share the window, because they share the link.
 
-use crate::error::Error;
+use super::retry::Setback;
 
 /// The first window. A link of 64 kbit/s carries it in four seconds.
 const INITIAL_LEN: u32 = 32 << 10;
@@ -41,8 +41,8 @@ pub(super) struct SendWindow {
     latest_loss: Option<RequestLoss>,
     /// The number of losses. It wraps.
     loss_count: u8,
-    /// Whether a request has ever been slow, so that the window may be the link's limit and not only a first guess.
-    has_been_slow: bool,
+    /// The bytes that the link carries in `max_target_ms`, by the latest response.
+    measured_len: u32,
     fastest_response_ms: u32,
     latest_response_ms: u32,
 }
@@ -72,7 +72,7 @@ impl SendWindow {
             max_target_ms: request_timeout_ms / TARGETS_PER_TIMEOUT,
             latest_loss: None,
             loss_count: 0,
-            has_been_slow: false,
+            measured_len: 0,
             fastest_response_ms: u32::MAX,
             latest_response_ms: 0,
         }
@@ -87,14 +87,24 @@ impl SendWindow {
         self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_WINDOW_LEN)
     }
 
-    /// The extra timeout for a request that exceeds the window, once the link has been slow. It is at most 1 ms per byte, which
-    /// suits a link of 8 kbit/s.
+    /// The bytes that the link is expected to carry in `ms`. It is at least the first window.
+    pub fn carried_len_in(&self, ms: u32) -> usize {
+        scale_by_ratio(self.len.max(self.measured_len), ms, self.max_target_ms).max(INITIAL_LEN) as usize
+    }
+
+    /// The extra timeout that a request may need if it exceeds the window. It is at most 1 ms per byte, which suits a link of
+    /// 8 kbit/s.
     pub fn extra_timeout_ms(&self, request_len: usize) -> u32 {
-        if !self.has_been_slow || request_len <= self.len() {
+        let window_len = self.len().max(self.measured_len as usize);
+        if request_len <= window_len {
             return 0;
         }
-        let windows = saturate_to_u32(request_len.checked_div(self.len()).unwrap_or(0) as u64);
+        let windows = saturate_to_u32(request_len.checked_div(window_len).unwrap_or(0) as u64);
         windows.saturating_mul(self.max_target_ms).min(saturate_to_u32(request_len as u64))
+    }
+
+    pub fn latest_response_ms(&self) -> u32 {
+        self.latest_response_ms
     }
 
     /// Whether the latest response was much slower than the fastest from any broker, or both took no time.
@@ -135,20 +145,19 @@ impl SendWindow {
             }
         }
         self.len = self.len.max(estimate);
-        self.has_been_slow |= response_ms > self.max_target_ms / 2;
+        self.measured_len = scale_by_ratio(carried_len, self.max_target_ms, response_ms.max(1));
     }
 
     /// Shrinks the window because a batch's response is lost. Batches that were in flight together count as one loss.
-    pub fn on_loss(&mut self, snapshot: SendWindowSnapshot, cause: Error, now: u64) {
-        let has_timed_out = cause == Error::TimedOut;
-        self.has_been_slow |= has_timed_out;
+    pub fn on_loss(&mut self, snapshot: SendWindowSnapshot, setback: Setback, now: u64) {
         if snapshot.loss_count != self.loss_count {
             return;
         }
         self.loss_count = self.loss_count.wrapping_add(1);
-        let proven_len = if has_timed_out { 0 } else { self.answered_len / TARGETS_PER_BREAK };
+        let proven_len = if setback == Setback::TimedOut { 0 } else { self.answered_len / TARGETS_PER_BREAK };
         self.len = (self.len / 2).min(proven_len.max(LEN_AFTER_TIMEOUT));
         self.answered_len = 0;
+        self.measured_len = 0;
         self.fastest_response_ms = u32::MAX;
         self.latest_loss =
             Some(RequestLoss { at: now, interval_ms: self.latest_loss.map_or(0, |loss| loss.age_ms(now)) });
@@ -169,7 +178,7 @@ impl RequestLoss {
 }
 
 impl SendWindowSnapshot {
-    fn age_ms(self, now: u64) -> u32 {
+    pub fn age_ms(self, now: u64) -> u32 {
         low_bits(now).wrapping_sub(self.at)
     }
 }
@@ -192,7 +201,6 @@ fn low_bits(uptime: u64) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::NetworkError;
 
     /// Sends full requests, one at a time, and returns the uptime after the last.
     fn send(window: &mut SendWindow, mut now: u64, requests: usize, response_ms: impl Fn(usize) -> usize) -> u64 {
@@ -234,10 +242,10 @@ mod tests {
     fn a_timeout_restarts_the_window_once_for_all_batches_in_flight() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 5, |_| 10);
-        assert_eq!(window.extra_timeout_ms(usize::MAX), 0);
+        assert_eq!(window.extra_timeout_ms(1_000_000), 0);
         let snapshot = window.snapshot(now);
         for _ in 0..5 {
-            window.on_loss(snapshot, Error::TimedOut, now);
+            window.on_loss(snapshot, Setback::TimedOut, now);
         }
         window.on_response(snapshot, 1000, now);
         assert_eq!(window.len(), LEN_AFTER_TIMEOUT as usize);
@@ -248,7 +256,7 @@ mod tests {
     fn a_break_leaves_a_fifth_of_what_was_carried_before_it() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 11, |_| 10);
-        window.on_loss(window.snapshot(now), NetworkError::Closed.into(), now + 1);
+        window.on_loss(window.snapshot(now), Setback::Broken, now + 1);
         assert_eq!(window.len(), (10_000_000 + INITIAL_LEN as usize) / 5);
     }
 }

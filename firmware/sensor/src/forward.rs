@@ -9,7 +9,6 @@ use embedded_storage::nor_flash::NorFlash;
 use kafka_view_client::adapters::{BlockingFlash, Network, Outbox};
 use kafka_view_client::outbox::{OutboxError, Status};
 use kafka_view_client::producer::Flushed;
-use kafka_view_client::{Error, Invalid};
 use log::{info, warn};
 
 /// Waits for the network, forwards the backlog, and sets the clock if that is due.
@@ -33,10 +32,6 @@ pub async fn forward(
 fn report(outcome: Result<Flushed, OutboxError<impl Display>>, status: &Status) {
     match (outcome, status.obstacle) {
         (Ok(Flushed::All), _) => {}
-        (Err(OutboxError::Client(Error::Invalid(Invalid::LogAppendTime))), _) => {
-            let which = if status.records == 0 { "forwarded" } else { "partly forwarded, and" };
-            warn!("{which} without timestamps: set message.timestamp.type=LogAppendTime on the topic");
-        }
         (Err(error), _) => warn!("not forwarded: {error}"),
         (Ok(Flushed::TimedOut), Some(obstacle)) => warn!("not forwarded: {obstacle}"),
         (Ok(Flushed::TimedOut), None) => warn!("not forwarded: the time is up"),

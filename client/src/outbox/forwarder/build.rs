@@ -77,12 +77,11 @@ impl OutboxForwarder<'_> {
             None if round.is_open() => AttemptKind::NextRepairPiece,
             None => {
                 round.end = log_end;
+                self.piece_kind = RepairPieceKind::Ordinary;
+                self.producer.invalid_records.clear();
                 AttemptKind::NewRound
             }
         };
-        if round.attempt.is_none() {
-            self.piece_kind = RepairPieceKind::Ordinary;
-        }
         for topic in &mut round.topics {
             topic.slot = None;
             topic.highest_chosen_partition = -1;
@@ -132,20 +131,12 @@ impl OutboxForwarder<'_> {
     fn add_record(&mut self, builder: &mut AttemptBuilder, number: u64, body: &RecordBody<'_>) -> Result<(), Error> {
         // If the round lacks the record's topic, the record was unreadable when the round began.
         let Some(lane) = self.choose_lane(builder.kind, number, body)? else { return Ok(()) };
-        let round = &mut self.checkpoint.round;
-        let is_repair = matches!(round.stage, RoundStage::Repair(_));
-        let max_records = if is_repair { self.max_piece_records } else { self.max_round_records };
-        let is_in_attempt = round.is_in_attempt(number, lane);
-        if let Some(topic) = round.topics.get_mut(usize::from(lane.topic)).filter(|_| is_in_attempt) {
-            let fit = match builder.kind {
-                _ if builder.added_count >= max_records => return Err(Error::Full),
-                AttemptKind::ResendInOldEpoch(_) => self.piece_kind.batch_sizing(),
-                _ if builder.requested_refusal.is_some() => return Err(Error::Full),
-                _ => BatchSizing::New(self.limits.lanes),
-            };
+        if self.checkpoint.round.is_in_attempt(number, lane) {
+            let sizing = self.admit_record(builder, number).ok_or(Error::Full)?;
             let slot = self.producer.find_or_add_topic(body.topic)?;
+            let topic = self.checkpoint.round.topics.get_mut(usize::from(lane.topic)).ok_or(Error::Internal)?;
             topic.slot = Some(slot);
-            self.producer.add_record(slot, lane.partition, body.timestamp, body.content, fit)?;
+            self.producer.add_record(slot, lane.partition, number, body.timestamp, body.content, sizing)?;
             if body.partition != Some(lane.partition) {
                 topic.highest_chosen_partition = topic.highest_chosen_partition.max(lane.partition);
             }
@@ -156,6 +147,32 @@ impl OutboxForwarder<'_> {
         }
         builder.readable_count += 1;
         Ok(())
+    }
+
+    /// Returns the limits for a record's batch, or `None` if the attempt has to end before the record.
+    fn admit_record(&mut self, builder: &mut AttemptBuilder, number: u64) -> Option<BatchSizing> {
+        let is_repair = matches!(self.checkpoint.round.stage, RoundStage::Repair(_));
+        let max_records = if is_repair { self.max_piece_records } else { self.max_round_records };
+        if builder.added_count >= max_records {
+            return None;
+        }
+        let is_in_doubt = matches!(builder.kind, AttemptKind::ResendInOldEpoch(_));
+        match self.producer.invalid_records.cause(number).filter(|_| is_repair) {
+            Some(_) if builder.added_count > 0 => return None,
+            // An earlier attempt may have stored the record, so it is sent alone, and counted if it is refused again.
+            Some(_) if is_in_doubt => self.max_piece_records = 1,
+            Some(cause) => {
+                builder.requested_refusal = Some(cause);
+                self.max_piece_records = usize::MAX;
+            }
+            None => {}
+        }
+        match self.piece_kind {
+            _ if builder.requested_refusal.is_some() && !is_in_doubt => None,
+            RepairPieceKind::Probe => Some(BatchSizing::Probe),
+            _ if is_in_doubt => Some(BatchSizing::Rebuilt),
+            _ => Some(BatchSizing::New(self.limits.lanes)),
+        }
     }
 
     /// Chooses a record's topic and partition. Returns `None` if the round does not have the topic.
@@ -244,14 +261,15 @@ impl OutboxForwarder<'_> {
         }
         let round = &self.checkpoint.round;
         let has_more_records = round.end < log_end || round.stage != RoundStage::Whole;
+        let is_resend_in_old_epoch = matches!(builder.kind, AttemptKind::ResendInOldEpoch(_));
         let linger_ms = self.producer.config().linger_ms;
         self.phase = ForwarderPhase::Sending(InFlightAttempt {
             permission: SendPermission::Nothing,
-            is_resend_in_old_epoch: matches!(builder.kind, AttemptKind::ResendInOldEpoch(_)),
+            is_resend_in_old_epoch,
             first_record: builder.first_record,
             record_count: builder.added_count,
             records_to_split: 0,
-            restorable_end: self.piece_kind.restorable_end(&self.checkpoint),
+            restorable_end: self.piece_kind.restorable_end(&self.checkpoint).filter(|_| is_resend_in_old_epoch),
             last_failure: None,
             blocking_error: None,
             next_attempt_at: if has_more_records { 0 } else { now.uptime() + u64::from(linger_ms) },
@@ -276,9 +294,8 @@ impl OutboxForwarder<'_> {
             attempt.started_uptime,
             now,
         );
-        if self.piece_kind == RepairPieceKind::RestoredBatch {
-            self.producer.rule_out_probes();
-        }
+        let round = &self.checkpoint.round;
+        self.producer.mark_in_doubt(self.piece_kind.retry_history(), round.attempt_end() < round.end);
         if self.producer.could_resend_duplicate(now) {
             self.checkpoint.count_round_as_duplicates();
         }

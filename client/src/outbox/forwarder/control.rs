@@ -19,7 +19,7 @@ impl OutboxForwarder<'_> {
         // batch computes its age again.
         let is_repeat =
             matches!(self.phase, ForwarderPhase::Sending(InFlightAttempt { is_resend_in_old_epoch: true, .. }));
-        let may_have_wrong_age = is_repeat && self.producer.config().log_append_time && !self.producer.is_empty();
+        let may_have_wrong_age = is_repeat && !self.producer.is_empty();
         if !is_paused && may_have_wrong_age {
             self.restart_from_checkpoint();
         }
@@ -41,6 +41,7 @@ impl OutboxForwarder<'_> {
     /// Gives up all connections, and forgets an outage.
     pub fn disconnect(&mut self) {
         self.producer.disconnect();
+        self.producer.invalid_records.clear();
         if let ForwarderPhase::Sending(in_flight) = &mut self.phase {
             in_flight.blocking_error.take_if(|error| matches!(error, Error::Network(_) | Error::TimedOut));
         }

@@ -46,7 +46,11 @@ impl OutboxForwarder<'_> {
             self.piece_kind = RepairPieceKind::RestoredBatch;
             return false;
         }
-        self.select_next_repair_piece(attempt.last_failure);
+        self.select_next_repair_piece(&attempt);
+        if attempt.has_failed_for(OutboxFailureReason::NeedsProbe) {
+            self.checkpoint.round.probed_batch_end = self.checkpoint.round.attempt_end();
+            self.piece_kind = RepairPieceKind::Probe;
+        }
         // The broker can confirm a batch in doubt only as a whole, so the refusal of another batch must not shorten it.
         // A batch that was itself refused must still shrink.
         if self.checkpoint.round.attempt.is_some() && !attempt.has_refused_records() {
@@ -63,7 +67,7 @@ impl OutboxForwarder<'_> {
         true
     }
 
-    /// Halves the next piece if the broker has refused records, and doubles it otherwise. If the refused batch was a repair's
+    /// Halves the next piece if the broker has refused records, and doubles it after a success. If the refused batch was a repair's
     /// piece with a single record, that record is scheduled for the handler instead.
     fn resize_piece_or_refuse(&mut self, attempt: &InFlightAttempt) {
         let is_whole_round = self.checkpoint.round.stage == RoundStage::Whole;
@@ -76,23 +80,18 @@ impl OutboxForwarder<'_> {
             Some(BatchFailure { record_count: count, reason: OutboxFailureReason::RecordsRefused(_), .. }) => {
                 self.max_piece_records = count.div_ceil(2)
             }
-            _ => self.max_piece_records = self.max_piece_records.saturating_mul(2),
+            Some(_) => {}
+            None => self.max_piece_records = self.max_piece_records.saturating_mul(2),
         }
     }
 
     /// Selects the lane and the range of records that the repair sends next. If nothing is left to repair, the round ends up
     /// without lanes.
-    fn select_next_repair_piece(&mut self, failure: Option<BatchFailure>) {
+    fn select_next_repair_piece(&mut self, attempt: &InFlightAttempt) {
         let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
-        match failure {
-            Some(BatchFailure { reason: OutboxFailureReason::ExceedsWindow, .. }) => {
-                round.probed_batch_end = piece.end;
-                self.piece_kind = RepairPieceKind::Probe;
-            }
-            // The attempt continues with a smaller piece in the same epoch. The piece can still shrink, because otherwise the
-            // round would have been counted as possible duplicates.
-            Some(failure) if failure.is_in_doubt && !round.is_counted_as_duplicates => {}
+        match &attempt.last_failure {
+            Some(failure) if attempt.continues_in_epoch(failure) => {}
             Some(_) => round.repair_from(piece.start),
             None if piece.end < round.end => round.repair_from(piece.end),
             None => {
@@ -130,6 +129,7 @@ impl OutboxForwarder<'_> {
                 *cursor = *number + 1;
             }
         }
+        self.producer.invalid_records.remove(*number);
         self.phase = ForwarderPhase::Idle;
         self.is_checkpoint_saved = false;
     }
@@ -143,8 +143,10 @@ impl InFlightAttempt {
 
     /// The record number at which the original batch ends, if the attempt was a probe that the broker refused as out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
-        let is_out_of_order =
-            self.last_failure.is_some_and(|failure| failure.reason == OutboxFailureReason::OutOfOrderSequence);
-        self.restorable_end.filter(|_| is_out_of_order)
+        self.restorable_end.filter(|_| self.has_failed_for(OutboxFailureReason::OriginalStored))
+    }
+
+    fn has_failed_for(&self, reason: OutboxFailureReason) -> bool {
+        self.last_failure.is_some_and(|failure| failure.reason == reason)
     }
 }

@@ -22,6 +22,10 @@ impl OutboxForwarder<'_> {
             ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
             _ => self.collect_outcomes_and_send(now),
         }
+        // By the time that an obstacle has passed, the broker may accept the records that it has named.
+        if self.obstacle().is_some() {
+            self.producer.invalid_records.clear();
+        }
         self.producer.cluster.end_step().min(self.work_due_at)
     }
 
@@ -101,21 +105,21 @@ impl InFlightAttempt {
             }
             return;
         }
-        let keeps_epoch = match failure.reason {
-            OutboxFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted_as_duplicates,
-            OutboxFailureReason::ExceedsWindow => true,
-            OutboxFailureReason::OutOfOrderSequence => self.restorable_end.is_some(),
-            OutboxFailureReason::ProducerIdRefused | OutboxFailureReason::Withdrawn => false,
-        };
-        if keeps_epoch {
-            if is_whole_round {
-                round.whole_attempt_in_doubt = round.attempt;
-            }
-        } else if !is_whole_round && failure.reason == OutboxFailureReason::OutOfOrderSequence {
-            // Brokers check sequence numbers per partition, so they can still confirm the batches of the lanes that wait.
-            checkpoint.count_round_and_keep_epoch();
-        } else {
+        if !self.continues_in_epoch(failure) {
             checkpoint.count_round_as_duplicates();
+        } else if is_whole_round {
+            round.whole_attempt_in_doubt = round.attempt;
         }
+    }
+
+    /// Whether the batch is in doubt, and a piece of another size in the same epoch may show whether it is stored.
+    pub(super) fn continues_in_epoch(&self, failure: &BatchFailure) -> bool {
+        let has_other_piece = match failure.reason {
+            OutboxFailureReason::RecordsRefused(_) => failure.record_count > 1,
+            OutboxFailureReason::NeedsProbe => true,
+            OutboxFailureReason::OriginalStored => self.restorable_end.is_some(),
+            OutboxFailureReason::SequenceMismatch | OutboxFailureReason::Withdrawn => false,
+        };
+        failure.is_in_doubt && has_other_piece
     }
 }

@@ -100,6 +100,7 @@ impl From<&OutboxError<io::Error>> for ErrorKind {
             OutboxError::Unconfirmed { records } => OutboxError::Unconfirmed { records },
             OutboxError::Held(obstacle) => OutboxError::Held(obstacle),
             OutboxError::Refused { records, cause } => OutboxError::Refused { records, cause },
+            OutboxError::Damaged { records } => OutboxError::Damaged { records },
             OutboxError::RolledBack => OutboxError::RolledBack,
         })
     }

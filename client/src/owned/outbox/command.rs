@@ -36,11 +36,12 @@ pub(super) struct AppendCall {
 pub(super) struct DiscardCounts {
     pub refused: u64,
     pub dropped: u64,
+    pub damaged: u64,
 }
 
 impl From<&Status> for DiscardCounts {
     fn from(status: &Status) -> Self {
-        DiscardCounts { refused: status.refused, dropped: status.dropped }
+        DiscardCounts { refused: status.refused, dropped: status.dropped, damaged: status.damaged }
     }
 }
 

@@ -129,8 +129,8 @@ macro_rules! flush_timeout_docs {
          The records are blocked by something that an operator has to fix, such as a wrong password or a missing topic, or the \
          file has failed.\n\n\
          Or records were discarded since this handle was cloned or last flushed: `OutboxError::Refused` if the cluster refused \
-         them, and `ErrorKind::Dropped` if `WhenFull::DropOldest` dropped them. A handle reports that only once, so give each task \
-         that flushes its own clone."
+         them, `OutboxError::Damaged` if they were unreadable, and `ErrorKind::Dropped` if `WhenFull::DropOldest` dropped them. \
+         A handle reports that only once, so give each task that flushes its own clone."
     };
 }
 

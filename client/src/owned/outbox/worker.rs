@@ -280,6 +280,11 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
             reported.refused = status.refused;
             return Some(self.explain(OutboxError::Refused { records, cause }));
         }
+        if status.damaged > reported.damaged {
+            let records = status.damaged - reported.damaged;
+            reported.damaged = status.damaged;
+            return Some(self.explain(OutboxError::Damaged { records }));
+        }
         let records = status.dropped.saturating_sub(reported.dropped);
         reported.dropped = status.dropped;
         let facts = ErrorFacts { path: Some(self.path.into()), ..ErrorFacts::default() };
@@ -362,7 +367,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
 
 /// Whether the cluster objects to certain records or their topic, rather than to the connection or the producer.
 fn is_about_records(kind: ErrorKind) -> bool {
-    matches!(kind.reason(), Some(Error::Broker(ApiKey::METADATA | ApiKey::PRODUCE, _)))
+    matches!(kind.reason(), Some(Error::Broker(ApiKey::METADATA | ApiKey::PRODUCE, _) | Error::RequestTooLarge))
 }
 
 /// Runs a call of the outbox until it ends or would wait for the network. The file blocks, so its work is never canceled.

@@ -1,5 +1,6 @@
 //! Adds an outbox's records to the batches of a round: finds the slots of their topics and partitions, and limits the sizes.
 
+use super::invalid_records::record_id;
 use super::{BatchSizing, OutboxProducer};
 use crate::cluster::PartitionScope;
 use crate::error::{Error, Invalid};
@@ -81,12 +82,13 @@ impl OutboxProducer<'_> {
         &mut self,
         topic: TopicSlot,
         index: i32,
+        number: u64,
         timestamp: i64,
         content: &[u8],
         sizing: BatchSizing,
     ) -> Result<(), Error> {
         let slot = self.find_or_add_partition(topic, index)?;
-        let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
+        let record = RecordInfo { id: record_id(number), timestamp, content_len: content.len() };
         if self.is_empty() {
             self.round_content_len = 0;
         } else if matches!(sizing, BatchSizing::New(_))

@@ -5,9 +5,9 @@
 use super::OutboxProducer;
 use crate::producer::accumulator::RecordAccumulator;
 use crate::producer::encoded_batch::ProducerFields;
-use crate::producer::expiry_clock::{MIN_UNIX_MS, ProducerExpiryClock};
-use crate::producer::producer_batch::ProducerBatch;
-use crate::producer::sequence_state::SequenceReset;
+use crate::producer::expiry_clock::{FirstAttemptTime, MIN_UNIX_MS, ProducerExpiryClock};
+use crate::producer::retry::RetryHistory;
+use crate::producer::sequence_state::{SequenceReset, SequenceState};
 use crate::time::Time;
 
 impl OutboxProducer<'_> {
@@ -18,7 +18,7 @@ impl OutboxProducer<'_> {
     /// Seals the batches in an epoch that has never been used. Returns `None` if that has to wait for another producer ID.
     pub fn seal_in_new_epoch(&mut self, now: Time) -> Option<ProducerFields> {
         let clock = ProducerExpiryClock::new(self.config(), now);
-        self.close_and_number_batches(clock.append_time());
+        self.close_and_number_batches(clock.attempt_time());
         self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
         // The first attempt of a repeated batch may still be on its way.
         if self.sequence_state.has_resent_batch_in_doubt()
@@ -29,16 +29,24 @@ impl OutboxProducer<'_> {
                 "old timestamps would make the broker forget a repeated batch",
             );
         }
-        let has_reset = self.sequence_state.try_start_new_epoch(&mut self.producer_ids);
-        if !has_reset {
-            return None;
-        }
-        let fields = self.sequence_state.producer_fields(0);
+        let fields = self.start_unused_epoch()?;
         self.set_round_producer_fields(fields);
         Some(fields)
     }
 
-    /// Seals batches that may have been sent before with the same `fields`, and marks them as in doubt. `started_at` is the Unix
+    /// Starts the next epoch, and skips those up to an inherited attempt with the same producer ID.
+    fn start_unused_epoch(&mut self) -> Option<ProducerFields> {
+        while self.sequence_state.try_start_new_epoch(&mut self.producer_ids) {
+            let fields = self.sequence_state.producer_fields(0);
+            let mut inherited = self.inherited_attempts.iter();
+            let Some(used) = inherited.find(|used| used.is_same_or_later_epoch(&fields)) else { return Some(fields) };
+            self.sequence_state = SequenceState::starting_at(*used);
+            self.sequence_state.require_reset(SequenceReset::Epoch, "the cluster has handed out its ID again");
+        }
+        None
+    }
+
+    /// Seals batches that may have been sent before with the same `fields`. `started_at` is the Unix
     /// time at which the fields were first used. `started_uptime` is the uptime of that moment, or `None` after a restart.
     pub fn seal_in_previous_epoch(
         &mut self,
@@ -47,33 +55,41 @@ impl OutboxProducer<'_> {
         started_uptime: Option<u64>,
         now: Time,
     ) {
+        // The clock may have been set back a little. That is tolerable only if the records' timestamps show their age too.
+        let tolerance_ms = if self.config().log_append_time { 0 } else { self.config().producer_expiry_ms / 16 };
         let age_by_date_ms =
-            now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
+            now.unix_ms.filter(|_| started_at >= MIN_UNIX_MS).map(|now| now.saturating_sub(started_at));
+        let age_by_date_ms = age_by_date_ms.filter(|age_ms| *age_ms >= -i64::from(tolerance_ms));
         let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(age_by_date_ms);
         let clock = ProducerExpiryClock::new(self.config(), now);
-        self.close_and_number_batches(clock.earlier_append_time(age_ms));
-        self.accumulator.pool.for_each(&ProducerBatch::mark_in_doubt);
+        self.close_and_number_batches(clock.earlier_attempt_time(age_ms));
+        let is_own = self.sequence_state.producer_fields(0).is_same_or_later_epoch(&fields);
+        if !is_own && !self.inherited_attempts.contains(&fields) {
+            self.inherited_attempts = [fields, self.inherited_attempts[0]];
+        }
         self.set_round_producer_fields(fields);
     }
 
-    /// Lets each sealed batch have one attempt, even if it exceeds the send window.
-    pub fn rule_out_probes(&mut self) {
-        self.accumulator.pool.for_each(&ProducerBatch::rule_out_probe);
+    /// Marks the sealed batches as in doubt, and gives them a history. If `is_split`, the records after them are in doubt too.
+    pub fn mark_in_doubt(&mut self, retries: RetryHistory, is_split: bool) {
+        self.accumulator.pool.for_each(&|batch| {
+            batch.mark_in_doubt(is_split);
+            batch.retries = retries;
+        });
     }
 
     /// Closes all batches, and makes each start at sequence number 0.
-    pub(super) fn close_and_number_batches(&mut self, append_time: Option<i64>) {
+    pub(super) fn close_and_number_batches(&mut self, first_attempt: FirstAttemptTime) {
         let RecordAccumulator { sequencers, pool, .. } = &mut self.accumulator;
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = sequencers[slot].queue.first() else { continue };
             pool.close(batch);
-            pool[batch].set_sequence(0, append_time);
+            pool[batch].set_sequence(0, first_attempt);
         }
     }
 
     /// Makes all partitions send their batches with this producer ID and epoch.
     fn set_round_producer_fields(&mut self, fields: ProducerFields) {
-        self.round_producer_fields = fields;
         if self.has_unknown_leaders {
             self.cluster.brokers.request_leaders_of_new_partitions();
         }

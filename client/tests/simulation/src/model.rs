@@ -21,6 +21,6 @@ pub use cluster::{Cluster, DAY, HOUR, Partition, Topic};
 pub use connection::{Connection, Served};
 pub use fault::{Fault, Faults};
 pub use log::{Batch, Entry, Log};
-pub use profile::Profile;
+pub use profile::{Profile, Quirk};
 pub use sasl::{PASSWORD, TOKEN, USER};
 pub use share_partition::{LOCK_MS, RIVAL};

@@ -6,6 +6,7 @@ use crate::model::{Batch, Entry};
 use crate::world::World;
 use crate::writer::{self, id_of};
 
+use kafka_view::ErrorCode;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchSettings, RecordHeader, partition_for_key};
 use kafka_view_client::Error;
@@ -211,7 +212,9 @@ impl ProducerApp<'_, '_> {
 
     fn check_compression(&self) {
         for partition in self.world.cluster.partitions.iter().filter(|_| self.config.compression.is_some()) {
-            for (batch, _) in partition.produced.iter().filter(|(batch, _)| batch.view().codec() == Codec::None) {
+            let refusals = [ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT];
+            let before_refusal = partition.produced.iter().take_while(|(_, code)| !refusals.contains(code));
+            for (batch, _) in before_refusal.filter(|(batch, _)| batch.view().codec() == Codec::None) {
                 let id = id_of(&batch.entries[0]);
                 assert!(!self.sent[id].is_compressible, "record {id} lost its compression");
             }

@@ -4,7 +4,7 @@ use super::consumer_group::ConsumerGroup;
 use super::fault::{Fault, Faults};
 use super::fetch::Fetches;
 use super::log::{Batch, Log};
-use super::profile::Profile;
+use super::profile::{Profile, Quirk};
 use super::request::{Request, require};
 use super::share_group::ShareGroup;
 use super::share_partition::SharePartition;
@@ -24,6 +24,7 @@ pub struct Cluster {
     pub now: u64,
     pub id: &'static str,
     pub profile: Profile,
+    pub quirk: Option<Quirk>,
     pub nodes: Vec<Node>,
     /// The host that all nodes advertise, instead of `broker-N`.
     pub advertised_host: Option<&'static str>,
@@ -119,6 +120,7 @@ impl Cluster {
             now: 0,
             id: "model",
             profile: Profile::Current,
+            quirk: None,
             nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0, produce_ms: None }; nodes],
             advertised_host: None,
             coordinator: nodes as i32 - 1,

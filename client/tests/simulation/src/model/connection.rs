@@ -2,6 +2,7 @@
 
 use super::cluster::Cluster;
 use super::fault::Fault;
+use super::profile::Quirk;
 use super::request::{Reply, Request};
 use super::sasl::Login;
 use super::share_session::AcknowledgeResults;
@@ -68,6 +69,7 @@ impl Connection {
             Request { connection: self.id, node: self.node, api, version, correlation_id, body, fault, started_at };
         let reply = match api {
             _ if fault == Fault::LoseRequest => Reply::Close,
+            _ if matches!(cluster.quirk, Some(Quirk::ClosesAbove(limit)) if frame.len() > limit) => Reply::Close,
             ApiKey::SASL_HANDSHAKE => self.login.handshake(cluster, &request),
             ApiKey::SASL_AUTHENTICATE => self.login.authenticate(cluster, &request),
             _ if !self.login.admits(cluster, &request) => Reply::Close,

@@ -105,6 +105,14 @@ impl Log {
         }
     }
 
+    /// Whether a batch of the producer's current epoch starts before the next sequence number.
+    pub(super) fn has_first_sequence(&self, new: &RecordBatch<'_>) -> bool {
+        let Some(retained) = self.producers.get(&new.producer_id()) else { return false };
+        let last = self.batches[retained[retained.len() - 1]].view();
+        let last_sequence = last.base_sequence() + last.last_offset_delta();
+        new.producer_epoch() == last.producer_epoch() && new.base_sequence() <= last_sequence
+    }
+
     /// Notes whether a batch that is out of order repeats one that the log has, but no longer retains for its producer.
     pub(super) fn note_out_of_order(&mut self, new: &RecordBatch<'_>) {
         let numbers = |of: &RecordBatch<'_>| (of.producer_id(), of.producer_epoch(), of.base_sequence());

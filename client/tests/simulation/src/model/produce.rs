@@ -2,13 +2,18 @@
 
 use super::cluster::{Cluster, HOUR, Partition};
 use super::fault::Fault;
-use super::log::Batch;
+use super::log::{Batch, Entry};
+use super::profile::Quirk;
 use super::request::{Reply, Request, code, each, require};
 use kafka_view::compression::Codec;
 use kafka_view::messages::init_producer_id::{InitProducerIdRequestView, InitProducerIdResponse};
 use kafka_view::messages::produce::*;
-use kafka_view::records::{RecordBatchMut, TimestampType};
+use kafka_view::records::{RecordBatch, RecordBatchMut, TimestampType};
 use kafka_view::{ErrorCode, Records};
+
+/// Kafka's messages have a similar length.
+const RECORD_ERROR: &str =
+    "This record either lacks the key that its topic requires, or has a timestamp that is too far ahead.";
 
 impl Cluster {
     pub(super) fn init_producer_id(&mut self, request: &Request<'_>) -> Reply {
@@ -30,23 +35,35 @@ impl Cluster {
             self.sweep_producers();
         }
         let mut seen = Vec::new();
-        let mut results = each(view.topic_data, |topic| {
+        let results = each(view.topic_data, |topic| {
             let partitions = each(topic.partition_data, |data| {
                 assert!(!seen.contains(&(topic.name, data.index)), "Kafka ignores one of two entries for a partition");
                 seen.push((topic.name, data.index));
                 let at = self.find(topic.name, data.index);
                 let result = at.and_then(|at| self.produce_to(request, at, data.records.unwrap_or_default()));
                 let (base_offset, log_append_time_ms) = result.unwrap_or((-1, -1));
-                PartitionProduceResponse {
+                let response = PartitionProduceResponse {
                     index: data.index,
                     error_code: code(&result),
                     base_offset,
-                    log_append_time_ms,
+                    log_append_time_ms: if self.quirk == Some(Quirk::OmitsAppendTime) {
+                        -1
+                    } else {
+                        log_append_time_ms
+                    },
                     log_start_offset: result.and(at).map_or(-1, |at| self.partitions[at].log.start),
                     ..Default::default()
-                }
+                };
+                (response, at.map_or(Vec::new(), |at| self.record_errors(at)))
             });
             (topic.name, partitions)
+        });
+        let mut results = each(&results, |(name, partitions)| {
+            let partitions = each(partitions, |(response, errors)| PartitionProduceResponse {
+                record_errors: errors.into(),
+                ..*response
+            });
+            (*name, partitions)
         });
         if view.acks == 0 {
             let is_ok = results.iter().flat_map(|(_, partitions)| partitions).all(|it| it.error_code.is_ok());
@@ -66,6 +83,29 @@ impl Cluster {
         })
     }
 
+    /// Names the invalid records of a partition's latest batch, as `LogValidator` does.
+    fn record_errors(&self, at: usize) -> Vec<BatchIndexAndErrorMessage<'static>> {
+        let partition = &self.partitions[at];
+        let Some((batch, ErrorCode::INVALID_RECORD | ErrorCode::INVALID_TIMESTAMP)) = partition.produced.last() else {
+            return Vec::new();
+        };
+        let invalid = batch.entries.iter().filter(|entry| partition.validate(entry, self.unix_ms()).is_err());
+        each(invalid, |entry| BatchIndexAndErrorMessage {
+            batch_index: entry.offset as i32,
+            batch_index_error_message: Some(RECORD_ERROR.into()),
+            ..Default::default()
+        })
+    }
+
+    fn check_quirk(&self, batch: &RecordBatch<'_>) -> Result<(), ErrorCode> {
+        match self.quirk {
+            Some(Quirk::RefusesCodecs(code)) => require(batch.codec() == Codec::None, code),
+            Some(Quirk::ExpiresProducerId) => require(batch.producer_id() != 0, ErrorCode::INVALID_PRODUCER_ID_MAPPING),
+            Some(Quirk::FencesRaisedEpochs) => require(batch.producer_epoch() <= 0, ErrorCode::PRODUCER_FENCED),
+            _ => Ok(()),
+        }
+    }
+
     fn produce_to(&mut self, request: &Request<'_>, at: usize, records: Records<'_>) -> Result<(i64, i64), ErrorCode> {
         let [view] = each(records.batches(), Result::unwrap)[..] else { return Err(ErrorCode::INVALID_RECORD) };
         view.verify_crc().expect("a produced batch should have the right checksum");
@@ -74,9 +114,15 @@ impl Cluster {
 
         let now = self.unix_ms();
         let has_replicas = require(self.under_replicated != Some(at), ErrorCode::NOT_ENOUGH_REPLICAS);
-        let admitted = self.check_leader(request, at, -1).and(has_replicas);
+        let admitted = self.check_leader(request, at, -1).and(has_replicas).and(self.check_quirk(&view));
         let partition = &mut self.partitions[at];
         let result = match (admitted, request.fault) {
+            (Ok(()), _)
+                if self.quirk == Some(Quirk::KeepsOnlyNextSequence) && partition.log.has_first_sequence(&view) =>
+            {
+                partition.log.replicate();
+                Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER)
+            }
             // Only a request that waits for the replicas notices after its append that the partition has moved.
             (
                 Ok(()),
@@ -84,9 +130,11 @@ impl Cluster {
                     code @ (ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
                 ),
             ) if request.decode::<ProduceRequestView>().acks == 1 => Err(code),
-            // This code says that the batch is in the log, so the model has to make it true.
+            // This code says that the batch was in the log before, so it can only answer a repeat.
             (Err(code @ ErrorCode::DUPLICATE_SEQUENCE_NUMBER), _) => {
-                partition.append(&batch, now).inspect(|_| partition.log.replicate()).and(Err(code))
+                let is_repeat = partition.log.has_first_sequence(&view);
+                let appended = partition.append(&batch, now).inspect(|_| partition.log.replicate());
+                if is_repeat { appended.and(Err(code)) } else { appended }
             }
             (Err(code), _) => Err(code),
             (Ok(()), Fault::ErrorAfterAppend(code)) => partition.append(&batch, now).and(Err(code)),
@@ -111,14 +159,18 @@ impl Cluster {
 }
 
 impl Partition {
+    fn validate(&self, entry: &Entry, now: i64) -> Result<(), ErrorCode> {
+        require(!self.topic.is_compacted || entry.key.is_some(), ErrorCode::INVALID_RECORD)?;
+        require(self.topic.log_append_time || entry.timestamp <= now + HOUR, ErrorCode::INVALID_TIMESTAMP)
+    }
+
     /// Returns the offset and the append time. As in `UnifiedLog.append`, validation precedes the search for duplicates.
     fn append(&mut self, batch: &Batch, now: i64) -> Result<(i64, i64), ErrorCode> {
         let (topic, view) = (self.topic, batch.view());
         require(batch.bytes.len() <= topic.max_message_bytes, ErrorCode::MESSAGE_TOO_LARGE)?;
         require(view.producer_id() < 0 || view.base_sequence() >= 0, ErrorCode::INVALID_RECORD)?;
         for entry in &batch.entries {
-            require(!topic.is_compacted || entry.key.is_some(), ErrorCode::INVALID_RECORD)?;
-            require(topic.log_append_time || entry.timestamp <= now + HOUR, ErrorCode::INVALID_TIMESTAMP)?;
+            self.validate(entry, now)?;
         }
         let repeated = self.log.check_sequence(&view);
         if let Err(code @ ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) = repeated {

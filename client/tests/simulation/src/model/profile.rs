@@ -1,6 +1,6 @@
-//! The API versions that a cluster offers.
+//! The API versions that a cluster offers, and where it departs from Apache Kafka.
 
-use kafka_view::ApiKey;
+use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,6 +13,25 @@ pub enum Profile {
     EventHubs,
     /// A future broker that has dropped the classic encoding of its main APIs.
     FlexibleOnly,
+}
+
+/// A behavior of other brokers, according to public reports or their source code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Quirk {
+    /// Event Hubs refuses compressed batches with error 43.
+    RefusesCodecs(ErrorCode),
+    /// Event Hubs closes the connection on a request above 1,046,528 bytes, as Kafka does above `socket.request.max.bytes`.
+    ClosesAbove(usize),
+    /// Event Hubs answers an idle producer's ID with error 49. This happens to the first ID.
+    ExpiresProducerId,
+    /// Event Hubs sends null `auth_bytes` when it refuses a login.
+    NullAuthBytes,
+    /// Redpanda before 2026 always reports an append time of -1.
+    OmitsAppendTime,
+    /// Tansu 0.6 answers an epoch that the producer has raised itself with error 90.
+    FencesRaisedEpochs,
+    /// Tansu 0.6 answers each batch that starts before the next sequence number with error 46.
+    KeepsOnlyNextSequence,
 }
 
 impl Profile {

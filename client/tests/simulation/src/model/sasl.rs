@@ -3,6 +3,7 @@
 //! With SCRAM the model is an impostor that does not know the password. Real brokers test the honest exchange.
 
 use super::cluster::Cluster;
+use super::profile::Quirk;
 use super::request::{Reply, Request, code, require};
 use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequestView, SaslAuthenticateResponse};
 use kafka_view::messages::sasl_handshake::{SaslHandshakeRequestView, SaslHandshakeResponse};
@@ -93,11 +94,16 @@ impl Login {
         let lifetime = cluster.sasl_lifetime_ms.unwrap_or(0);
         let end = if lifetime == 0 { u64::MAX } else { cluster.now + lifetime };
         self.state = result.map_or(State::Failed, |()| State::ValidUntil(end));
-        request.reply(&SaslAuthenticateResponse {
+        let mut reply = request.reply(&SaslAuthenticateResponse {
             error_code: code(&result),
             error_message: result.err().map(|_| "Wrong\npassword".into()),
             session_lifetime_ms: lifetime as i64,
             ..Default::default()
-        })
+        });
+        if let (Reply::Frame(frame), Err(_), Some(Quirk::NullAuthBytes)) = (&mut reply, result, cluster.quirk) {
+            let end = frame.len() - if request.version == 0 { 0 } else { size_of_val(&lifetime) };
+            frame[end - 4..end].fill(0xff);
+        }
+        reply
     }
 }

@@ -1,5 +1,6 @@
 //! The simplest application for each client. The adapters, settings and memory are those that `Client` uses.
 
+use super::event::Event;
 use super::host::Host;
 use super::property::Verdict;
 use super::shape::Role;
@@ -45,6 +46,9 @@ async fn run_producer(host: &Host) {
         send_due(host, &mut next_id, async |record| producer.send_record(record).await.unwrap()).await;
         producer.run_for(TURN).await.unwrap();
     }
+    // The last batches may be stored and still await their resend. `note_outcome` sees the failures.
+    let _ = producer.flush().await;
+    assert!(producer.machine().is_empty(), "a record has no outcome");
 }
 
 async fn run_outbox(host: &Host) {
@@ -130,7 +134,9 @@ fn note_outcome(host: &Host, delivery: &Delivery<'_, '_>) {
     let outcome = delivery.outcome();
     trace!("{delivery:?} in {:?}, from record {:?}", delivery.partition(), delivery.ids().next());
     // The producer cannot know that the broker still remembers batches with old timestamps.
-    let is_resend_unsafe = trial.shape.age_ms > 0 && trial.shape.event.is_some();
+    let has_event_begun = trial.world.now() >= trial.shape.event_at;
+    let is_resend_unsafe =
+        trial.shape.age_ms > 0 && has_event_begun && trial.shape.event.is_some_and(Event::can_lose_request);
     for id in delivery.ids() {
         let item = &mut trial.ledger.items[id as usize];
         match outcome {

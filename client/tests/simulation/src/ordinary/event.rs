@@ -7,7 +7,7 @@ use crate::world::World;
 use kafka_view::ApiKey;
 use test_support::rng::Rng;
 
-/// How long a broker or a partition stays out of order.
+/// How long a broker or a partition stays unavailable.
 pub(super) const OUTAGE_MS: u64 = 30_000;
 /// The default `request_timeout_ms`. Only a timeout reveals a silent connection.
 const REQUEST_TIMEOUT_MS: u64 = 30_000;
@@ -72,6 +72,10 @@ impl Event {
             Event::Election => world.cause(Incident::MoveLeader { partition: 0, node: 0, lag_ms: 0 }),
             Event::UnderReplication => world.cluster.under_replicated = None,
         }
+    }
+
+    pub fn can_lose_request(self) -> bool {
+        self != Event::UnderReplication
     }
 
     /// For how long even a perfect client may be unable to use a partition.

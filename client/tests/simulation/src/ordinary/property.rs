@@ -10,8 +10,8 @@ const FACTOR: usize = 3;
 /// For backoff, reconnecting and lookups. It is well below an outage or a request timeout.
 const SLACK_MS: u64 = 12_000;
 const SLACK_ROUND_TRIPS: u64 = 20;
-/// An outbox sends the batch, the records before the refused one, and that record.
-const ROUND_TRIPS_PER_REFUSAL: u64 = 3;
+/// An outbox sends the records before a refused one, and then those after it.
+const ROUND_TRIPS_PER_REFUSAL: u64 = 2;
 /// For heartbeats, commits, empty polls and metadata.
 const OVERHEAD_PER_SECOND: usize = 1500;
 const OVERHEAD_PER_PARTITION_SECOND: usize = 40;
@@ -120,8 +120,12 @@ fn check_delivery(trial: &Trial) -> Result<(), String> {
         let error = trial.ledger.first_error.as_deref().unwrap_or("no error");
         return Err(format!("{missing} of {} records never arrive ({error})", items.len()));
     }
+    if let (Role::Producer, Some(error)) = (trial.shape.role, &trial.ledger.first_error) {
+        return Err(format!("a stored record is reported as {error}"));
+    }
     // A group repeats the records whose commit or acknowledgement was lost.
-    let may_repeat = matches!(trial.shape.role, Role::Group | Role::Share) && trial.shape.event.is_some();
+    let may_repeat =
+        matches!(trial.shape.role, Role::Group | Role::Share) && trial.shape.event.is_some_and(Event::can_lose_request);
     let repeated = items.iter().filter(|item| item.copies > 1).count();
     if repeated > 0 && !may_repeat {
         return Err(format!("{repeated} of {} records arrive more than once", items.len()));

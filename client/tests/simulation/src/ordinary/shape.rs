@@ -48,7 +48,7 @@ pub(super) struct Shape {
     pub age_ms: i64,
     /// The size before compression at which a batch for a consumer is full.
     pub batch_len: usize,
-    /// Of the batches for a consumer.
+    /// The codec of the batches that a consumer reads.
     pub codec: Codec,
     pub outlier: Option<Outlier>,
     pub event: Option<Event>,

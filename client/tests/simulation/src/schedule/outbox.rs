@@ -60,6 +60,10 @@ pub fn run(world: &mut World) {
     }
     trace!("{config:?}, {geometry:?}, patient: {is_patient}");
 
+    if !is_patient {
+        setting::add_quirk(world);
+    }
+
     // The first topic gains its last partition later. Stale metadata can hide it again.
     let count = world.cluster.partitions[0].topic.partitions;
     set_partitions(world, (count - 1).max(1));

@@ -41,6 +41,9 @@ pub fn run(world: &mut World) {
         && (config.log_append_time || world.has_clock && !backdates)
         && world.rng.one_in(2);
     world.cluster.faults.only_retriable = is_patient;
+    if is_stormy && !is_patient {
+        setting::add_quirk(world);
+    }
 
     // Every single record fits this limit, so it is no excuse either.
     let has_low_limit = is_patient && world.rng.one_in(2);

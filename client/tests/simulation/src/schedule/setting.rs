@@ -4,8 +4,9 @@ use crate::app::{App, Size};
 use crate::bottleneck::Bottleneck;
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, PASSWORD, Profile, TOKEN, Topic, USER};
+use crate::model::{DAY, PASSWORD, Profile, Quirk, TOKEN, Topic, USER};
 use crate::world::{BOOTSTRAP, World};
+use kafka_view::ErrorCode;
 use kafka_view::compression::Codec;
 use kafka_view_client::producer::Compression;
 use kafka_view_client::{Config, Sasl};
@@ -161,5 +162,20 @@ pub fn heal(world: &mut World) {
         if world.cluster.partitions[partition].leader < 0 {
             world.cause(Incident::MoveLeader { partition, node: 0, lag_ms: 0 });
         }
+    }
+}
+
+/// Sometimes gives the brokers a quirk that a sender has to cope with. Most quirks can excuse a duplicate or an unknown outcome.
+pub fn add_quirk(world: &mut World) {
+    let quirks = [
+        Quirk::RefusesCodecs(ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT),
+        Quirk::OmitsAppendTime,
+        Quirk::KeepsOnlyNextSequence,
+        Quirk::KeepsOnlyNextSequence,
+        Quirk::FencesRaisedEpochs,
+    ];
+    if world.rng.one_in(3) {
+        world.cluster.quirk = Some(world.rng.choose(&quirks));
+        trace!("{:?}", world.cluster.quirk);
     }
 }

@@ -77,31 +77,26 @@ fn producer_isolation() {
 }
 
 #[test]
-#[ignore = "an under-replicated partition gets its whole batch again and again"]
 fn producer_economy() {
     PRODUCER.check(Property::Economy, &[11]);
 }
 
 #[test]
-#[ignore = "an oversized record in doubt fails later ones, and records expire on a narrow link"]
 fn producer_delivery() {
-    PRODUCER.check(Property::Delivery, &[17, 47]);
+    PRODUCER.check(Property::Delivery, &[17, 47, 53]);
 }
 
 #[test]
-#[ignore = "each refused record costs many round trips"]
 fn outbox_isolation() {
     OUTBOX.check(Property::Isolation, &[43]);
 }
 
 #[test]
-#[ignore = "whole batches are resent for a refused record or an under-replicated partition"]
 fn outbox_economy() {
-    OUTBOX.check(Property::Economy, &[11, 43]);
+    OUTBOX.check(Property::Economy, &[11, 43, 49]);
 }
 
 #[test]
-#[ignore = "refused records stall the queue, and a lost response duplicates old records"]
 fn outbox_delivery() {
     OUTBOX.check(Property::Delivery, &[20, 997]);
 }

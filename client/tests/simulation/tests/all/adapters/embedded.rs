@@ -10,7 +10,7 @@ use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::adapters::{Clock, Cluster, Connection, EmbeddedNetwork, NalConnector, Producer, block_on};
 use kafka_view_client::cluster::Target;
 use kafka_view_client::producer::{Memory, Outcome, ProduceError, ProducerConfig, Record};
-use kafka_view_client::{Config, Error, Invalid, NetworkError, Resource, Time};
+use kafka_view_client::{Config, Error, NetworkError, Resource, Time};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::{pending, poll_fn};
@@ -294,13 +294,13 @@ fn records_for_a_deleted_topic_are_refused() {
 }
 
 #[test]
-fn a_false_promise_of_log_append_time_is_reported() {
+fn a_missing_append_time_fails_no_call() {
     let (stack, mut config) = (Stack::new(1, false), config("broker-0"));
     config.log_append_time = true;
     let mut memory = Memory::<_>::new([0; 4096]);
     let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
     producer.try_send(&Record::new(TOPIC, b"")).unwrap();
-    assert_eq!(block_on(producer.flush()), Err(ProduceError::Client(Invalid::LogAppendTime.into())));
+    assert_eq!(block_on(producer.flush()), Ok(()));
 }
 
 #[test]

@@ -94,9 +94,8 @@ fn a_broker_that_has_deleted_the_producers_records_confirms_no_earlier_batch() {
     for faults in [[not_leader, Fault::None], [not_leader, Fault::LoseResponse]] {
         established(&faults, |app| {
             app.world.cause(Incident::Delete { partition: 0, count: 1 });
-            app.world.cause(Incident::Stop(0));
-            app.world.cause(Incident::Start(0));
-            app.run_for(1000);
+            // A restart would close the connection, and so end the pipelining.
+            app.world.cluster.partitions[0].log.reload_producers();
             for _ in 0..2 {
                 app.try_send_batch(0, 1).unwrap();
             }

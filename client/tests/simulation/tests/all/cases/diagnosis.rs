@@ -195,6 +195,15 @@ fn login_failures(world: &mut World, sasl: Option<Sasl<'static>>) -> [String; 5]
 }
 
 #[test]
+fn null_auth_bytes_do_not_hide_the_reason() {
+    let mut world = world(1);
+    world.cluster.sasl_lifetime_ms = Some(0);
+    world.cluster.quirk = Some(client_simulation::model::Quirk::NullAuthBytes);
+    let failures = login_failures(&mut world, Some(Sasl::plain(USER, "wrong")));
+    assert_eq!(failures, [r#"the broker says "Wrong\npassword""#; 5]);
+}
+
+#[test]
 fn every_client_has_the_reason_and_the_mechanisms_of_the_broker() {
     for (sasl, expected) in [
         (Sasl::plain(USER, "wrong"), r#"the broker says "Wrong\npassword""#),

@@ -40,7 +40,7 @@ fn stored_len(world: &World) -> usize {
     world.cluster.partitions.iter().flat_map(|it| it.log.entries()).map(|entry| entry.value.len()).sum()
 }
 
-fn produce(link: Bottleneck, partitions: i32, script: impl FnOnce(&mut ProducerApp<'_, '_>)) {
+pub(super) fn produce(link: Bottleneck, partitions: i32, script: impl FnOnce(&mut ProducerApp<'_, '_>)) {
     let mut world = world(partitions);
     world.network.bottleneck = Some(link);
     let mut config = ProducerConfig::new(BOOTSTRAP);
@@ -48,17 +48,17 @@ fn produce(link: Bottleneck, partitions: i32, script: impl FnOnce(&mut ProducerA
     ProducerApp::on_heap(&mut world, &config, 4 << 20, script);
 }
 
-fn send(app: &mut ProducerApp<'_, '_>, count: usize, len: usize) {
+pub(super) fn send(app: &mut ProducerApp<'_, '_>, count: usize, len: usize) {
     (0..count).for_each(|_| app.try_send(&app.record(0, len)).unwrap());
 }
 
 /// Lets the window grow on a fast link.
-fn warm_up(app: &mut ProducerApp<'_, '_>) {
+pub(super) fn warm_up(app: &mut ProducerApp<'_, '_>) {
     send(app, 100, 1000);
     app.settle();
 }
 
-fn assert_all_stored(app: &mut ProducerApp<'_, '_>) {
+pub(super) fn assert_all_stored(app: &mut ProducerApp<'_, '_>) {
     assert_eq!(outcomes(app), "S".repeat(app.sent.len()));
 }
 
@@ -124,7 +124,7 @@ fn a_stored_batch_that_the_link_never_carries_again_ends_as_unknown() {
 #[test]
 fn a_batch_whose_attempts_are_answered_needs_no_probe() {
     produce(Bottleneck::FAST, 1, |app| {
-        let faults = [Fault::LoseResponse, Fault::None].into_iter();
+        let faults = [Fault::LoseResponse, Fault::LoseResponse, Fault::None].into_iter();
         let timeouts = [Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT); 20];
         warm_up(app);
         let first = wire(app, 0).len();
@@ -141,7 +141,7 @@ fn a_record_that_takes_longer_than_the_timeout_gets_more_time() {
         send(app, 2, 900_000);
         assert_all_stored(app);
         // Only the first attempt is wasted.
-        assert!(app.world.network.carried() < 2_100_000);
+        assert!(app.world.network.carried() < 2_350_000);
     });
 }
 

@@ -6,10 +6,12 @@ mod limits;
 mod losses;
 mod medium;
 mod narrow_links;
+mod other_brokers;
 mod partitions;
 mod pausing;
 mod rebuilding;
 mod repairing;
+mod retries;
 mod splitting;
 mod updates;
 

@@ -11,6 +11,7 @@ use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
 use kafka_view_client::owned::ErrorKind;
 use kafka_view_client::producer::{Flushed, Record};
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -49,6 +50,24 @@ async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
     until(|| outbox.status().records == 0).await;
     assert_eq!(broker.values(), values);
     assert!(outbox.last_failure().is_none());
+}
+
+#[test]
+fn a_flush_fails_once_for_damaged_records() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("damaged.outbox");
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    outbox.disconnect().unwrap();
+    // The last record displaces the others from the outbox's buffer.
+    for value in [&b"first"[..], b"spoiled", &[b'.'; 200_000]] {
+        outbox.send(TOPIC, None, value).unwrap();
+    }
+    let at = std::fs::read(&file.0).unwrap().windows(7).position(|bytes| bytes == b"spoiled").unwrap();
+    std::fs::File::options().write(true).open(&file.0).unwrap().write_all_at(b"?", at as u64).unwrap();
+    let kind = outbox.flush().unwrap_err().kind();
+    assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Damaged { records: 1, .. })), "{kind:?}");
+    outbox.flush().unwrap();
+    assert_eq!(broker.values().len(), 2);
 }
 
 #[test]

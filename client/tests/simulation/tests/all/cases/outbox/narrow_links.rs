@@ -14,7 +14,7 @@ use test_support::cases::one_of;
 
 const LARGE: Size = Size { sockets: 3, buffer_len: 500_000 };
 
-fn rig(link: Bottleneck) -> Rig {
+pub(super) fn rig(link: Bottleneck) -> Rig {
     let mut rig = Rig { world: world(3), ..Rig::new(Geometry::new(Medium::Disk, 14, 256 << 10, 1)) };
     rig.config.buffer_len = 16 << 10;
     rig.world.network.bottleneck = Some(link);
@@ -22,26 +22,26 @@ fn rig(link: Bottleneck) -> Rig {
 }
 
 /// One boot with memory for large batches, which ends in a power cut.
-fn boot(rig: &mut Rig, script: impl FnOnce(&mut OutboxApp<'_, '_>)) {
+pub(super) fn boot(rig: &mut Rig, script: impl FnOnce(&mut OutboxApp<'_, '_>)) {
     rig.site.boot(&mut rig.world, &rig.config, Some(LARGE), script);
     rig.site.drive.chip().cut();
 }
 
 /// Drains, and returns the number of records in the cluster and of possible duplicates.
-fn finish(rig: &mut Rig) -> (usize, u64) {
+pub(super) fn finish(rig: &mut Rig) -> (usize, u64) {
     boot(rig, |app| app.drain());
     rig.site.check(&mut rig.world);
     (rig.stored(), rig.site.status.possible_duplicates)
 }
 
 /// Confirms records of 1,000 bytes, for the first `lanes` partitions in turn.
-fn store(app: &mut OutboxApp<'_, '_>, lanes: usize, count: usize) {
+pub(super) fn store(app: &mut OutboxApp<'_, '_>, lanes: usize, count: usize) {
     (0..count).for_each(|number| app.send(&app.record(number % lanes, 1000)).unwrap());
     app.sync().unwrap();
 }
 
 /// Lets the window grow on a fast link.
-fn warm_up(app: &mut OutboxApp<'_, '_>) {
+pub(super) fn warm_up(app: &mut OutboxApp<'_, '_>) {
     store(app, 1, 100);
     app.drain();
 }
@@ -155,7 +155,7 @@ fn the_small_pieces_of_a_repair_do_not_cut_a_later_batch_in_doubt() {
         app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::INVALID_RECORD)]);
         app.drain();
         store(app, 1, 896);
-        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseResponse]);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseResponse; 2]);
         app.drain();
         assert!(has_refused_probe(app));
     });

@@ -1,0 +1,86 @@
+//! An outbox with brokers that are not Apache's.
+
+#![cfg(not(kafka_view_small))]
+
+use super::narrow_links::{boot, finish, rig, store, warm_up};
+use super::{Rig, run_into};
+use client_simulation::model::{Fault, Quirk};
+use client_simulation::{App, Bottleneck, Incident};
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
+use kafka_view_client::outbox::{Geometry, Medium, Obstacle};
+use kafka_view_client::producer::Compression;
+
+#[test]
+fn most_quirks_cost_no_record_and_no_duplicate() {
+    for quirk in [
+        Quirk::RefusesCodecs(ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT),
+        Quirk::ExpiresProducerId,
+        Quirk::FencesRaisedEpochs,
+        Quirk::OmitsAppendTime,
+    ] {
+        let mut rig = rig(Bottleneck::FAST);
+        rig.world.cluster.quirk = Some(quirk);
+        rig.world.cluster.partitions[0].topic.log_append_time = true;
+        rig.config.producer.log_append_time = true;
+        rig.config.producer.compression = Some(Compression::LZ4);
+        boot(&mut rig, warm_up);
+        assert_eq!(finish(&mut rig), (100, 0), "{quirk:?}");
+    }
+}
+
+#[test]
+fn a_duplicate_probe_restores_the_original_unless_the_probe_itself_may_be_stored() {
+    use Fault::{LoseRequest, LoseResponse};
+    let cases = [(&[LoseResponse; 2][..], (400, 0)), (&[LoseRequest, LoseRequest, LoseResponse], (401, 300))];
+    for (faults, expected) in cases {
+        let mut rig = rig(Bottleneck::FAST);
+        rig.world.cluster.quirk = Some(Quirk::KeepsOnlyNextSequence);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            store(app, 1, 300);
+            app.world.cluster.faults.script(ApiKey::PRODUCE, faults.iter().copied());
+            app.drain();
+        });
+        assert_eq!(finish(&mut rig), expected);
+    }
+}
+
+fn rig_for_large_records() -> Rig {
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 4, 512 << 10, 1));
+    rig.config.buffer_len = 256 << 10;
+    rig
+}
+
+#[test]
+fn a_record_above_the_request_limit_is_named_and_can_be_refused() {
+    let mut rig = rig_for_large_records();
+    rig.world.cluster.quirk = Some(Quirk::ClosesAbove(252_000));
+    boot(&mut rig, |app| {
+        app.send(&app.record(0, 255_000)).unwrap();
+        store(app, 3, 10);
+        run_into(app, Obstacle::Fault(Error::RequestTooLarge));
+        assert!(app.outbox.refuse_next());
+        app.drain();
+    });
+    assert_eq!(finish(&mut rig), (10, 1));
+    assert_eq!(rig.site.records[0].1.refusal, Some(Error::RequestTooLarge));
+}
+
+#[test]
+fn outages_make_no_record_refusable() {
+    let mut rig = rig_for_large_records();
+    boot(&mut rig, |app| {
+        app.send(&app.record(0, 255_000)).unwrap();
+        app.sync().unwrap();
+        // The broker crashes each time that it gets the record.
+        for _ in 0..10 {
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Silence]);
+            app.run_until("the request has arrived", |app| app.world.cluster.faults.is_script_finished());
+            app.world.cause(Incident::Stop(0));
+            assert!(!app.run(20_000, |app| app.outbox.refuse_next()));
+            app.world.cause(Incident::Start(0));
+        }
+    });
+    assert_eq!(finish(&mut rig), (1, 0));
+}
