@@ -247,6 +247,7 @@ impl Listener {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Compression {
+    None,
     Gzip,
     Lz4,
     Zstd,
@@ -254,13 +255,14 @@ pub enum Compression {
 
 impl<'de> Deserialize<'de> for Compression {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        forms::variant(from, [("gzip", Self::Gzip), ("lz4", Self::Lz4), ("zstd", Self::Zstd)])
+        forms::variant(from, [("gzip", Self::Gzip), ("lz4", Self::Lz4), ("zstd", Self::Zstd), ("none", Self::None)])
     }
 }
 
 impl Compression {
     pub fn codec(self) -> Codec {
         match self {
+            Compression::None => Codec::None,
             Compression::Gzip => Codec::Gzip,
             Compression::Lz4 => Codec::Lz4,
             Compression::Zstd => Codec::Zstd,

@@ -41,8 +41,9 @@ impl Session<'_> {
         match request.api_key {
             ApiKey::PRODUCE => {
                 // A spool compresses when it forwards.
-                if let (Some(compression), None) = (config.compress, &config.spool) {
-                    self.compress(frame, admitted, compression.codec()).await?;
+                let codec = config.compress.map_or(Codec::None, |compress| compress.codec());
+                if codec != Codec::None && config.spool.is_none() {
+                    self.compress(frame, admitted, codec).await?;
                 }
             }
             ApiKey::FETCH | ApiKey::SHARE_FETCH => {

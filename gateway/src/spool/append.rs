@@ -51,8 +51,8 @@ const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "T
 /// Validates and appends the batches of one topic. Its state survives when the outbox is reopened.
 pub struct BatchAppender {
     topic: String,
-    /// Whether the listener has the setting `compress`, which overrides the producers' codec.
-    pub has_compress_setting: bool,
+    /// The listener's setting `compress`, which overrides the producers' codec.
+    pub configured_codec: Option<Codec>,
     codec_selector: CodecSelector,
     pending_retries: PendingRetries,
     /// The buffer for decompressed records. It comes from `mmap`, because `malloc` would retain megabytes per thread after a
@@ -87,7 +87,7 @@ impl BatchAppender {
     pub fn new(topic: String) -> Self {
         BatchAppender {
             topic,
-            has_compress_setting: false,
+            configured_codec: None,
             codec_selector: CodecSelector::default(),
             pending_retries: PendingRetries::default(),
             decompression_buffer: None,
@@ -197,7 +197,8 @@ impl BatchAppender {
         // The gateway rebatches the records, so the topic's size limit applies to each record rather than to the client's batch.
         let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
         let keeps_codec = topic_codec != Codec::None && topic_codec == batch.codec();
-        let may_shrink = (self.has_compress_setting || keeps_codec) && batch.size() <= limit;
+        let is_compressed = self.configured_codec.map_or(keeps_codec, |codec| codec != Codec::None);
+        let may_shrink = is_compressed && batch.size() <= limit;
         let max_len = if may_shrink { MAX_RECORD_LEN } else { limit.saturating_sub(HEADER_LEN).min(MAX_RECORD_LEN) };
         let mut largest = 0;
         for (record, index) in records.zip(0..) {

@@ -22,6 +22,7 @@ pub struct StatusReporter {
     problems: Vec<ForwardingProblem>,
     /// Whether the current backlog has moved since the last problem, and is not yet empty.
     is_draining: bool,
+    logged_warnings: Vec<Error>,
 }
 
 impl StatusReporter {
@@ -32,7 +33,14 @@ impl StatusReporter {
                 records, "the spool discards its last records: their sync did not end, or the disk is damaged"
             );
         }
-        StatusReporter { topic, metrics, previous: status, problems: Vec::new(), is_draining: false }
+        StatusReporter {
+            topic,
+            metrics,
+            previous: status,
+            problems: Vec::new(),
+            is_draining: false,
+            logged_warnings: Vec::new(),
+        }
     }
 
     /// Whether records have left the backlog since the latest report.
@@ -124,6 +132,13 @@ impl StatusReporter {
                 error!(topic, partitions, "the spool holds its records: {problem}: {remedy}");
             }
             ForwardingProblem::Obstacle(_) => error!(topic, "the spool holds its records: {problem}"),
+        }
+    }
+
+    pub fn log_warning_once(&mut self, warning: Error) {
+        if !self.logged_warnings.contains(&warning) {
+            warn!(topic = self.topic, "{warning}");
+            self.logged_warnings.push(warning);
         }
     }
 

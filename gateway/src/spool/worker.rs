@@ -24,7 +24,6 @@ use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
 use crate::upstream::{Network, TopicFacts};
 use kafka_view::compression::Codec;
-use kafka_view_client::Error;
 use kafka_view_client::adapters;
 use kafka_view_client::outbox::{OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::Memory;
@@ -227,7 +226,7 @@ impl TopicWorker {
         if let Some(id) = &config.forwarding.cluster_id {
             outbox.bind(Some(id)).await?;
         }
-        self.appender.has_compress_setting = config.forwarding.compress.is_some();
+        self.appender.configured_codec = config.forwarding.compress.map(|compress| compress.codec());
         let metrics = self.metrics.spools().of(self.folder.spool_dir(), &self.topic_name);
         let mut reporter = StatusReporter::new(self.topic_name.clone(), metrics, outbox.status());
         let result = self.serve(&mut outbox, &config, &mut reporter).await;
@@ -332,10 +331,13 @@ impl TopicWorker {
                     // Forward after each sync too, so that busy clients cannot starve forwarding.
                     if !is_paused {
                         let mode = self.forwarding_mode(outbox, &config, &mut linger);
-                        self.tolerate_append_time_error(forward(outbox, mode, Duration::ZERO).await)?;
+                        forward(outbox, mode, Duration::ZERO).await?;
                     }
                 }
-                result = forward(outbox, mode, TICK_INTERVAL) => self.tolerate_append_time_error(result)?,
+                result = forward(outbox, mode, TICK_INTERVAL) => result?,
+            }
+            if let Some(warning) = outbox.machine_mut().take_warning() {
+                reporter.log_warning_once(warning);
             }
         }
     }
@@ -462,15 +464,6 @@ impl TopicWorker {
             let _ = reply.send(self.appender.finalize_batch_result(sequence, batch_result));
         }
         result
-    }
-
-    /// Passes on any error of forwarding, except the one for a topic that no longer uses LogAppendTime, which is only logged.
-    /// That error is no reason to refuse records, because the outbox's setting is corrected when the cluster next describes the
-    /// topic.
-    fn tolerate_append_time_error(&self, result: Result<(), FileOutboxError>) -> Result<(), FileOutboxError> {
-        let Err(OutboxError::Client(error @ Error::Invalid(_))) = result else { return result };
-        warn!(topic = self.topic_name, "{error}");
-        Ok(())
     }
 
     /// Logs how the backlog is affected by the topic's role: it may delay a resize, have to drain, or be partitioned again.
