@@ -37,7 +37,7 @@ pub struct Config<'a> {
     pub max_idle_with_keepalive_ms: u32,
     /// The pause after a failure. It doubles with each further failure, and jitter takes off up to half. Default: 100 ms.
     pub backoff_ms: u32,
-    /// The longest pause after a failure. Default: 1 s.
+    /// The longest backoff. A large batch that keeps failing may wait longer, up to a minute. Default: 1 s.
     pub max_backoff_ms: u32,
     /// How old the metadata may get. A client in use refreshes it shortly before, to find new partitions. Default: 5 minutes.
     pub metadata_max_age_ms: u32,

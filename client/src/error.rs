@@ -294,7 +294,7 @@ pub enum Invalid {
     Timeout,
     /// An idempotent producer does not wait for all replicas.
     Acks,
-    /// `log_append_time` is set, but a broker reports no append time. The client only logs this, because some brokers never do.
+    /// `log_append_time` is set, but a broker reports no append time. This is only a warning, because some brokers never do.
     LogAppendTime,
     /// `max_in_flight` is out of range.
     MaxInFlight,
@@ -344,7 +344,7 @@ pub enum Invalid {
     FlashTooShort,
     /// The `READ_SIZE` of a flash driver does not divide 32.
     FlashReadSize,
-    /// A broker refuses the codec. The client only logs this, and sends the records uncompressed.
+    /// A broker refuses the codec. This is only a warning, and the client sends the records uncompressed.
     Compression,
 }
 

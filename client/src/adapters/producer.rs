@@ -119,7 +119,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
 
     /// Does the I/O that is due, waits for room, and queues a record. A later call sends it.
     ///
-    /// There is no room while the memory is full, or while a working link could not carry the record within the delivery timeout.
+    /// There is no room while the memory is full, or while a working link could not carry the queue in a quarter of the
+    /// delivery timeout.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///

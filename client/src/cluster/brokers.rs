@@ -161,7 +161,7 @@ impl<'m> Brokers<'m> {
         self.nodes.connect_state(node).map(|state| state.backoff().ends_at())
     }
 
-    /// Whether a broker is unknown, or connecting to it has failed. A broken connection alone is no outage.
+    /// Whether a broker is unknown, or connecting to it has failed. A broken connection alone is not an outage.
     pub fn is_down(&self, node: i32) -> bool {
         self.nodes.connect_state(node).is_none_or(|state| state.is_down)
     }

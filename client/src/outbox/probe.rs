@@ -1,10 +1,9 @@
 //! Splits a batch that may be too large for the network link, or whose partition accepts no records.
 //!
-//! The batch's first piece is a *probe*: its first few records, sent in the batch's epoch if the batch is in doubt.
-//! If the broker accepts the probe, the
-//! repair continues in pieces that fit the send window. If the broker refuses the probe as out of order, it probably has the
-//! original batch. The original is then *restored*: it is rebuilt and sent with more time, so that the broker can confirm it.
-//! Only if that keeps failing does the round count as possible duplicates.
+//! The batch's first piece is a *probe*: its first few records, sent in the batch's epoch if the batch is in doubt. If the
+//! broker accepts the probe, the repair continues in pieces that fit the send window. If the broker refuses the probe as out of
+//! order, it probably has the original batch. The original is then *restored*: it is rebuilt and sent with more time, so that
+//! the broker can confirm it. Only if that keeps failing does the round count as possible duplicates.
 
 use super::checkpoint::Checkpoint;
 use crate::producer::{MAX_REFUSED_PROBES, RetryHistory};

@@ -11,8 +11,8 @@
 //!
 //! A lane whose batch is refused is *repaired* after the other lanes are stored. The repair sends the lane's records in smaller
 //! batches, called *pieces*, which end before each record that the broker has named as invalid. If the broker names none, the
-//! repair halves each refused piece until the bad record is alone. If a round has several lanes, and all
-//! of its batches are too large and certainly not stored, the round is halved instead.
+//! repair halves each refused piece until the bad record is alone. If a round has several lanes, and all of its batches are too
+//! large and certainly not stored, the round is halved instead.
 //!
 //! A batch is *in doubt* if the broker may have stored it already. The first piece of such a batch keeps the batch's epoch, and
 //! so does each smaller piece that replaces the first. A broker that remembers the producer accepts only one batch with the

@@ -232,7 +232,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     }
 
     /// Returns an [`OutboxError::Damaged`] for the records that were skipped as damaged since the last call.
-    pub(crate) fn take_damaged(&mut self) -> Option<OutboxError<S::Error>> {
+    pub fn take_damaged(&mut self) -> Option<OutboxError<S::Error>> {
         let records = core::mem::take(&mut self.unreported_damage);
         (records > 0).then_some(OutboxError::Damaged { records })
     }

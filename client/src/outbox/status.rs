@@ -24,11 +24,12 @@ pub struct Status {
     pub accepted: u64,
     /// The records that the cluster may have more than once. They are counted before they are sent again, a round at a time:
     ///
-    /// - Their outcome was unknown, and the broker may have forgotten the producer: their timestamps are older than about 22
-    ///   hours, or there is no wall clock. With `log_append_time`, the time since they were first sent counts instead.
+    /// - Their outcome was unknown, and the broker may have forgotten the producer: their timestamps or their first attempt are
+    ///   older than about 22 hours, or there is no wall clock. With `log_append_time`, only the first attempt counts.
     /// - Their outcome was unknown, then their batch was refused or could not be built again, and the broker did not accept its
     ///   first part either.
     /// - Their topic had fewer partitions than before, so they were partitioned again.
+    /// - `bind` or `refuse_next` interrupted their round.
     /// - The storage is damaged where it may have said what was sent.
     pub possible_duplicates: u64,
     /// The records that have left the outbox because the cluster would never accept them.

@@ -13,7 +13,7 @@ use super::pool::BatchPool;
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::ready::{DueLeader, ReadyPartitions};
-use super::retry::Setback;
+use super::retry::AttemptFailure;
 use super::sequencer::PartitionSequencer;
 use super::window::SendWindow;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
@@ -40,7 +40,7 @@ pub(super) struct RecordAccumulator<'m> {
     pub sequencers: Table<'m, PartitionSlot, PartitionSequencer>,
     pub ready: ReadyPartitions<'m>,
     pub window: SendWindow,
-    owner: BatchOwner,
+    pub owner: BatchOwner,
     /// The latest setting that a broker has contradicted, although it accepts the records.
     pub warning: Option<Invalid>,
     /// The uptime at which the next step is due.
@@ -64,7 +64,7 @@ pub(super) struct ProducePartitionResult {
     /// The partition's log start offset, or -1 before Produce 5.
     pub log_start_offset: i64,
     /// Whether the response lacks an append time. In Kafka, that means that the topic keeps the producer's timestamps.
-    pub has_create_time: bool,
+    pub lacks_append_time: bool,
 }
 
 impl<'m> RecordAccumulator<'m> {
@@ -89,14 +89,6 @@ impl<'m> RecordAccumulator<'m> {
 
     pub fn config(&self) -> &'m ProducerConfig<'m> {
         self.config
-    }
-
-    pub fn owner(&self) -> BatchOwner {
-        self.owner
-    }
-
-    pub fn hand_batches_to_outbox(&mut self) {
-        self.owner = BatchOwner::Outbox;
     }
 
     /// The most bytes in a batch of several records. `partition` is `None` while the records wait for metadata.
@@ -284,8 +276,8 @@ impl RecordAccumulator<'_> {
             if let Some(snapshot) = batch.send_snapshot() {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
             }
-            if self.config.log_append_time && result.has_create_time && !batch.is_in_doubt() {
-                // This is no error, because some brokers never report an append time.
+            if self.config.log_append_time && result.lacks_append_time && !batch.is_in_doubt() {
+                // This is not an error, because some brokers never report an append time.
                 self.warning = Some(log_warning(brokers, slot, Invalid::LogAppendTime));
             }
         }
@@ -388,13 +380,13 @@ impl RecordAccumulator<'_> {
                 debug!("a batch for {} has no answer: {}", brokers.topics.partition_name(slot), cause);
                 let now = brokers.context.now();
                 let is_at_once = snapshot.age_ms(now) < self.config.client.request_timeout_ms / AT_ONCE_DIVISOR;
-                let setback = match cause {
-                    Error::TimedOut | Error::Network(NetworkError::TimedOut) => Setback::TimedOut,
-                    Error::Network(_) if is_at_once => Setback::ClosedAtOnce,
-                    _ => Setback::Broken,
+                let failure = match cause {
+                    Error::TimedOut | Error::Network(NetworkError::TimedOut) => AttemptFailure::TimedOut,
+                    Error::Network(_) if is_at_once => AttemptFailure::ClosedAtOnce,
+                    _ => AttemptFailure::Broken,
                 };
-                self.window.on_loss(snapshot, setback, now);
-                sequencer.on_lost(pool, batch, cause, setback);
+                self.window.on_loss(snapshot, failure, now);
+                sequencer.on_lost(pool, batch, cause, failure);
             }
             next = pool.next_in_queue(batch);
         }

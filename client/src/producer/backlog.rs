@@ -12,7 +12,7 @@ use kafka_view::ErrorCode;
 const DELIVERY_TIMEOUT_DIVISOR: u32 = 4;
 
 /// Whether the queue is too long for the link, and waiting would shorten it. A microcontroller's queue is too small for that.
-pub(super) fn exceeds_working_link(
+pub(super) fn is_queue_too_long_for_link(
     brokers: &Brokers<'_>,
     partitioner: &Partitioner<'_>,
     accumulator: &RecordAccumulator<'_>,

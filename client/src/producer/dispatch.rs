@@ -30,7 +30,7 @@ const SATURATING_REQUEST_COUNT: usize = 2;
 
 /// While the broker or link is kept busy, an open batch below this size waits for more records, because each batch costs a header
 /// and work in the broker.
-const WORTHWHILE_BATCH_LEN: usize = 32 << 10;
+const MIN_BATCH_LEN_WHILE_BUSY: usize = 32 << 10;
 
 /// Sends the batches that are due, and tells each socket where the batches of its request lie.
 pub(super) struct ProduceDispatcher<'m> {
@@ -159,7 +159,7 @@ impl<'m> ProduceDispatcher<'m> {
         }
         let is_kept_busy =
             accumulator.window.are_requests_queueing() && connection.in_flight_count() >= SATURATING_REQUEST_COUNT;
-        if is_kept_busy && accumulator.is_next_batch_open_and_small(leader, WORTHWHILE_BATCH_LEN) {
+        if is_kept_busy && accumulator.is_next_batch_open_and_small(leader, MIN_BATCH_LEN_WHILE_BUSY) {
             return None;
         }
         let oldest_supported = *connection.versions(ApiKey::PRODUCE).start();
@@ -225,7 +225,6 @@ impl<'m> ProduceDispatcher<'m> {
             return ControlFlow::Continue(());
         };
         let config = accumulator.config();
-        let owner = accumulator.owner();
         let pool = &mut accumulator.pool;
         let sequencer = &mut accumulator.sequencers[slot];
 
@@ -243,7 +242,7 @@ impl<'m> ProduceDispatcher<'m> {
         pool.close(next);
         let start = pool.byte_range(next).start;
         let (batch, memory) = pool.batch_and_memory_mut(next);
-        if owner == BatchOwner::Producer {
+        if accumulator.owner == BatchOwner::Producer {
             sequencer.split_to_fit(batch, memory, request.max_len);
         }
         sequencer.on_sending(brokers, request.socket);

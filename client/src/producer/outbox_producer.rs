@@ -9,7 +9,7 @@ mod fill;
 mod invalid_records;
 mod seal;
 
-use super::accumulator::{NO_LEADER, RecordAccumulator};
+use super::accumulator::{BatchOwner, NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::ProduceDispatcher;
 use super::encoded_batch::ProducerFields;
@@ -79,7 +79,7 @@ pub(crate) enum OutboxFailureReason {
     /// Its failed attempts call for a probe.
     NeedsProbe,
     /// The broker seems to have a longer batch with the same first sequence number.
-    OriginalStored,
+    OriginalMayBeStored,
     /// The broker has any other objection to its producer ID, epoch or sequence numbers.
     SequenceMismatch,
     /// The outbox has withdrawn the batch.
@@ -105,7 +105,7 @@ impl<'m> OutboxProducer<'m> {
         let (parts, spare) = memory.divide_into_parts(config, spare_len, entropy)?;
         let ProducerParts { mut cluster, partitioner, mut accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_partial_topics();
-        accumulator.hand_batches_to_outbox();
+        accumulator.owner = BatchOwner::Outbox;
         let producer = OutboxProducer {
             accumulator,
             partitioner,
@@ -139,6 +139,17 @@ impl<'m> OutboxProducer<'m> {
         self.cluster.disconnect();
         self.producer_ids.on_disconnected();
         self.accumulator.on_disconnected(&self.cluster.brokers);
+    }
+
+    /// Lets the batches that keep failing be sent again at once, because their pauses can outlast a flush.
+    pub fn end_long_pauses(&mut self) {
+        let RecordAccumulator { sequencers, pool, ready, .. } = &mut self.accumulator;
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            if sequencers[slot].queue.first().is_some_and(|batch| pool[batch].retries.is_stuck()) {
+                sequencers[slot].backoff.end_pause();
+                ready.mark_changed(slot);
+            }
+        }
     }
 
     pub fn take_warning(&mut self) -> Option<Error> {
@@ -250,7 +261,7 @@ impl OutboxProducer<'_> {
                 self.free_batch(slot, batch);
                 self.cluster.brokers.context.clear_last_error();
             } else if let Some(reason) = self.failure_reason(slot, batch) {
-                if matches!(reason, OutboxFailureReason::OriginalStored | OutboxFailureReason::SequenceMismatch) {
+                if matches!(reason, OutboxFailureReason::OriginalMayBeStored | OutboxFailureReason::SequenceMismatch) {
                     self.sequence_state.require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
                 }
                 let failure = self.free_failed_batch(slot, batch, reason);
@@ -272,7 +283,7 @@ impl OutboxProducer<'_> {
         let error = self.accumulator.sequencers[slot].last_error()?;
         Some(match Rejection::of(error)? {
             Rejection::TooLarge | Rejection::InvalidRecords => OutboxFailureReason::RecordsRefused(error),
-            _ if batch.retries.points_to_original(error) => OutboxFailureReason::OriginalStored,
+            _ if batch.retries.suggests_original_is_stored(error) => OutboxFailureReason::OriginalMayBeStored,
             _ => OutboxFailureReason::SequenceMismatch,
         })
     }

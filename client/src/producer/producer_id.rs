@@ -63,7 +63,7 @@ impl ProducerIdManager {
         }
     }
 
-    /// Whether batches wait for an ID that has been requested in vain several times.
+    /// Whether batches wait for an ID, and several requests for one have failed.
     pub fn is_stuck(&mut self) -> bool {
         self.current().is_none() && self.request.backoff().failures() >= FAILURES_UNTIL_STUCK.into()
     }

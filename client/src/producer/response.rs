@@ -155,10 +155,15 @@ impl ChunkedProduceReader<'_> {
                         (part.index(), part.error_code(), part.base_offset())
                     {
                         let slot = response.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
-                        let has_create_time = part.log_append_time_ms() == Some(-1);
+                        let lacks_append_time = part.log_append_time_ms() == Some(-1);
                         let log_start_offset = part.log_start_offset().unwrap_or(-1);
-                        response.pending_result =
-                            Some(ProducePartitionResult { slot, code, base_offset, log_start_offset, has_create_time });
+                        response.pending_result = Some(ProducePartitionResult {
+                            slot,
+                            code,
+                            base_offset,
+                            log_start_offset,
+                            lacks_append_time,
+                        });
                     }
                     if !part.is_end() {
                         continue;
@@ -205,7 +210,7 @@ fn read_whole_response(
                     code: partition.error_code,
                     base_offset: partition.base_offset,
                     log_start_offset: partition.log_start_offset,
-                    has_create_time: partition.log_append_time_ms == -1,
+                    lacks_append_time: partition.log_append_time_ms == -1,
                 });
             }
         }

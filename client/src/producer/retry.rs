@@ -21,7 +21,7 @@ pub(super) const SMALL_BATCH_LEN: usize = 4 << 10;
 /// evidently unable to carry it.
 pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 
-/// This many [`Setback::ClosedAtOnce`] in a row are no coincidence.
+/// This many [`AttemptFailure::ClosedAtOnce`] in a row suggest a request limit.
 const CLOSES_UNTIL_UNSENDABLE: u8 = 6;
 
 /// The lowest request limit that we know of is that of Azure Event Hubs Basic, 256 KB.
@@ -35,7 +35,7 @@ const MIN_ATTEMPTS_PER_TIMEOUT: u32 = 16;
 
 /// How an attempt has failed.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Setback {
+pub(super) enum AttemptFailure {
     TimedOut,
     /// The connection broke before the response.
     Broken,
@@ -44,16 +44,17 @@ pub(super) enum Setback {
     /// The partition accepts no records, for example because it lacks replicas or the producer lacks a permission.
     Blocked,
     /// The broker has answered with any other error.
-    Answered,
+    OtherError,
 }
 
 /// What the earlier attempts at a batch's front have shown.
 #[derive(Clone, Copy)]
 pub(crate) struct RetryHistory {
     next_attempt: NextAttempt,
-    /// The attempts that were blocked or closed at once. Nothing but the pause limits their rate.
+    /// The attempts that were answered or closed at once. Nothing but the pause limits their rate.
     quick_failures: u8,
-    /// The attempts at a probe that were not blocked.
+    /// The failed attempts since the latest probe began, except blocked ones. A rebuilt batch starts at 1, because it may be a
+    /// probe that was sent before.
     probe_attempts: u8,
     closes_in_a_row: u8,
     refused_probes: u8,
@@ -87,23 +88,23 @@ impl RetryHistory {
     /// The history of a batch that an outbox rebuilds because the broker has refused its probe.
     pub const RESTORED: Self = RetryHistory { next_attempt: NextAttempt::Whole, has_timed_out: true, ..Self::REBUILT };
 
-    pub(super) fn record(&mut self, setback: Setback) {
-        if matches!(setback, Setback::Blocked | Setback::ClosedAtOnce) {
+    pub(super) fn record(&mut self, failure: AttemptFailure) {
+        if !matches!(failure, AttemptFailure::TimedOut | AttemptFailure::Broken) {
             self.quick_failures = self.quick_failures.saturating_add(1);
         }
-        if setback != Setback::Blocked {
+        if failure != AttemptFailure::Blocked {
             self.probe_attempts = self.probe_attempts.saturating_add(1);
         }
-        self.has_timed_out |= setback == Setback::TimedOut;
-        self.closes_in_a_row = match setback {
-            Setback::ClosedAtOnce => self.closes_in_a_row.saturating_add(1),
+        self.has_timed_out |= failure == AttemptFailure::TimedOut;
+        self.closes_in_a_row = match failure {
+            AttemptFailure::ClosedAtOnce => self.closes_in_a_row.saturating_add(1),
             _ => 0,
         };
-        self.next_attempt = match (self.next_attempt, setback) {
+        self.next_attempt = match (self.next_attempt, failure) {
             (NextAttempt::Probe(_), _) => self.next_attempt,
-            (_, Setback::Blocked) => NextAttempt::ProbeUnlessSmall,
-            (_, Setback::Answered) => NextAttempt::Whole,
-            (NextAttempt::First, Setback::Broken | Setback::ClosedAtOnce) => NextAttempt::Whole,
+            (_, AttemptFailure::Blocked) => NextAttempt::ProbeUnlessSmall,
+            (_, AttemptFailure::OtherError) => NextAttempt::Whole,
+            (NextAttempt::First, AttemptFailure::Broken | AttemptFailure::ClosedAtOnce) => NextAttempt::Whole,
             _ => NextAttempt::ProbeIfAboveWindow,
         };
     }
@@ -159,7 +160,7 @@ impl RetryHistory {
     ///
     /// Some brokers compare only the first sequence number, and answer `DUPLICATE_SEQUENCE_NUMBER`. If an earlier attempt has
     /// stored the probe itself, they would confirm the original without having its other records.
-    pub fn points_to_original(&self, error: Error) -> bool {
+    pub fn suggests_original_is_stored(&self, error: Error) -> bool {
         match error {
             Error::Broker(_, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) => true,
             Error::Broker(_, ErrorCode::DUPLICATE_SEQUENCE_NUMBER) => self.probe_attempts == 1,
@@ -170,7 +171,7 @@ impl RetryHistory {
     /// Ends a probe that the broker has refused with `error`. Returns the length of the original front, if that is to be resent.
     pub fn end_refused_probe(&mut self, error: Error) -> Option<usize> {
         let len = self.original_len()?;
-        if !self.points_to_original(error) || self.refused_probes == MAX_REFUSED_PROBES {
+        if !self.suggests_original_is_stored(error) || self.refused_probes == MAX_REFUSED_PROBES {
             return None;
         }
         self.refused_probes += 1;

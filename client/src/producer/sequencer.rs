@@ -7,7 +7,7 @@
 //! 1. The records of a batch in doubt keep their sequence numbers. They are repeated only while the broker must remember them.
 //! 2. Batches are pipelined only on evidence. An acknowledgement on the same connection shows that the broker knows the
 //!    producer, and so refuses a batch that overtakes another. A batch's first record travels alone if it is larger than what
-//!    the partition has acknowledged, because its refusal would leave all records behind it in doubt for good.
+//!    the partition has acknowledged, because its refusal would leave all records after it in doubt for good.
 //! 3. After a failure, the oldest unconfirmed batch, the *head*, is sent alone. Only the head is given up or split.
 //! 4. A sequence number belongs to one record. After a gap, a new epoch starts once no batch is in doubt.
 //! 5. The first attempt of a repeated batch may still be on its way. Old timestamps would make the broker forget that
@@ -16,7 +16,7 @@
 //!    original, and then refuses the original. Otherwise it answers `OUT_OF_ORDER_SEQUENCE_NUMBER`. That confirms nothing,
 //!    because the leader answers from its own log before replication, so the whole batch ends as unknown.
 //! 7. A batch that [keeps failing](super::retry) is split in the same way, into a small *probe* and the rest. If the broker
-//!    refuses the probe as out of order, the whole batch is sent again, so that the broker can confirm it as a duplicate.
+//!    refuses the probe for its sequence numbers, the whole batch is sent again, so that the broker can confirm it.
 //! 8. A broker that restarts keeps only the last batch, and answers the repeat of an earlier one with
 //!    `OUT_OF_ORDER_SEQUENCE_NUMBER`. That batch then *awaits its successor*, which becomes the head. A broker that
 //!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both. A broker also forgets
@@ -29,13 +29,14 @@ use super::pool::{BatchPool, BatchQueue};
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::rejection::{Rejection, is_returned_before_append, may_blame_codec};
-use super::retry::{SMALL_BATCH_LEN, Setback};
+use super::retry::{AttemptFailure, SMALL_BATCH_LEN};
 use super::sequence_state::{SequenceReset, SequenceState};
 use super::window::MIN_WINDOW_LEN;
 use crate::cluster::{Backoff, BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BatchSlot, SocketSlot};
+use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 
 /// After a broker has refused a batch as too large, each stored batch raises the partition's size limit by this fraction, because
@@ -422,12 +423,12 @@ impl PartitionSequencer {
         true
     }
 
-    /// Queues a batch again whose response is lost.
-    pub fn on_lost(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, cause: Error, setback: Setback) {
+    /// Requeues a batch whose response was lost.
+    pub fn on_lost(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, cause: Error, failure: AttemptFailure) {
         let is_head = self.head(pool) == Some(slot);
         let batch = &mut pool[slot];
         batch.on_attempt_in_doubt();
-        batch.retries.record(setback);
+        batch.retries.record(failure);
         self.confirming_request = None;
         if is_head {
             self.last_error = Some(cause);
@@ -435,7 +436,7 @@ impl PartitionSequencer {
         }
     }
 
-    /// Queues a batch again that the broker has answered with an error. Returns whether the batch is the head, and the broker
+    /// Requeues a batch that the broker has answered with an error. Returns whether the batch is the head, and the broker
     /// would return the same error for its next attempt.
     pub fn on_error(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, error: BrokerError, acks: Acks) -> bool {
         let is_head = self.head(pool) == Some(slot);
@@ -452,22 +453,33 @@ impl PartitionSequencer {
             return false;
         }
         let rejection = Rejection::of(error.error());
-        if rejection == Some(Rejection::TooLarge) && batch.encoded.can_split() {
-            debug!("splitting a batch of {} bytes, because it is too large", batch.encoded.front.len);
-            self.max_batch_len = batch.encoded.front.len / 2;
-            self.accepted_len = self.accepted_len.min(self.max_batch_len).max(SMALL_BATCH_LEN);
+        match rejection {
+            Some(Rejection::TooLarge) => self.on_too_large(batch),
+            Some(_) => {}
+            None => batch.require_backoff(),
         }
-        if rejection.is_none() {
-            batch.require_backoff();
-        }
-        batch.retries.record(if is_refused && rejection.is_none() { Setback::Blocked } else { Setback::Answered });
+        batch.retries.record(if is_refused && rejection.is_none() {
+            AttemptFailure::Blocked
+        } else {
+            AttemptFailure::OtherError
+        });
         self.last_error = Some(error.error());
         !error.is_transient()
     }
 
+    fn on_too_large(&mut self, batch: &ProducerBatch) {
+        let len = batch.encoded.front.len;
+        debug!("a batch of {} bytes is too large", len);
+        self.accepted_len = self.accepted_len.min(len / 2).max(SMALL_BATCH_LEN);
+        if batch.encoded.can_split() {
+            self.max_batch_len = len / 2;
+        }
+    }
+
     /// Stops compressing if the broker may have refused the head's codec, and queues the head again. Returns whether it did.
     pub fn try_without_codec(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, code: ErrorCode) -> bool {
-        if self.is_codec_refused || !may_blame_codec(code) || self.head(pool) != Some(slot) {
+        let has_own_codec = pool[slot].encoded.finished_codec.is_some_and(|codec| codec != Codec::None);
+        if self.is_codec_refused || has_own_codec || !may_blame_codec(code) || self.head(pool) != Some(slot) {
             return false;
         }
         self.is_codec_refused = true;
@@ -606,7 +618,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            sequencer.on_lost(pool, first, Error::TimedOut, Setback::TimedOut);
+            sequencer.on_lost(pool, first, Error::TimedOut, AttemptFailure::TimedOut);
             assert_eq!(
                 [NOW, NOW + 86_400_000].map(|now| PartitionSequencer::is_safe_to_send(pool, first, &clock(now))),
                 [true, false]
@@ -626,7 +638,7 @@ mod tests {
                 sequencer.on_stored(pool, first, 0, 0);
                 send(&mut sequencer, pool);
                 send(&mut sequencer, pool);
-                sequencer.on_lost(pool, third, Error::TimedOut, Setback::TimedOut);
+                sequencer.on_lost(pool, third, Error::TimedOut, AttemptFailure::TimedOut);
                 refuse(&mut sequencer, pool, second, code);
                 send(&mut sequencer, pool);
                 assert_eq!(pool[third].is_in_doubt(), stays_in_doubt);

@@ -1,7 +1,7 @@
 //! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
 use super::accumulator::{AppendContext, RecordAccumulator};
-use super::backlog::exceeds_working_link;
+use super::backlog::is_queue_too_long_for_link;
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::ProduceDispatcher;
@@ -210,7 +210,7 @@ impl<'m> Producer<'m> {
 
     /// Fails with [`Error::Full`] if a caller that can wait should not add a record, because it might expire in the queue.
     pub(crate) fn check_backlog(&mut self) -> Result<(), Error> {
-        if exceeds_working_link(&self.cluster.brokers, &self.partitioner, &self.accumulator)
+        if is_queue_too_long_for_link(&self.cluster.brokers, &self.partitioner, &self.accumulator)
             && !self.producer_ids.is_stuck()
         {
             self.flush();

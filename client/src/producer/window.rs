@@ -7,7 +7,7 @@
 //! a fraction of the request timeout and of the time between two breaks. It shrinks when a request is lost, or when the link
 //! delays one beyond twice the target time. All brokers share the window, because they share the link.
 
-use super::retry::Setback;
+use super::retry::AttemptFailure;
 
 /// The first window. A link of 64 kbit/s carries it in four seconds.
 const INITIAL_LEN: u32 = 32 << 10;
@@ -149,12 +149,12 @@ impl SendWindow {
     }
 
     /// Shrinks the window because a batch's response is lost. Batches that were in flight together count as one loss.
-    pub fn on_loss(&mut self, snapshot: SendWindowSnapshot, setback: Setback, now: u64) {
+    pub fn on_loss(&mut self, snapshot: SendWindowSnapshot, failure: AttemptFailure, now: u64) {
         if snapshot.loss_count != self.loss_count {
             return;
         }
         self.loss_count = self.loss_count.wrapping_add(1);
-        let proven_len = if setback == Setback::TimedOut { 0 } else { self.answered_len / TARGETS_PER_BREAK };
+        let proven_len = if failure == AttemptFailure::TimedOut { 0 } else { self.answered_len / TARGETS_PER_BREAK };
         self.len = (self.len / 2).min(proven_len.max(LEN_AFTER_TIMEOUT));
         self.answered_len = 0;
         self.measured_len = 0;
@@ -245,7 +245,7 @@ mod tests {
         assert_eq!(window.extra_timeout_ms(1_000_000), 0);
         let snapshot = window.snapshot(now);
         for _ in 0..5 {
-            window.on_loss(snapshot, Setback::TimedOut, now);
+            window.on_loss(snapshot, AttemptFailure::TimedOut, now);
         }
         window.on_response(snapshot, 1000, now);
         assert_eq!(window.len(), LEN_AFTER_TIMEOUT as usize);
@@ -256,7 +256,7 @@ mod tests {
     fn a_break_leaves_a_fifth_of_what_was_carried_before_it() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 11, |_| 10);
-        window.on_loss(window.snapshot(now), Setback::Broken, now + 1);
+        window.on_loss(window.snapshot(now), AttemptFailure::Broken, now + 1);
         assert_eq!(window.len(), (10_000_000 + INITIAL_LEN as usize) / 5);
     }
 }

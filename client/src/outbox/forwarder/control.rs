@@ -35,6 +35,7 @@ impl OutboxForwarder<'_> {
     /// Ends the lingering of the records before `number`.
     pub fn flush_before(&mut self, number: u64) {
         self.flush_end = number;
+        self.producer.end_long_pauses();
         self.work_due_at = 0;
     }
 

@@ -143,7 +143,7 @@ impl InFlightAttempt {
 
     /// The record number at which the original batch ends, if the attempt was a probe that the broker refused as out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
-        self.restorable_end.filter(|_| self.has_failed_for(OutboxFailureReason::OriginalStored))
+        self.restorable_end.filter(|_| self.has_failed_for(OutboxFailureReason::OriginalMayBeStored))
     }
 
     fn has_failed_for(&self, reason: OutboxFailureReason) -> bool {

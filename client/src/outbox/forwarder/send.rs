@@ -22,7 +22,7 @@ impl OutboxForwarder<'_> {
             ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
             _ => self.collect_outcomes_and_send(now),
         }
-        // By the time that an obstacle has passed, the broker may accept the records that it has named.
+        // Records that the broker has named as invalid may be valid by the time the obstacle clears.
         if self.obstacle().is_some() {
             self.producer.invalid_records.clear();
         }
@@ -117,7 +117,7 @@ impl InFlightAttempt {
         let has_other_piece = match failure.reason {
             OutboxFailureReason::RecordsRefused(_) => failure.record_count > 1,
             OutboxFailureReason::NeedsProbe => true,
-            OutboxFailureReason::OriginalStored => self.restorable_end.is_some(),
+            OutboxFailureReason::OriginalMayBeStored => self.restorable_end.is_some(),
             OutboxFailureReason::SequenceMismatch | OutboxFailureReason::Withdrawn => false,
         };
         failure.is_in_doubt && has_other_piece

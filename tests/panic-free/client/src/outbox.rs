@@ -37,7 +37,7 @@ pub fn outbox() {
     black_box(&mut outbox).set_settling(unknown());
     black_box(&mut outbox).repartition();
     black_box((outbox.is_due(now()), outbox.is_empty(), outbox.is_settled(), outbox.status(now())));
-    black_box((outbox.take_refused(), outbox.take_warning(), outbox.refuse_next()));
+    black_box((outbox.take_refused(), outbox.take_damaged(), outbox.take_warning(), outbox.refuse_next()));
     black_box((outbox.storage(), outbox.error_message(), outbox.login_failure()));
     black_box((outbox.handler(), outbox.accepts_cluster(unknown())));
     black_box(outbox.handler_mut());

@@ -125,7 +125,7 @@ fn a_stored_batch_that_the_link_never_carries_again_ends_as_unknown() {
 fn a_batch_whose_attempts_are_answered_needs_no_probe() {
     produce(Bottleneck::FAST, 1, |app| {
         let faults = [Fault::LoseResponse, Fault::LoseResponse, Fault::None].into_iter();
-        let timeouts = [Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT); 20];
+        let timeouts = [Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT); 12];
         warm_up(app);
         let first = wire(app, 0).len();
         app.world.cluster.faults.script(ApiKey::PRODUCE, faults.chain(timeouts));
