@@ -241,6 +241,9 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
             "send smaller records, or raise `buffer_len` in `Client::configure_outbox`"
         }
         Error::TooSmall { resource: Resource::Sector, .. } => "send smaller records",
+        Error::RequestTooLarge => {
+            "raise the broker's socket.request.max.bytes, or give up the record with `refuse_next`"
+        }
         Error::Invalid(Invalid::Bootstrap) => "check each port, and leave out any prefix such as SSL://",
         Error::TooSmall { resource: Resource::Memory | Resource::Batches | Resource::Window, .. } => {
             "raise `Client::memory`"
