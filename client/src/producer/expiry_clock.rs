@@ -5,7 +5,6 @@
 
 use super::config::ProducerConfig;
 use super::encoded_batch::BatchFront;
-use super::producer_batch::ProducerBatch;
 use crate::time::Time;
 use kafka_view::records::TimestampType;
 
@@ -70,11 +69,6 @@ impl ProducerExpiryClock {
     /// The time of an attempt that started `age_ms` ago. An attempt of unknown age counts as very old.
     pub fn earlier_attempt_time(&self, age_ms: Option<i64>) -> FirstAttemptTime {
         FirstAttemptTime { at: age_ms.map_or(i64::MIN + 1, |age_ms| self.now.at - age_ms.max(0)), ..self.now }
-    }
-
-    /// Whether a broker that has stored the numbered batch may have forgotten its producer.
-    pub fn is_batch_expired(&self, batch: &ProducerBatch) -> bool {
-        batch.broker_timestamp().is_some_and(|timestamp| self.is_timestamp_expired(timestamp))
     }
 
     /// Whether a broker could forget the producer right after storing records that are sent now.

@@ -346,7 +346,7 @@ impl OutboxProducer<'_> {
         self.accumulator
             .pool
             .batches()
-            .any(|batch| batch.is_queued() && batch.is_in_doubt() && clock.is_batch_expired(batch))
+            .any(|batch| batch.is_queued() && batch.is_in_doubt() && batch.may_be_forgotten(&clock))
     }
 
     pub fn send_sealed_batches(&mut self) {

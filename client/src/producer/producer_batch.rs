@@ -5,7 +5,7 @@
 //! divides its records into the *front*, which is sent next, and the *held-back* records after it.
 
 use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
-use super::expiry_clock::FirstAttemptTime;
+use super::expiry_clock::{FirstAttemptTime, ProducerExpiryClock};
 use super::outcome::Outcome;
 use super::retry::RetryHistory;
 use super::window::{MIN_WINDOW_LEN, SendWindowSnapshot};
@@ -179,6 +179,11 @@ impl ProducerBatch {
     pub fn broker_timestamp(&self) -> Option<i64> {
         let first_attempt = FirstAttemptTime { at: self.first_sent_at, timestamp_type: self.timestamp_type };
         self.sequence.map(|_| first_attempt.broker_timestamp(&self.encoded.front))
+    }
+
+    /// Whether a broker that has stored the numbered batch may have forgotten its producer.
+    pub fn may_be_forgotten(&self, clock: &ProducerExpiryClock) -> bool {
+        self.broker_timestamp().is_some_and(|timestamp| clock.is_timestamp_expired(timestamp))
     }
 
     pub fn set_sequence(&mut self, sequence: i32, first_attempt: FirstAttemptTime) {
@@ -393,7 +398,6 @@ impl ProducerBatch {
 
 #[cfg(test)]
 mod tests {
-    use super::super::expiry_clock::ProducerExpiryClock;
     use super::super::window::SendWindow;
     use super::*;
     use crate::slot::SocketSlot;

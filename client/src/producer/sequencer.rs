@@ -133,7 +133,7 @@ impl PartitionSequencer {
     /// Whether the broker is sure to remember the producer, no matter which of the numbered batches from `first` on it stored
     /// last.
     fn is_producer_remembered(pool: &BatchPool<'_>, first: BatchSlot, clock: &ProducerExpiryClock) -> bool {
-        find_in_sent_range(pool, Some(first), &|batch| clock.is_batch_expired(batch)).is_none()
+        find_in_sent_range(pool, Some(first), &|batch| batch.may_be_forgotten(clock)).is_none()
     }
 
     /// Whether the idle head can be sent without the risk of a duplicate or of reordering.
@@ -163,7 +163,7 @@ impl PartitionSequencer {
         }
         let mut probe = *batch;
         probe.start_probe(memory);
-        if !probe.is_in_doubt() || !clock.is_batch_expired(&probe) {
+        if !probe.is_in_doubt() || !probe.may_be_forgotten(clock) {
             *batch = probe;
             self.lower_last_batch_timestamp(&probe);
         }

@@ -22,7 +22,7 @@ impl OutboxProducer<'_> {
         self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
         // The first attempt of a repeated batch may still be on its way.
         if self.sequence_state.has_resent_batch_in_doubt()
-            && self.accumulator.pool.batches().any(|batch| clock.is_batch_expired(batch))
+            && self.accumulator.pool.batches().any(|batch| batch.may_be_forgotten(&clock))
         {
             self.sequence_state.require_reset(
                 SequenceReset::ProducerId,
