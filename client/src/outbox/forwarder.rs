@@ -29,6 +29,8 @@ pub(super) struct OutboxForwarder<'m> {
     pub producer: OutboxProducer<'m>,
     pub checkpoint: Checkpoint,
     is_checkpoint_saved: bool,
+    /// The number of records that were skipped as damaged since the last report.
+    unreported_damage: u64,
     phase: ForwarderPhase,
     /// The uptime at which the forwarder next needs the outbox to read records or to save the checkpoint.
     work_due_at: u64,
@@ -132,6 +134,7 @@ impl<'m> OutboxForwarder<'m> {
             producer,
             checkpoint: Checkpoint::NEW,
             is_checkpoint_saved: true,
+            unreported_damage: 0,
             phase: ForwarderPhase::Idle,
             work_due_at: 0,
             limits,
@@ -187,6 +190,10 @@ impl<'m> OutboxForwarder<'m> {
         self.checkpoint.round.whole_attempt_in_doubt = None;
         self.is_checkpoint_saved = false;
         self.work_due_at = 0;
+    }
+
+    pub fn take_unreported_damage(&mut self) -> u64 {
+        core::mem::take(&mut self.unreported_damage)
     }
 
     pub fn work_due_at(&self) -> u64 {

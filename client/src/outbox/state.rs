@@ -41,8 +41,6 @@ pub struct Outbox<'m, S: Storage, H = ()> {
     read_position: LogPosition,
     /// The number of records that were refused since the last report, and the latest reason.
     unreported_refusals: Option<(u64, Error)>,
-    /// The number of records that were skipped as damaged since the last report.
-    unreported_damage: u64,
     writer: LogWriter<'m, S>,
     forwarder: OutboxForwarder<'m>,
     handler: H,
@@ -81,7 +79,6 @@ impl<'m, S: Storage> Outbox<'m, S> {
             when_full: config.when_full,
             read_position: LogPosition::default(),
             unreported_refusals: None,
-            unreported_damage: 0,
             writer,
             forwarder: OutboxForwarder::new(producer, limits),
             handler: (),
@@ -90,19 +87,11 @@ impl<'m, S: Storage> Outbox<'m, S> {
 
     /// Passes refused records to a handler. A handler that keeps notes must be added before the first `send`, at every start.
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
-        let Outbox {
-            when_full,
-            read_position,
-            unreported_refusals,
-            unreported_damage,
-            mut writer,
-            forwarder,
-            handler: (),
-        } = self;
+        let Outbox { when_full, read_position, unreported_refusals, mut writer, forwarder, handler: () } = self;
         if H::KEEPS_NOTES {
             writer.enable_notes();
         }
-        Outbox { when_full, read_position, unreported_refusals, unreported_damage, writer, forwarder, handler }
+        Outbox { when_full, read_position, unreported_refusals, writer, forwarder, handler }
     }
 }
 
@@ -233,7 +222,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
 
     /// Returns an [`OutboxError::Damaged`] for the records that were skipped as damaged since the last call.
     pub fn take_damaged(&mut self) -> Option<OutboxError<S::Error>> {
-        let records = core::mem::take(&mut self.unreported_damage);
+        let records = self.forwarder.take_unreported_damage();
         (records > 0).then_some(OutboxError::Damaged { records })
     }
 

@@ -62,8 +62,8 @@ struct ProducerCell<N: 'static, H: 'static> {
 
 waiting_methods! {
     impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
-        /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link. A later call sends the record. Records
-        /// with the same key go to the same partition, as in the Java client.
+        /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link.
+        /// A later call sends the record. Records with the same key go to the same partition, as in the Java client.
         ///
         /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
         ///

@@ -53,8 +53,8 @@ struct CloseProducerOnDrop(Arc<Mutex<SharedProducerState>>);
 // One block serves both kinds of producer, because a path such as `SharedProducer::flush` would otherwise be ambiguous.
 #[allow(private_bounds, reason = "it holds for every shared producer")]
 impl<N: SharedReport> SharedProducer<N> {
-    /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link. Returns the future of the record's
-    /// outcome, which you can await at once, later or never.
+    /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link.
+    /// Returns the future of the record's outcome, which you can await at once, later or never.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///

@@ -18,7 +18,6 @@ use crate::platform::SIZES;
 use crate::slot::{BatchSlot, PartitionSlot, SocketSlot, Table};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
-use kafka_view::compression::Codec;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::HEADER_LEN;
 
@@ -254,8 +253,8 @@ impl<'m> ProduceDispatcher<'m> {
             batch: next,
             splice: RecordsSplice { encoded_len_before: 0, start, len: batch.encoded.front.len },
         };
-        let compression = config.compression.as_ref().filter(|_| !sequencer.is_codec_refused());
-        if let (Some(compression), None | Some(Codec::None)) = (compression, batch.encoded.finished_codec) {
+        let may_compress = !sequencer.is_codec_refused() && !batch.encoded.is_precompressed();
+        if let Some(compression) = config.compression.as_ref().filter(|_| may_compress) {
             self.compress_batch(pool, request, &mut sealed, compression, &fields)?;
         }
         request.insert_after(last_of_topic, sealed);

@@ -189,6 +189,11 @@ impl EncodedBatch {
         Some(RecordPrefix { timestamp_delta, offset_delta: self.front.count.try_into().ok()?, content_len })
     }
 
+    /// Whether the application has compressed the batch itself.
+    pub fn is_precompressed(&self) -> bool {
+        !matches!(self.finished_codec, None | Some(Codec::None))
+    }
+
     pub fn can_split(&self) -> bool {
         self.finished_codec.is_none() && self.front.count > 1
     }

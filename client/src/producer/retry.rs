@@ -24,7 +24,7 @@ pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 /// This many [`AttemptFailure::ClosedAtOnce`] in a row suggest a request limit.
 const CLOSES_UNTIL_UNSENDABLE: u8 = 6;
 
-/// The lowest request limit that we know of is that of Azure Event Hubs Basic, 256 KB.
+/// No broker is assumed to have a lower request limit, so a smaller record is never blamed for closed connections.
 const MIN_REQUEST_LIMIT: usize = 250_000;
 
 /// Once a batch is stuck, each failure lengthens its pause by a millisecond for this many stuck bytes.

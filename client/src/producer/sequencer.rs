@@ -36,7 +36,6 @@ use crate::cluster::{Backoff, BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BatchSlot, SocketSlot};
-use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 
 /// After a broker has refused a batch as too large, each stored batch raises the partition's size limit by this fraction, because
@@ -478,7 +477,7 @@ impl PartitionSequencer {
 
     /// Stops compressing if the broker may have refused the head's codec, and queues the head again. Returns whether it did.
     pub fn try_without_codec(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, code: ErrorCode) -> bool {
-        let has_own_codec = pool[slot].encoded.finished_codec.is_some_and(|codec| codec != Codec::None);
+        let has_own_codec = pool[slot].encoded.is_precompressed();
         if self.is_codec_refused || has_own_codec || !may_blame_codec(code) || self.head(pool) != Some(slot) {
             return false;
         }

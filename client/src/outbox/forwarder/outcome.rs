@@ -63,6 +63,7 @@ impl OutboxForwarder<'_> {
         }
         *cursor = round.end;
         *damaged = damaged.wrapping_add(round.unreadable_records);
+        self.unreported_damage += round.unreadable_records;
         round.close();
         true
     }
@@ -125,7 +126,9 @@ impl OutboxForwarder<'_> {
                 round.repair_from(*number + 1);
             } else {
                 // Any records between the cursor and the refused one were unreadable.
-                *damaged = damaged.wrapping_add(*number - *cursor);
+                let skipped = *number - *cursor;
+                *damaged = damaged.wrapping_add(skipped);
+                self.unreported_damage += skipped;
                 *cursor = *number + 1;
             }
         }

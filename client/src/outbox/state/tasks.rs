@@ -7,7 +7,7 @@ use super::{Outbox, StorageTask};
 use crate::error::Error;
 use crate::outbox::config::WhenFull;
 use crate::outbox::error::{LogError, OutboxError};
-use crate::outbox::forwarder::{OutboxForwarder, RefusalHandlerOutcome};
+use crate::outbox::forwarder::RefusalHandlerOutcome;
 use crate::outbox::handler::Handler;
 use crate::outbox::log::{AppendTarget, LoadedRecord};
 use crate::outbox::record::RecordBody;
@@ -15,7 +15,7 @@ use crate::outbox::storage::Storage;
 use crate::outbox::writer::StorageState;
 use crate::time::Time;
 
-impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
+impl<S: Storage, H: Handler> Outbox<'_, S, H> {
     /// Runs a task. All work on the storage passes through here, so that a failure or a cancellation cannot go unnoticed.
     pub(super) async fn run_storage_task(&mut self, task: StorageTask) -> Result<(), OutboxError<S::Error>> {
         let result = self.try_run_storage_task(task).await;
@@ -84,7 +84,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// Finishes the current attempt, passes a refused record to the handler, and builds the next attempt.
     async fn finish_attempt_and_build_next(&mut self, now: Time) -> Result<(), LogError> {
         let old_cursor = self.forwarder.checkpoint.cursor;
-        let is_round_complete = self.noting_damage(OutboxForwarder::finish_attempt);
+        let is_round_complete = self.forwarder.finish_attempt();
         if is_round_complete && self.read_position > self.writer.oldest_position {
             self.writer.oldest_position = self.read_position;
         }
@@ -92,7 +92,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
             let from = self.forwarder.resume_point().map_or(self.writer.oldest_position, |point| point.position);
             let found = self.writer.log.load_next_record(from, number).await?;
             let outcome = self.pass_refused_record_to_handler(found.filter(|found| found.number == number), cause);
-            self.noting_damage(|forwarder| forwarder.on_handler_outcome(outcome, now));
+            self.forwarder.on_handler_outcome(outcome, now);
         }
         if self.forwarder.checkpoint.cursor != old_cursor {
             self.writer.locate_oldest_record(&self.forwarder.checkpoint).await?;
@@ -122,14 +122,6 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         }
         self.forwarder.seal_attempt(&builder, log.next_record_number(), now);
         Ok(())
-    }
-
-    /// Runs a step that may move the cursor, and remembers the damaged records that it skips for the next flush.
-    fn noting_damage<T>(&mut self, step: impl FnOnce(&mut OutboxForwarder<'m>) -> T) -> T {
-        let before = self.forwarder.checkpoint.damaged;
-        let result = step(&mut self.forwarder);
-        self.unreported_damage += self.forwarder.checkpoint.damaged.wrapping_sub(before);
-        result
     }
 
     /// Passes a refused record to the handler, if it is readable.

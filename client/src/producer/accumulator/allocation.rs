@@ -13,7 +13,6 @@ use crate::producer::pool::AllocationPolicy;
 use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
 use crate::slot::{BatchSlot, PartitionSlot};
-use kafka_view::compression::Codec;
 
 /// When a record is appended, and where it comes from.
 pub(in crate::producer) struct AppendContext {
@@ -61,12 +60,10 @@ impl RecordAccumulator<'_> {
     /// Returns the memory that a new batch of `len` bytes needs. Closes the batch if it can accept no more records.
     pub fn size_new_batch(&self, batch: &mut ProducerBatch, len: usize) -> usize {
         let is_oversized = len > self.pool.max_batch_len();
-        let finished_codec = batch.encoded.finished_codec;
-        if is_oversized || finished_codec.is_some() {
+        if is_oversized || batch.encoded.finished_codec.is_some() {
             batch.close();
         }
-        let will_be_compressed =
-            self.config.compression.is_some() && matches!(finished_codec, None | Some(Codec::None));
+        let will_be_compressed = self.config.compression.is_some() && !batch.encoded.is_precompressed();
         // Allocate room for the compressed copy now. The copy may not fit into the compression scratch, and there may be no free
         // memory when the batch is sent.
         if will_be_compressed && is_oversized {

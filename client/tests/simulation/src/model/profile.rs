@@ -22,7 +22,7 @@ pub enum Quirk {
     RefusesCodecs(ErrorCode),
     /// Event Hubs closes the connection on a request above 1,046,528 bytes, as Kafka does above `socket.request.max.bytes`.
     ClosesAbove(usize),
-    /// Event Hubs answers an idle producer's ID with error 49. This happens to the first ID.
+    /// Event Hubs can answer with error 49. The model does so for the first producer ID.
     ExpiresProducerId,
     /// Event Hubs sends null `auth_bytes` when it refuses a login.
     NullAuthBytes,

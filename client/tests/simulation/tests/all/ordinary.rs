@@ -87,6 +87,12 @@ fn producer_delivery() {
 }
 
 #[test]
+#[ignore = "records expire on a narrow link after an outage"]
+fn producer_delivery_after_an_outage() {
+    PRODUCER.check(Property::Delivery, &[140, 176]);
+}
+
+#[test]
 fn outbox_isolation() {
     OUTBOX.check(Property::Isolation, &[43]);
 }

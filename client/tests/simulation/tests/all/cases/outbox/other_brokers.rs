@@ -7,9 +7,9 @@ use super::{Rig, run_into};
 use client_simulation::model::{Fault, Quirk};
 use client_simulation::{App, Bottleneck, Incident};
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::Error;
 use kafka_view_client::outbox::{Geometry, Medium, Obstacle};
 use kafka_view_client::producer::Compression;
+use kafka_view_client::{Error, Invalid};
 
 #[test]
 fn most_quirks_cost_no_record_and_no_duplicate() {
@@ -24,7 +24,15 @@ fn most_quirks_cost_no_record_and_no_duplicate() {
         rig.world.cluster.partitions[0].topic.log_append_time = true;
         rig.config.producer.log_append_time = true;
         rig.config.producer.compression = Some(Compression::LZ4);
-        boot(&mut rig, warm_up);
+        let warning = match quirk {
+            Quirk::RefusesCodecs(_) => Some(Invalid::Compression.into()),
+            Quirk::OmitsAppendTime => Some(Invalid::LogAppendTime.into()),
+            _ => None,
+        };
+        boot(&mut rig, |app| {
+            warm_up(app);
+            assert_eq!([app.outbox.take_warning(), app.outbox.take_warning()], [warning, None]);
+        });
         assert_eq!(finish(&mut rig), (100, 0), "{quirk:?}");
     }
 }

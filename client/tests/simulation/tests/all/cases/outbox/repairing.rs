@@ -3,7 +3,7 @@
 use super::super::world;
 use super::Rig;
 use client_simulation::{App, Incident};
-use kafka_view_client::outbox::{Geometry, Medium};
+use kafka_view_client::outbox::{Geometry, Medium, OutboxError};
 
 /// Drains a backlog for a topic that takes few records in a batch. Returns the bytes read for each byte of the backlog.
 fn read_amplification(rig: &mut Rig, count: usize) -> u64 {
@@ -49,6 +49,8 @@ fn a_record_that_is_damaged_during_a_repair_is_counted_once() {
         let at = app.site.drive.chip().bytes.windows(value.len()).position(|bytes| bytes == value).unwrap();
         assert_eq!(app.site.damage(at..at + 1), 1);
         app.drain();
+        assert!(matches!(app.outbox.take_damaged(), Some(OutboxError::Damaged { records: 1, .. })));
+        assert_eq!(app.outbox.take_damaged(), None);
     });
     assert_eq!((rig.finish(), rig.site.status.damaged, rig.site.status.possible_duplicates), (60, 1, 0));
 }
