@@ -155,7 +155,10 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// The storage has failed or is no outbox.
     pub async fn work(&mut self, now: Time) -> Result<(), OutboxError<S::Error>> {
-        self.run_storage_task(StorageTask::Forward(now)).await
+        self.run_storage_task(StorageTask::Forward(now)).await?;
+        // The status shows the cluster's errors while they last. One that is kept would fail a later call of `ready`.
+        self.forwarder.producer.cluster.take_error();
+        Ok(())
     }
 
     /// Makes the accepted records due at once, instead of after `linger_ms`.

@@ -53,6 +53,18 @@ async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
 }
 
 #[test]
+fn an_error_that_has_passed_does_not_fail_ready() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("recovered.outbox");
+    let denied = Fault::Error(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    broker.cluster().faults.script(ApiKey::INIT_PRODUCER_ID, [denied]);
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    outbox.send(TOPIC, None, b"value").unwrap();
+    wait_until(|| outbox.status().records == 0);
+    outbox.ready().unwrap();
+}
+
+#[test]
 fn a_flush_fails_once_for_damaged_records() {
     let broker = TcpBroker::start();
     let file = TestFile::new("damaged.outbox");
