@@ -1,8 +1,8 @@
 //! The order in which a full shared producer serves its senders.
 
-use super::owned::{config, network, network_with_mute, record, shared};
+use super::owned::{self, network, network_with_mute, record, shared};
 use kafka_view_client::owned::SharedProducer;
-use kafka_view_client::producer::Record;
+use kafka_view_client::producer::{ProducerConfig, Record};
 use kafka_view_client::{Error, Invalid};
 use std::pin::pin;
 use std::sync::Arc;
@@ -17,6 +17,13 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 static SMALL: [u8; 2000] = [0; 2000];
 static LARGE: [u8; 400_000] = [0; 400_000];
+
+/// With a delivery timeout, `send` could wait for the link before the memory is full, depending on the response times.
+fn config() -> ProducerConfig<'static> {
+    let mut config = owned::config();
+    config.delivery_timeout_ms = None;
+    config
+}
 
 /// Polls a future once.
 fn is_pending(future: impl Future) -> bool {
