@@ -35,6 +35,7 @@ mod state;
 mod sticky;
 mod window;
 
+pub(crate) use backlog::QueueLimit;
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;
 pub(crate) use encoded_batch::ProducerFields;

@@ -3,6 +3,7 @@
 use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
 use crate::error::Error;
+use crate::producer::QueueLimit::MemoryAndLink;
 use crate::producer::{self, Delivery, Flushed, Memory, Outcome, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, Time, millis};
 use core::fmt;
@@ -114,7 +115,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
         let mut record = Record::new(topic, value);
         record.key = key;
-        self.send_with_backpressure(|machine, now| machine.send(&record, now)).await
+        self.send_with_backpressure(|machine, now| machine.send_within(MemoryAndLink, &record, now)).await
     }
 
     /// Does the I/O that is due, waits for room, and queues a record. A later call sends it.
@@ -129,7 +130,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
     /// retrying is unlikely to fix. The producer stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-        self.send_with_backpressure(|machine, now| machine.send(record, now)).await
+        self.send_with_backpressure(|machine, now| machine.send_within(MemoryAndLink, record, now)).await
     }
 
     /// Queues records that are already available, and reads the clock once per batch instead of once per record.
@@ -143,9 +144,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            let is_queued = !self.machine.is_step_due(now)
-                && self.machine.check_backlog().is_ok()
-                && self.machine.send(&record, now).is_ok();
+            let is_queued =
+                !self.machine.is_step_due(now) && self.machine.send_within(MemoryAndLink, &record, now).is_ok();
             if !is_queued {
                 self.send_record(&record).await?;
                 now = self.network.now();
@@ -166,7 +166,10 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         batch: RecordBatch<'_>,
         id: u32,
     ) -> Result<(), ProduceError> {
-        self.send_with_backpressure(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
+        self.send_with_backpressure(|machine, now| {
+            machine.send_batch_within(MemoryAndLink, topic, partition, batch, id, now)
+        })
+        .await
     }
 
     /// Waits until every accepted record has its outcome, which takes at most the delivery timeout. Canceling it loses
@@ -259,7 +262,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
                 self.drive_until(condition, deadline).await?;
                 now = self.network.now();
             }
-            match self.machine.check_backlog().and_then(|()| send(&mut self.machine, now)) {
+            match send(&mut self.machine, now) {
                 Err(Error::Full) => wait = Some((ProducerWaitCondition::Room, now.uptime() + SEND_RETRY_MS)),
                 result => return Ok(result?),
             }

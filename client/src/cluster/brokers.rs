@@ -151,6 +151,10 @@ impl<'m> Brokers<'m> {
         leaders.max(1) < max_sockets
     }
 
+    pub fn known_broker_count(&self) -> usize {
+        self.nodes.len()
+    }
+
     /// Records which broker gets the application's own request.
     pub(super) fn set_last_routed_node(&mut self, node: i32) {
         self.last_routed_node = Some(node);

@@ -16,7 +16,7 @@ use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
 use crate::cluster::ClusterClient;
 use crate::connection::ConnectionPhase;
 use crate::error::{Error, Invalid};
-use crate::producer::{Memory, Producer, ProducerConfig, Record};
+use crate::producer::{Memory, Producer, ProducerConfig, QueueLimit, Record};
 use crate::time::{NEVER, Time};
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
@@ -203,10 +203,9 @@ impl SharedProducerState {
     /// Offers a record to the producer. Wakes the background task if there is work to do before the task's timer expires.
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_step_due) = self.producer.with_client_mut(|machine| {
-            let result = self.outcomes.send_with_next_id(|id| {
-                machine.check_backlog()?;
-                machine.send(&record.id(id), now)
-            });
+            let result = self
+                .outcomes
+                .send_with_next_id(|id| machine.send_within(QueueLimit::MemoryAndLink, &record.id(id), now));
             (result, machine.is_step_due(now))
         });
         let is_full = matches!(result, Err(Error::Full));

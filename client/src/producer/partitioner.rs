@@ -51,7 +51,7 @@ pub(super) struct RecordDestination {
     /// The partition's slot, unless the record has to wait for metadata.
     pub slot: Option<PartitionSlot>,
     /// Whether the record has neither key nor partition, so that any other partition would do as well.
-    is_sticky: bool,
+    pub is_sticky: bool,
 }
 
 impl<'m> Partitioner<'m> {
@@ -67,11 +67,6 @@ impl<'m> Partitioner<'m> {
     /// The topics that may have unassigned batches.
     pub fn topics_with_unassigned(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> + use<> {
         slots(if self.may_have_unassigned { brokers.topics.topic_slot_count() } else { 0 })
-    }
-
-    /// The topics that have records without a partition.
-    pub fn topics_awaiting_metadata(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> {
-        self.topics_with_unassigned(brokers).filter(|topic| !self.topics[*topic].unassigned.is_empty())
     }
 
     /// Decides where a record goes. Its topic and partition get slots, if need be by evicting idle topics.

@@ -338,6 +338,11 @@ impl<'m> BatchPool<'m> {
         })
     }
 
+    /// The bytes that a queue occupies, with its overflow.
+    pub fn queue_len(&self, queue: &BatchQueue) -> usize {
+        self.iter_queue_from(queue.first).map(|(slot, _)| self.memory(slot).len() + self.overflow(slot).len()).sum()
+    }
+
     pub fn push(&mut self, queue: &mut BatchQueue, slot: BatchSlot) {
         debug_assert!(!self.has_overflow(queue), "the batch would overtake the overflow");
         match queue.last {

@@ -1,14 +1,14 @@
 //! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
 use super::accumulator::{AppendContext, RecordAccumulator};
-use super::backlog::is_queue_too_long_for_link;
+use super::backlog::{QueueLimit, is_queue_too_long_for_link};
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::ProduceDispatcher;
 use super::encoded_batch::{self, EncodedBatch, ID_LEN, RecordInfo, SINGLE_RECORD_OVERHEAD};
 use super::expiry_clock::ProducerExpiryClock;
 use super::memory::{Memory, ProducerParts};
-use super::partitioner::Partitioner;
+use super::partitioner::{Partitioner, RecordDestination};
 use super::pool::BatchPool;
 use super::producer_id::ProducerIdManager;
 use super::record::Record;
@@ -18,6 +18,7 @@ use crate::cluster::{Brokers, Cluster};
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
+use crate::platform::IS_HOST;
 use crate::slot::BatchSlot;
 use crate::time::{LATE_CALL_THRESHOLD_MS, Time};
 use core::fmt;
@@ -63,6 +64,10 @@ impl<'m> Producer<'m> {
     /// The record is not accepted. After [`Error::Full`], drive the producer, take its deliveries and try again.
     /// Otherwise the record is invalid, or can never fit.
     pub fn send(&mut self, record: &Record<'_>, now: Time) -> Result<(), Error> {
+        self.send_within(QueueLimit::Memory, record, now)
+    }
+
+    pub(crate) fn send_within(&mut self, queue_limit: QueueLimit, record: &Record<'_>, now: Time) -> Result<(), Error> {
         let timestamp = record.timestamp.or(now.unix_ms).unwrap_or(-1);
         if timestamp < -1 {
             return Err(Invalid::Timestamp.into());
@@ -84,14 +89,15 @@ impl<'m> Producer<'m> {
             }
         }
         accumulator.config().check_max_request_size(info.content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        let batch = partitioner.make_room_for_record(
-            brokers,
-            accumulator,
+        self.check_queue_limit(queue_limit, to, info.content_len)?;
+        let batch = self.partitioner.make_room_for_record(
+            &mut self.cluster.brokers,
+            &mut self.accumulator,
             to,
             &info,
             &AppendContext { now: now.uptime(), source_batch: None },
         )?;
-        let place = accumulator.pool.push_record(batch, &info);
+        let place = self.accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");
         record.write_content(&mut CountingWriter::new(place.unwrap_or_default()));
         Ok(())
@@ -111,11 +117,25 @@ impl<'m> Producer<'m> {
         id: u32,
         now: Time,
     ) -> Result<(), Error> {
+        self.send_batch_within(QueueLimit::Memory, topic, partition, batch, id, now)
+    }
+
+    pub(crate) fn send_batch_within(
+        &mut self,
+        queue_limit: QueueLimit,
+        topic: &str,
+        partition: i32,
+        batch: RecordBatch<'_>,
+        id: u32,
+        now: Time,
+    ) -> Result<(), Error> {
         let count = count_records_if_sendable(&batch).ok_or(Invalid::Batch)?;
         self.accumulator.config().check_max_request_size(batch.size())?;
+        let brokers = &mut self.cluster.brokers;
+        let to = self.partitioner.route_record(brokers, &mut self.accumulator, topic, Some(partition), None)?;
+        self.check_queue_limit(queue_limit, to, batch.size())?;
         let Producer { cluster, accumulator, partitioner, .. } = self;
         let brokers = &mut cluster.brokers;
-        let to = partitioner.route_record(brokers, accumulator, topic, Some(partition), None)?;
         let finished = EncodedBatch::from_finished(&batch, count);
         let append = AppendContext { now: now.uptime(), source_batch: None };
         let slot = partitioner.start_batch(brokers, accumulator, to, finished, batch.size() + ID_LEN, &append)?;
@@ -208,17 +228,6 @@ impl<'m> Producer<'m> {
         self.is_flush_waiting = is_awaited;
     }
 
-    /// Fails with [`Error::Full`] if a caller that can wait should not add a record, because it might expire in the queue.
-    pub(crate) fn check_backlog(&mut self) -> Result<(), Error> {
-        if is_queue_too_long_for_link(&self.cluster.brokers, &self.partitioner, &self.accumulator)
-            && !self.producer_ids.is_stuck()
-        {
-            self.flush();
-            return Err(Error::Full);
-        }
-        Ok(())
-    }
-
     /// A number that changes whenever there may be room after [`Error::Full`].
     pub(crate) fn dequeued_batch_count(&self) -> usize {
         self.accumulator.pool.dequeued_count()
@@ -231,6 +240,23 @@ impl<'m> Producer<'m> {
 }
 
 impl Producer<'_> {
+    /// Fails with [`Error::Full`] if the caller should wait, because its record might expire in the queue.
+    fn check_queue_limit(&mut self, queue_limit: QueueLimit, to: RecordDestination, len: usize) -> Result<(), Error> {
+        if !IS_HOST || queue_limit == QueueLimit::Memory || self.producer_ids.is_stuck() {
+            return Ok(());
+        }
+        let brokers = &mut self.cluster.brokers;
+        let unassigned = self.partitioner.unassigned_queue(to.topic);
+        if !is_queue_too_long_for_link(brokers, &self.accumulator, unassigned, to, len) {
+            return Ok(());
+        }
+        if to.is_sticky && to.slot.is_some() {
+            self.partitioner.switch_sticky_partition(brokers, &self.accumulator, to.topic);
+        }
+        self.flush();
+        Err(Error::Full)
+    }
+
     /// Restarts the delivery timeouts if the application is more than half a timeout late in driving the producer. Each batch's
     /// timeout is restarted at most once.
     fn restart_delivery_timeouts(&mut self, now: u64) {

@@ -6,6 +6,7 @@ use super::property::Verdict;
 use super::shape::Role;
 use super::trial::TOPIC;
 use crate::storage::Drive;
+use kafka_view_client::Error;
 use kafka_view_client::adapters::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer, block_on};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
@@ -139,9 +140,11 @@ fn note_outcome(host: &Host, delivery: &Delivery<'_, '_>) {
         trial.shape.age_ms > 0 && has_event_begun && trial.shape.event.is_some_and(Event::can_lose_request);
     for id in delivery.ids() {
         let item = &mut trial.ledger.items[id as usize];
+        let may_expire = has_event_begun && trial.shape.can_outage_overfill(item.partition);
         match outcome {
             Outcome::Stored { .. } => assert!(item.copies > 0, "record {id} is reported as stored, and is not"),
             Outcome::Unknown(_) if is_resend_unsafe => item.is_owed = false,
+            Outcome::Unknown(Error::TimedOut) | Outcome::Refused(Error::TimedOut) if may_expire => item.is_owed = false,
             _ if item.is_owed => {
                 trial.ledger.first_error.get_or_insert_with(|| outcome.to_string());
             }

@@ -12,6 +12,8 @@ use test_support::rng::Rng;
 const WARM_UP_MS: u64 = 10_000;
 /// Besides the backlog, one small record is due each second, for this long.
 const TRICKLE_MS: u64 = 60_000;
+/// The default `delivery_timeout_ms`.
+const DELIVERY_TIMEOUT_MS: u64 = 120_000;
 const MAX_BACKLOG_COUNT: usize = 2000;
 /// Above Kafka's default `max.message.bytes`, and within an outbox's default buffer.
 const OVERSIZED_LEN: usize = 1_100_000;
@@ -122,6 +124,13 @@ impl Shape {
             event: (!rng.one_in(6)).then(|| Event::draw(brokers, rng)),
             event_at: WARM_UP_MS + rng.below(busy_ms as usize) as u64,
         }
+    }
+
+    /// Whether a producer may accept more than the link carries in time, because `send` does not wait during a partition's outage.
+    pub fn can_outage_overfill(&self, partition: usize) -> bool {
+        let downtime_ms = self.event.map_or(0, |event| event.downtime_ms(partition, (partition % self.brokers) as i32));
+        let transfer_ms = self.link.transfer_ms(self.backlog_count * self.record_len);
+        downtime_ms > 0 && downtime_ms + transfer_ms > DELIVERY_TIMEOUT_MS
     }
 
     /// The records, in the order in which they are due.

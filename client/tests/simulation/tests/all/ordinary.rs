@@ -83,13 +83,7 @@ fn producer_economy() {
 
 #[test]
 fn producer_delivery() {
-    PRODUCER.check(Property::Delivery, &[17, 47, 53]);
-}
-
-#[test]
-#[ignore = "records expire on a narrow link after an outage"]
-fn producer_delivery_after_an_outage() {
-    PRODUCER.check(Property::Delivery, &[140, 176]);
+    PRODUCER.check(Property::Delivery, &[17, 47, 53, 140, 157, 176]);
 }
 
 #[test]

@@ -196,9 +196,10 @@ async fn a_refused_record_has_its_outcome_and_fails_one_flush_of_each_handle() {
     cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
     let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
     assert_eq!(producer.send("no spaces", None, b"").await.err(), Some(Invalid::TopicName.into()));
+    let other = producer.clone();
     let refused = producer.send_record(&Record::new("small", &[0; 300]).timestamp(0)).await.unwrap();
     let stored = producer.send_record(&record(b"fine")).await.unwrap();
-    for handle in [&producer.clone(), &producer] {
+    for handle in [&other, &producer] {
         assert!(matches!(handle.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
         assert_eq!([handle.flush().await, producer.clone().flush().await], [Ok(()); 2]);
     }

@@ -125,8 +125,16 @@ async fn a_large_record_gives_way_while_a_dead_leader_has_the_memory() {
 
 #[tokio::test]
 async fn a_large_record_gives_way_while_a_silent_leader_has_the_memory() {
+    send_beside_a_silent_leader(config()).await;
+}
+
+#[tokio::test]
+async fn a_silent_leader_does_not_use_up_the_queue_that_the_link_allows() {
+    send_beside_a_silent_leader(owned::config()).await;
+}
+
+async fn send_beside_a_silent_leader(mut config: ProducerConfig<'static>) {
     let is_mute = Arc::new(AtomicBool::new(false));
-    let mut config = config();
     config.client.request_timeout_ms = 10 * PATIENCE.as_millis() as u32;
     let network = network_with_mute(&shared(2), Arc::clone(&is_mute));
     let producer = SharedProducer::connect(network, &config, LEN).await.unwrap();
