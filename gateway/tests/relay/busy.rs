@@ -17,12 +17,9 @@ use test_support::cases::one_of;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::version::TLS13;
 
-/// What the manual states for a connection, in KB.
-const PLAINTEXT_KB: u32 = 100;
-const TLS_KB: u32 = 135;
-
-/// The resident set varies between runs.
-const TOLERANCE_PERCENT: u32 = 10;
+/// The manual's limits for a connection, in KB. They leave room for the resident set to vary between runs.
+const PLAINTEXT_KB: u32 = 110;
+const TLS_KB: u32 = 150;
 
 /// On a busy machine, an unoptimized gateway needs long to fill all buffers.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -118,7 +115,7 @@ fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[
     let result = (after - before) / MEASURED;
     println!("{result} KB for each connection: {case}, {} {prefix}", if has_tls { "TLS" } else { "plaintext" });
     let stated = if has_tls { TLS_KB } else { PLAINTEXT_KB };
-    assert!(result <= stated + stated * TOLERANCE_PERCENT / 100, "{result} KB, but the manual states {stated}");
+    assert!(result < stated, "{result} KB, but the manual states less than {stated}");
 }
 
 /// A request with `acks=0`, and records of this length for each topic.
