@@ -70,7 +70,6 @@ var rows = []row{
 	{consume, 100, far, "none", defaults, 2_000_000, small},
 	{consume, 100, far, "none", tunedPeers, 2_000_000, small},
 	{group, 100, 0, "none", defaults, 2_000_000, small},
-	{group, 12, 0, "none", defaults, 20_000, large},
 	{share, 12, 0, "none", defaults, 500_000, small},
 	{share, 12, 0, "none", tunedPeers, 500_000, small},
 	{share, 12, 0, "lz4", defaults, 500_000, small},
@@ -79,7 +78,6 @@ var rows = []row{
 	{share, 12, far, "none", defaults, 100_000, small},
 	{share, 12, far, "none", tunedPeers, 500_000, small},
 	{latency, 1, 0, "none", defaults, 2_000, small},
-	{latency, 1, far, "none", defaults, 20, small},
 }
 
 // name selects the row on the command line.
