@@ -14,16 +14,24 @@ declare -A pid
 
 fail() { echo "${0##*/}: $*" >&2; exit 1; }
 
+# build PROFILE PACKAGE PROGRAM...: the profile dev takes the features of the whole workspace, to reuse the build of its tests.
+build() {
+  local packages=--package=$2 programs=("${@:3}")
+  [ "$1" != dev ] || packages=--workspace
+  cargo build --quiet --profile "$1" "$packages" "${programs[@]/#/--bin=}"
+}
+
 # build_gateway PROFILE
 build_gateway() {
-  [ -n "${GATEWAY-}" ] || cargo build --quiet --profile "$1" -p kafka-view-gateway
+  [ -n "${GATEWAY-}" ] || build "$1" kafka-view-gateway kafka-view-gateway
   export GATEWAY=${GATEWAY:-$root/target/${1/#dev/debug}/kafka-view-gateway}
   [ -x "$GATEWAY" ] || fail "GATEWAY is not the absolute path of a program: $GATEWAY"
 }
 
+# build_tools PROFILE
 build_tools() {
-  [ -n "${TOOLS-}" ] || cargo build --quiet --profile small -p compare
-  export TOOLS=${TOOLS:-$root/target/small}
+  [ -n "${TOOLS-}" ] || build "$1" compare compare relay
+  export TOOLS=${TOOLS:-$root/target/${1/#dev/debug}}
 }
 
 # start NAME COMMAND...: runs a command until clean_up, with its output in NAME.log and its process ID in pid[NAME].
