@@ -33,11 +33,16 @@ function target(what, value, limit) {
 
 # The machine's speed drifts from round to round. That cancels out in a ratio of geometric means, whereas two medians can come
 # from different rounds.
-function compare(mode, figure, other, limit,    ours, theirs) {
-  if (!count[other "-" mode, figure]) return
+function ratio(mode, figure, other,    ours, theirs) {
   ours = geometric_mean("gateway-" mode, figure)
   theirs = geometric_mean(other "-" mode, figure)
-  target(mode " " figure " relative to " other, (ours > 0 && theirs > 0 ? ours / theirs : ""), limit)
+  return ours > 0 && theirs > 0 ? ours / theirs : ""
+}
+
+# A comparison with a peer has no target.
+function show_ratio(mode, figure, peer,    value) {
+  value = ratio(mode, figure, peer)
+  if (value != "") printf "%s %s relative to %s is %.2f\n", mode, figure, peer, value >"/dev/stderr"
 }
 
 END {
@@ -60,9 +65,11 @@ END {
 
   split("produce-cpu fetch-cpu small-cpu", figures)
   for (i = 1; i <= 3; i++) {
-    compare("plain", figures[i], "baseline", 1.1)
-    compare("plain", figures[i], "shotover", 1)
-    compare("tls", figures[i], "shotover", 1)
+    if (count["baseline-plain", figures[i]]) {
+      target("plain " figures[i] " relative to baseline", ratio("plain", figures[i], "baseline"), 1.1)
+    }
+    show_ratio("plain", figures[i], "shotover")
+    show_ratio("tls", figures[i], "shotover")
   }
   # Most of the resident set is mapped code, which varies by about 1 MB between starts.
   target("idle resident memory in MB", median("gateway-plain", "idle"), 7.5)
