@@ -63,12 +63,12 @@ func reportMetered(outcomes []outcome) bool {
 		perHeartbeat, perRecord := bytes/float64(o.heartbeats), bytes/float64(o.delivered)
 		heartbeatText, recordText := "", ""
 		if o.heartbeats > 0 {
-			heartbeatText = fmt.Sprintf("%.2f", perHeartbeat)
+			heartbeatText = rounded(perHeartbeat)
 		}
 		if o.delivered > 0 {
-			recordText = grouped(int(perRecord + 0.5))
+			recordText = rounded(perRecord)
 		}
-		fmt.Printf("| %s | %.1f | %s | %s | %d |\n", o.label(), monthlyMB, heartbeatText, recordText, o.connections)
+		fmt.Printf("| %s | %s | %s | %s | %d |\n", o.label(), rounded(monthlyMB), heartbeatText, recordText, o.connections)
 
 		atMost := func(figure, target float64, unit string) {
 			if o.client == ours && !(figure <= target) {

@@ -67,13 +67,13 @@ func (b *bench) measureAppending() {
 		fmt.Printf("| %d |", group.len)
 		for i := range contenders {
 			rates[i] = float64(count) / median(samples[i], 0) / 1000
-			fmt.Printf(" %.2f |", rates[i])
+			fmt.Printf(" %s |", rounded(rates[i]))
 			sorted := column(samples[i], 0)
 			log.Printf("groups of %d, %s: the middle half of the runs takes %.3f to %.3f s",
 				group.len, names[i], sorted[len(sorted)/4], sorted[len(sorted)*3/4])
 		}
 		for _, rate := range rates[1:] {
-			fmt.Printf(" %.2f |", rates[0]/rate)
+			fmt.Printf(" %s |", rounded(rates[0]/rate))
 		}
 		fmt.Printf(" %.0f |\n", median(samples[0], 1)/float64(count))
 	}
@@ -87,7 +87,8 @@ func (b *bench) measureDraining() {
 	for _, r := range backlogs {
 		medians := b.run(r, []string{outbox, ours}).medians
 		backlog, plain := medians[outbox].perSecond/1000, medians[ours].perSecond/1000
-		fmt.Printf("| %d | %d ms | %.0f | %.0f | %.2f |\n", r.partitions, r.roundTrip.Milliseconds(), backlog, plain, backlog/plain)
+		fmt.Printf("| %d | %d ms | %s | %s | %s |\n",
+			r.partitions, r.roundTrip.Milliseconds(), rounded(backlog), rounded(plain), rounded(backlog/plain))
 	}
 }
 
@@ -109,8 +110,8 @@ func (b *bench) measureOpening() {
 		cancel()
 		check(topic.delete())
 		percent := 100 / float64(must(os.Stat(file)).Size())
-		fmt.Printf("| %d | %.0f | %.2f %% | %.2f %% | %.1f |\n",
-			count, median(samples, 0)*1000, median(samples, 1)*percent, median(samples, 2)*percent, peak/1e6)
+		fmt.Printf("| %s | %s | %.2f %% | %.2f %% | %s |\n",
+			grouped(count), rounded(median(samples, 0)*1000), median(samples, 1)*percent, median(samples, 2)*percent, rounded(peak/1e6))
 	}
 }
 

@@ -125,11 +125,3 @@ func reportMisses(misses []string) bool {
 	}
 	return false
 }
-
-// grouped writes a number with commas between its thousands.
-func grouped(number int) string {
-	if number < 1000 {
-		return fmt.Sprint(number)
-	}
-	return fmt.Sprintf("%s,%03d", grouped(number/1000), number%1000)
-}

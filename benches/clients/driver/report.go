@@ -15,15 +15,17 @@ type table struct {
 	ratio   string // the heading of the last column
 	has     func(work) bool
 	figure  func(figures) float64
-	format  string
+	format  func(float64) string
 	better  func(a, b float64) float64
 	against func(result) float64 // the base of the ratio, if that is not the better peer
 }
 
 func always(work) bool { return true }
 
+func whole(figure float64) string { return grouped(int(math.Round(figure))) }
+
 var rateTable = table{
-	title: "Thousands of records per second", ratio: "× the faster peer", format: "%.1f", better: math.Max,
+	title: "Thousands of records per second", ratio: "× the faster peer", format: rounded, better: math.Max,
 	has:    func(w work) bool { return w != latency },
 	figure: func(f figures) float64 { return f.perSecond / 1000 },
 }
@@ -31,14 +33,14 @@ var rateTable = table{
 var tables = []table{
 	rateTable,
 	{
-		title: "Latency of one record, in ms", ratio: "× the faster peer", format: "%.2f", better: math.Min,
+		title: "Latency of one record, in ms", ratio: "× the faster peer", format: rounded, better: math.Min,
 		has:    func(w work) bool { return w == latency },
 		figure: func(f figures) float64 { return 1000 / f.perSecond },
 	},
-	{title: "CPU per record, in ns", ratio: "× the better peer", format: "%.0f", better: math.Min, has: always, figure: cpu},
-	{title: "Peak resident memory, in MB", ratio: "× the better peer", format: "%.1f", better: math.Min, has: always, figure: memory},
+	{title: "CPU per record, in ns", ratio: "× the better peer", format: rounded, better: math.Min, has: always, figure: cpu},
+	{title: "Peak resident memory, in MB", ratio: "× the better peer", format: rounded, better: math.Min, has: always, figure: memory},
 	{
-		title: "Bytes on the link per record", ratio: "× the stored bytes", format: "%.0f", better: math.Min, has: work.reads, figure: traffic,
+		title: "Bytes on the link per record", ratio: "× the stored bytes", format: whole, better: math.Min, has: work.reads, figure: traffic,
 		against: func(r result) float64 { return r.storedBytes },
 	},
 }
@@ -78,9 +80,10 @@ func printTypicalRate(results []result) {
 	sorted := slices.SortedFunc(maps.Values(lowest), func(a, b rowRatio) int { return cmp.Compare(a.ratio, b.ratio) })
 	last := len(sorted) - 1
 	typical := (sorted[last/2].ratio + sorted[len(sorted)/2].ratio) / 2
-	fmt.Printf("\n**The typical rate is %.2f times the faster peer's.** That is the median of %d workloads with values of %d bytes.\n",
-		typical, len(sorted), small)
-	fmt.Printf("They range from %.2f (`%s`) to %.2f (`%s`).\n", sorted[0].ratio, sorted[0].name, sorted[last].ratio, sorted[last].name)
+	fmt.Printf("\n**The typical rate is %s times the faster peer's.** That is the median of %d workloads with values of %d bytes.\n",
+		rounded(typical), len(sorted), small)
+	fmt.Printf("They range from %s (`%s`) to %s (`%s`).\n",
+		rounded(sorted[0].ratio), sorted[0].name, rounded(sorted[last].ratio), sorted[last].name)
 }
 
 func (t table) print(results []result, clients []string) {
@@ -97,7 +100,7 @@ func (t table) print(results []result, clients []string) {
 		fmt.Printf("| `%s` |", r.name())
 		for _, client := range clients {
 			if f, ok := r.medians[client]; ok {
-				fmt.Printf(" "+t.format+" |", t.figure(f))
+				fmt.Printf(" %s |", t.format(t.figure(f)))
 			} else if r.runs(client) {
 				fmt.Print(" **error** |")
 			} else {
@@ -107,9 +110,9 @@ func (t table) print(results []result, clients []string) {
 		if ratio, ok := ratios[r.name()]; !ok {
 			fmt.Println(" |")
 		} else if mark, ok := marks[ratio]; ok {
-			fmt.Printf(" **%s: %.2f** |\n", mark, ratio)
+			fmt.Printf(" **%s: %s** |\n", mark, rounded(ratio))
 		} else {
-			fmt.Printf(" %.2f |\n", ratio)
+			fmt.Printf(" %s |\n", rounded(ratio))
 		}
 	}
 }

@@ -13,12 +13,12 @@ function geometric_mean(name, figure,    i, sum) {
   return exp(sum / count[name, figure])
 }
 
-function cell(name, figure, digits) {
-  return count[name, figure] ? sprintf(" %." digits "f |", median(name, figure)) : " |"
+function cell(name, figure) {
+  return count[name, figure] ? " " rounded(median(name, figure)) " |" : " |"
 }
 
-function work(name, figure, digits) {
-  return cell(name, figure, digits) cell(name, figure "-cpu", 2)
+function work(name, figure) {
+  return cell(name, figure) cell(name, figure "-cpu")
 }
 
 function target(what, value, limit) {
@@ -55,11 +55,11 @@ END {
   rows = split(names, row)
   for (i = 1; i <= rows; i++) {
     name = row[i]; split(name, part, "-"); proxy = part[1]; mode = part[2]
-    large = large "| " title[mode] " | " title[proxy] " |" work(name, "produce", 0) work(name, "fetch", 0)
-    large = large cell(name, "idle", 1) cell(name, "peak", 1) "\n"
+    large = large "| " title[mode] " | " title[proxy] " |" work(name, "produce") work(name, "fetch")
+    large = large cell(name, "idle") cell(name, "peak") "\n"
     if (mode != "plain") continue
-    small = small "| " title[proxy] " |" work(name, "small", 1) cell(name, "p50", 0) cell(name, "p99", 0)
-    small = small (proxy == "direct" || count[name, "connections"] ? cell(name, "connections", 0) : " fails |") "\n"
+    small = small "| " title[proxy] " |" work(name, "small") cell(name, "p50") cell(name, "p99")
+    small = small (proxy == "direct" || count[name, "connections"] ? cell(name, "connections") : " fails |") "\n"
   }
   printf "%s\n%s", large, small
 

@@ -3,6 +3,7 @@
 use crate::results::{
     CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_BATCHES, SMALL_SHARE_FETCH, compressed_share_fetch,
 };
+use crate::tables::rounded;
 use anyhow::Result;
 use plotters::coord::Shift;
 use plotters::prelude::*;
@@ -72,12 +73,11 @@ fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(
     area.draw_text(title, &style(FontStyle::Bold, HPos::Left), (16, LINE - 4))?;
     bars.sort_by(|a, b| a.0.total_cmp(&b.0));
     let longest = bars.iter().map(|bar| bar.0).fold(0.0, f64::max);
-    let digits = usize::from(longest < 100.0);
     for (line, (micros, (_, label, color))) in (2..).zip(bars) {
         let (end, y) = (LABELS + (LONGEST_BAR * micros / longest) as i32, line * LINE);
         area.draw_text(label, &style(FontStyle::Normal, HPos::Right), (LABELS - 8, y))?;
         area.draw(&Rectangle::new([(LABELS, y - 8), (end, y + 8)], color.filled()))?;
-        area.draw_text(&format!("{micros:.digits$} µs"), &style(FontStyle::Normal, HPos::Left), (end + 6, y))?;
+        area.draw_text(&format!("{} µs", rounded(micros)), &style(FontStyle::Normal, HPos::Left), (end + 6, y))?;
     }
     Ok(())
 }

@@ -33,7 +33,7 @@ pub fn documented(results: &Results) -> Result<String> {
         let peers = PEERS.map(|peer| results.micros(workload, peer).ok());
         let best = peers.into_iter().flatten().reduce(f64::min).with_context(|| format!("{workload} has no peer"))?;
         let cells = peers.map(|micros| micros.map(rounded).unwrap_or_default()).join(" | ");
-        table += &format!("| {workload} | {way} | {} | {cells} | **{:.2}** |\n", rounded(ours), ours / best);
+        table += &format!("| {workload} | {way} | {} | {cells} | **{}** |\n", rounded(ours), rounded(ours / best));
     }
     Ok(table)
 }
@@ -56,7 +56,7 @@ pub fn codecs(results: &Results) -> Result<String> {
         ("`zstd-native`", "zstd", "native", "libzstd"),
     ] {
         let [decompress, compress, size] = results.codec_ratios(codec, way, peer)?;
-        table += &format!("| {features} | {peer} | {decompress:.2} | {compress:.2} | {size:.2} |\n");
+        table += &format!("| {features} | {peer} | {} | {} | {size:.2} |\n", rounded(decompress), rounded(compress));
     }
     Ok(table)
 }
@@ -80,7 +80,7 @@ fn compressed(results: &Results) -> Result<String> {
             let workload = compressed_share_fetch(codec, count);
             table += &format!("| {codec}, {count} records |");
             for way in WAYS {
-                table += &format!(" {:.2} |", results.time_ratio(&workload, way, "krabka")?);
+                table += &format!(" {} |", rounded(results.time_ratio(&workload, way, "krabka")?));
             }
             table += &format!(" {} |\n", rounded(results.micros(&workload, "krabka")?));
         }
@@ -130,8 +130,11 @@ fn is_compressed(workload: &str) -> bool {
     CODECS.iter().any(|codec| workload.starts_with(&format!("read ShareFetch, {codec}")))
 }
 
-/// Three significant digits, but no more than three decimals and no fewer digits than the integer has.
-fn rounded(micros: f64) -> String {
-    let decimals = [1.0, 10.0, 100.0].iter().filter(|&&bound| micros < bound).count();
-    format!("{micros:.decimals$}")
+/// A time or a ratio of times with two significant digits. Further digits would be noise.
+pub fn rounded(figure: f64) -> String {
+    let scientific = format!("{figure:.1e}");
+    let exponent: i32 = scientific.split_once('e').and_then(|(_, exponent)| exponent.parse().ok()).unwrap_or(0);
+    let nearest: f64 = scientific.parse().unwrap_or(figure);
+    let decimals = usize::try_from(1 - exponent).unwrap_or(0);
+    format!("{nearest:.decimals$}")
 }
