@@ -33,6 +33,7 @@ export class Browser {
     const { targetId } = await browser.send('Target.createTarget', { url: 'about:blank' });
     browser.#session = (await browser.send('Target.attachToTarget', { targetId, flatten: true })).sessionId;
     for (const domain of ['Page', 'Runtime', 'Log']) await browser.send(`${domain}.enable`);
+    await browser.send('Performance.enable', { timeDomain: 'threadTicks' });
     return browser;
   }
 
@@ -86,6 +87,17 @@ export class Browser {
     });
     if (exceptionDetails) throw new Error(exceptionDetails.exception?.description ?? exceptionDetails.text);
     return result.value;
+  }
+
+  /** Like `run`, but returns the milliseconds of CPU time that the page's thread has used. Other programs do not add to them. */
+  async cpuTime(code, ...args) {
+    const used = async () => {
+      const { metrics } = await this.send('Performance.getMetrics');
+      return metrics.find(({ name }) => name === 'TaskDuration').value * 1000;
+    };
+    const before = await used();
+    await this.run(code, ...args);
+    return (await used()) - before;
   }
 
   /** Sets the size of the window and the preferred colours. */

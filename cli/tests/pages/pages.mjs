@@ -261,59 +261,69 @@ test('texts from a message are only texts', async () => {
   assert.deepEqual([isHacked, images, characters.slice(-name.length)], [undefined, 0, name]);
 });
 
-test('a message of 1 MB responds within 100 ms', async () => {
+/** The CPU time of each action on a page, in milliseconds. */
+async function timeActions(url) {
+  await browser.open(url);
+  const actionNames = await browser.run(() => {
+    const [tree, grid, search] = ['.tree', '.bytes', '.search input'].map((name) => document.querySelector(name));
+    const send = (target, type) => target.dispatchEvent(new PointerEvent(type, { bubbles: true }));
+    const press = (target, key) => target.dispatchEvent(new KeyboardEvent('keydown', { key }));
+    const find = (text) => {
+      search.value = text;
+      search.dispatchEvent(new Event('input'));
+    };
+    const actions = {
+      'point at a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'pointermove'),
+      'select a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'click'),
+      'select a byte': (i) => send(grid.querySelectorAll('b[data-from]')[i * 5], 'pointerdown'),
+      'go to the last field': (i) => press(tree, i % 2 ? 'Home' : 'End'),
+      'go to the last byte': (i) => press(grid, i % 2 ? 'Home' : 'End'),
+      scroll: (i) => [grid, tree].forEach((pane) => (pane.scrollTop = ((i + 1) * pane.scrollHeight) / 16)),
+      'search a name': () => find('leader'),
+      'search bytes': () => find('00 00 01'),
+      fold: (i) => document.querySelectorAll('.right .tools button')[i % 2].click(),
+    };
+    // An action ends when its result is drawn.
+    window.perform = (action, i) => {
+      actions[action](i);
+      return new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+    };
+    return Object.keys(actions);
+  });
+  const times = {};
+  for (const action of actionNames) {
+    const durations = [];
+    for (let i = 0; i < 12; i++) durations.push(await browser.cpuTime((...args) => window.perform(...args), action, i));
+    // Some actions alternate between two cases, and both have to be fast.
+    const [even, odd] = [0, 1].map((kind) => Math.min(...durations.filter((_, i) => i % 2 === kind)));
+    times[action] = Math.ceil(Math.max(even, odd));
+  }
+  return times;
+}
+
+/** A page with a Metadata response of at least this size. */
+function manyFields(size) {
   const partitions = Array.from({ length: 100 }, (_, partitionIndex) => {
     return { partitionIndex, leaderId: 1, replicaNodes: [1, 2, 3], isrNodes: [1, 2, 3] };
   });
-  const topics = Array.from({ length: 240 }, (_, i) => ({ name: `topic-${i}`, partitions }));
-  const fields = kafkaView(['encode', 'MetadataResponse', '--version', '12'], JSON.stringify({ topics }));
-  const token = saslToken(1 << 20);
-  assert(fields.length > 1e6 && token.length > 1e6);
-  const pages = {
-    'many fields': page('fields.html', ['explain', '--response', 'Metadata', '--version', '12', '--body', '-'], fields),
-    'one large field': page('token.html', explainToken, token),
-  };
-  for (const [name, url] of Object.entries(pages)) {
-    await browser.open(url);
-    // Each action is measured until its result is on the screen. The fastest is free of other programs' work.
-    const times = await browser.run(async () => {
-      const frame = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
-      const [tree, grid, search] = ['.tree', '.bytes', '.search input'].map((name) => document.querySelector(name));
-      const send = (target, type) => target.dispatchEvent(new PointerEvent(type, { bubbles: true }));
-      const press = (target, key) => target.dispatchEvent(new KeyboardEvent('keydown', { key }));
-      const find = (text) => {
-        search.value = text;
-        search.dispatchEvent(new Event('input'));
-      };
-      const actions = {
-        'point at a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'pointermove'),
-        'select a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'click'),
-        'select a byte': (i) => send(grid.querySelectorAll('b[data-from]')[i * 5], 'pointerdown'),
-        'go to the last field': (i) => press(tree, i % 2 ? 'Home' : 'End'),
-        'go to the last byte': (i) => press(grid, i % 2 ? 'Home' : 'End'),
-        scroll: (i) => (grid.scrollTop = tree.scrollTop = (i + 1) * 1e5),
-        'search a name': () => find('leader'),
-        'search bytes': () => find('00 00 01'),
-        fold: (i) => document.querySelectorAll('.right .tools button')[i % 2].click(),
-      };
-      const fastest = {};
-      for (const [action, act] of Object.entries(actions)) {
-        const durations = [];
-        for (let i = 0; i < 12; i++) {
-          await frame();
-          const began = performance.now();
-          act(i);
-          await frame();
-          durations.push(performance.now() - began);
-        }
-        // Some actions alternate between two cases, and both have to be fast.
-        const [even, odd] = [0, 1].map((kind) => Math.min(...durations.filter((_, i) => i % 2 === kind)));
-        fastest[action] = Math.round(Math.max(even, odd));
-      }
-      return fastest;
-    });
-    console.log(`${name}, in ms:`, times);
-    for (const [action, time] of Object.entries(times)) assert(time < 100, `${name}: ${action} takes ${time} ms`);
+  const topics = Array.from({ length: Math.ceil(size / 4200) }, (_, i) => ({ name: `topic-${i}`, partitions }));
+  const message = kafkaView(['encode', 'MetadataResponse', '--version', '12'], JSON.stringify({ topics }));
+  assert(message.length >= size);
+  return page('fields.html', ['explain', '--response', 'Metadata', '--version', '12', '--body', '-'], message);
+}
+
+const oneLargeField = (size) => page('token.html', explainToken, saslToken(size));
+
+// The page draws only the rows in view. One that drew the whole message would take 50 times as long.
+test('no action takes five times as long with a message of 1 MB as with one of 20 KB', async () => {
+  for (const pageOfSize of [manyFields, oneLargeField]) {
+    const small = await timeActions(pageOfSize(2e4));
+    const large = await timeActions(pageOfSize(1e6));
+    for (const action of Object.keys(small)) {
+      const result = `${pageOfSize.name}, ${action}: ${small[action]} ms with 20 KB, and ${large[action]} ms with 1 MB`;
+      console.log(result);
+      assert(large[action] < 5 * small[action], result);
+    }
   }
 });
 
