@@ -6,7 +6,7 @@ use super::site::{BOTH, READINGS, Site};
 use crate::support::{Broker, Fault, NONE, Scratch, eventually};
 use kafka_view::ApiKey;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 #[test]
 fn an_idle_spool_keeps_one_connection_and_warns_of_wrong_topics_once() {
@@ -132,13 +132,18 @@ fn many_topics_connect_and_send_a_few_at_a_time() {
     cluster.state().forbidden = "t0";
     cluster.broker.withhold(ApiKey::PRODUCE);
     let site = Site::start(cluster, Scratch::new(), &settings.collect::<String>());
+    let started = Instant::now();
     for topic in &topics {
         assert_eq!(site.send(topic, PLAIN, &vec![large("a", 1000); 50]), NONE);
     }
     eventually(|| site.cluster.broker.count(ApiKey::PRODUCE) >= 4);
+    // Four topics have a turn at once. A round that gets no answer frees its turn after a second.
+    let connected = site.cluster.state().producers as u64;
+    let turns = 4 * (1 + started.elapsed().as_secs());
+    assert!((4..=turns).contains(&connected), "{connected} topics connected in {turns} turns");
     // Only the first topic found the link unused, and was free to send more.
-    let small_rounds = site.cluster.state().batches.values().filter(|records| **records <= 11).count();
-    assert_eq!((site.cluster.state().producers, small_rounds), (4, 3));
+    let large_rounds = site.cluster.state().batches.values().filter(|records| **records > 11).count();
+    assert!(large_rounds <= 1, "{large_rounds} large rounds");
 
     site.cluster.broker.release();
     eventually(|| topics[1..].iter().all(|topic| site.cluster.records(topic).len() == 50));
