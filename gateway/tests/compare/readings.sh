@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # What `backlog` and `spools` share. Source it after harness.sh.
 
-port=${PORT:-24000} partitions=${PARTITIONS:-12} status=0
+port=${PORT:-24000} partitions=${PARTITIONS:-12}
 
 # The spools and queues. They are large, so they do not outlast the script.
 data=$out/data
@@ -13,12 +13,6 @@ classpath=$("$cluster" jars)
 javac -proc:none -d "$out/classes" -cp "$classpath" Readings.java
 readings=(java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error
   -cp "$classpath:$out/classes" Readings)
-
-# miss TEXT: reports a missed target, and lets the measurement go on.
-miss() { echo "${0##*/}: missed a target: $*" >&2; status=1; }
-
-# is CONDITION: evaluates a comparison of decimal numbers.
-is() { awk "BEGIN { exit !($1) }"; }
 
 # peak PID...: prints the sum of the processes' peak resident memory in MB.
 peak() {
