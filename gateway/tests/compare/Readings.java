@@ -1,4 +1,4 @@
-// Writes and checks numbered readings with Kafka's Java client, for `backlog` and `spools`. A reading has a value of 100 bytes,
+// Writes and checks numbered readings with Kafka's Java client, for the spool's benchmarks. A reading has a value of 100 bytes,
 // which starts with its number and its timestamp. Its key is the last two digits of the number. The producer has its defaults.
 //
 //   create CLUSTER PARTITIONS TOPIC...       creates topics

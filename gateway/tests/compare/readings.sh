@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# What `backlog` and `spools` share. Source it after harness.sh.
+# What `backlog`, `spools` and `topics` share. Source it after harness.sh.
 
 port=${PORT:-24000} partitions=${PARTITIONS:-12}
 
@@ -14,6 +14,15 @@ javac -proc:none -d "$out/classes" -cp "$classpath" Readings.java
 readings=(java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error
   -cp "$classpath:$out/classes" Readings)
 
+# start_linked_cluster PROPERTY...: starts a broker that a gateway can reach only while a relay listens at `link`. Other clients
+# connect to `direct`.
+start_linked_cluster() {
+  link=127.0.0.1:$((port + 2)) direct=127.0.0.1:$((port + 3))
+  start_cluster "$port" "advertised.listeners=PLAINTEXT://$link,DIRECT://$direct" \
+    "listeners=PLAINTEXT://127.0.0.1:@PORT,DIRECT://$direct,CONTROLLER://127.0.0.1:@CONTROLLER" \
+    listener.security.protocol.map=PLAINTEXT:PLAINTEXT,DIRECT:PLAINTEXT,CONTROLLER:PLAINTEXT inter.broker.listener.name=DIRECT "$@"
+}
+
 # peak PID...: prints the sum of the processes' peak resident memory in MB.
 peak() {
   local process
@@ -26,7 +35,10 @@ metric() {
     awk -v name="kafka_gateway_spool_$1{" 'index($0, name) == 1 { sum += $NF; found = 1 } END { printf "%.0f\n", sum; exit !found }'
 }
 
-is_taking() { [ "$(metric taking_records 2>/dev/null)" = 1 ]; }
+# is_taking [TOPICS]: whether this many topics take records; one by default.
+is_taking() { [ "$(metric taking_records 2>/dev/null)" = "${1-1}" ]; }
+
+is_empty() { [ "$(metric backlog_records)" = 0 ]; }
 
 # is_open HOST:PORT
 is_open() { (: <>"/dev/tcp/${1/://}") 2>/dev/null; }
