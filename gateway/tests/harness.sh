@@ -42,6 +42,12 @@ start() {
   defer kill $!
 }
 
+# stop NAME [SIGNAL]: ends the process NAME, and waits for it.
+stop() {
+  kill "-${2-TERM}" "${pid[$1]}"
+  wait "${pid[$1]}" 2>/dev/null || true
+}
+
 # wait_for NAME COMMAND...: repeats a command until it succeeds. Fails if the process NAME exits, or after two minutes.
 wait_for() {
   local deadline=$((SECONDS + 120))

@@ -2,6 +2,7 @@
 # What `backlog`, `spools` and `topics` share. Source it after harness.sh.
 
 port=${PORT:-24000} partitions=${PARTITIONS:-12}
+spool=127.0.0.1:$((port + 10)) metrics=127.0.0.1:$((port + 11))
 
 # The spools and queues. They are large, so they do not outlast the script.
 data=$out/data
@@ -23,6 +24,22 @@ start_linked_cluster() {
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,DIRECT:PLAINTEXT,CONTROLLER:PLAINTEXT inter.broker.listener.name=DIRECT "$@"
 }
 
+# start_spool UPSTREAM CODEC SIZE TOPIC...: starts a gateway that listens at `spool`, and waits until all topics take records.
+start_spool() {
+  local topics=("${@:4}")
+  start_gateway gateway <<END
+metrics = "$metrics"
+upstream.bootstrap = ["$1"]
+[[listener]]
+listen = "$spool"
+compress = "$2"
+[listener.spool]
+dir = "$data/spool"
+$(printf "topics.%s = { size = '$3', partitions = $partitions }\n" "${topics[@]}")
+END
+  wait_for gateway is_taking ${#topics[@]}
+}
+
 # peak PID...: prints the sum of the processes' peak resident memory in MB.
 peak() {
   local process
@@ -31,12 +48,12 @@ peak() {
 
 # metric NAME: prints the sum of kafka_gateway_spool_NAME over all topics.
 metric() {
-  curl -fsS "http://127.0.0.1:$((port + 11))/metrics" |
+  curl -fsS "http://$metrics/metrics" |
     awk -v name="kafka_gateway_spool_$1{" 'index($0, name) == 1 { sum += $NF; found = 1 } END { printf "%.0f\n", sum; exit !found }'
 }
 
-# is_taking [TOPICS]: whether this many topics take records; one by default.
-is_taking() { [ "$(metric taking_records 2>/dev/null)" = "${1-1}" ]; }
+# is_taking COUNT: whether this many topics take records.
+is_taking() { [ "$(metric taking_records 2>/dev/null)" = "$1" ]; }
 
 is_empty() { [ "$(metric backlog_records)" = 0 ]; }
 
