@@ -93,7 +93,7 @@ func reportPoor(outcomes []outcome) bool {
 			misses = append(misses, fmt.Sprintf("`%s` fills %.1f %% of the link, instead of %.0f %%", o.name(), fill*100, minFill*100))
 		}
 		if o.delivered > 0 && (float64(o.linkBytes)-o.excusedBytes())/o.storedBytes() > maxBytesPerByte {
-			misses = append(misses, fmt.Sprintf("`%s` takes %.2f link bytes per stored byte, instead of %.1f", o.name(), perByte, maxBytesPerByte))
+			misses = append(misses, fmt.Sprintf("`%s` takes %.3f link bytes per stored byte, instead of %.1f", o.name(), perByte, maxBytesPerByte))
 		}
 		// Only a producer may give records up, when its delivery timeout has passed.
 		if o.lost > 0 && o.role != producer {

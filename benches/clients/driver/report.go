@@ -15,17 +15,29 @@ type table struct {
 	ratio   string // the heading of the last column
 	has     func(work) bool
 	figure  func(figures) float64
-	format  func(float64) string
+	isExact bool // the figure is counted, and is not subject to the noise of timing
 	better  func(a, b float64) float64
 	against func(result) float64 // the base of the ratio, if that is not the better peer
 }
 
 func always(work) bool { return true }
 
-func whole(figure float64) string { return grouped(int(math.Round(figure))) }
+func (t table) formatFigure(figure float64) string {
+	if t.isExact {
+		return grouped(int(math.Round(figure)))
+	}
+	return rounded(figure)
+}
+
+func (t table) formatRatio(ratio float64) string {
+	if t.isExact {
+		return fmt.Sprintf("%.2f", ratio)
+	}
+	return rounded(ratio)
+}
 
 var rateTable = table{
-	title: "Thousands of records per second", ratio: "× the faster peer", format: rounded, better: math.Max,
+	title: "Thousands of records per second", ratio: "× the faster peer", better: math.Max,
 	has:    func(w work) bool { return w != latency },
 	figure: func(f figures) float64 { return f.perSecond / 1000 },
 }
@@ -33,14 +45,14 @@ var rateTable = table{
 var tables = []table{
 	rateTable,
 	{
-		title: "Latency of one record, in ms", ratio: "× the faster peer", format: rounded, better: math.Min,
+		title: "Latency of one record, in ms", ratio: "× the faster peer", better: math.Min,
 		has:    func(w work) bool { return w == latency },
 		figure: func(f figures) float64 { return 1000 / f.perSecond },
 	},
-	{title: "CPU per record, in ns", ratio: "× the better peer", format: rounded, better: math.Min, has: always, figure: cpu},
-	{title: "Peak resident memory, in MB", ratio: "× the better peer", format: rounded, better: math.Min, has: always, figure: memory},
+	{title: "CPU per record, in ns", ratio: "× the better peer", better: math.Min, has: always, figure: cpu},
+	{title: "Peak resident memory, in MB", ratio: "× the better peer", better: math.Min, has: always, figure: memory},
 	{
-		title: "Bytes on the link per record", ratio: "× the stored bytes", format: whole, better: math.Min, has: work.reads, figure: traffic,
+		title: "Bytes on the link per record", ratio: "× the stored bytes", isExact: true, better: math.Min, has: work.reads, figure: traffic,
 		against: func(r result) float64 { return r.storedBytes },
 	},
 }
@@ -100,7 +112,7 @@ func (t table) print(results []result, clients []string) {
 		fmt.Printf("| `%s` |", r.name())
 		for _, client := range clients {
 			if f, ok := r.medians[client]; ok {
-				fmt.Printf(" %s |", t.format(t.figure(f)))
+				fmt.Printf(" %s |", t.formatFigure(t.figure(f)))
 			} else if r.runs(client) {
 				fmt.Print(" **error** |")
 			} else {
@@ -110,9 +122,9 @@ func (t table) print(results []result, clients []string) {
 		if ratio, ok := ratios[r.name()]; !ok {
 			fmt.Println(" |")
 		} else if mark, ok := marks[ratio]; ok {
-			fmt.Printf(" **%s: %s** |\n", mark, rounded(ratio))
+			fmt.Printf(" **%s: %s** |\n", mark, t.formatRatio(ratio))
 		} else {
-			fmt.Printf(" %s |\n", rounded(ratio))
+			fmt.Printf(" %s |\n", t.formatRatio(ratio))
 		}
 	}
 }
