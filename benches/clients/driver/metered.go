@@ -63,7 +63,7 @@ func reportMetered(outcomes []outcome) bool {
 		perHeartbeat, perRecord := bytes/float64(o.heartbeats), bytes/float64(o.delivered)
 		heartbeatText, recordText := "", ""
 		if o.heartbeats > 0 {
-			heartbeatText = rounded(perHeartbeat)
+			heartbeatText = fmt.Sprintf("%.2f", perHeartbeat)
 		}
 		if o.delivered > 0 {
 			recordText = rounded(perRecord)
