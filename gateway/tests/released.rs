@@ -1,5 +1,5 @@
-//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06` and `2877fdf`: the crate, flags, configuration keys,
-//! metrics and HTTP routes. It may grow, but nothing here may change.
+//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf` and `f2c9b09`: the crate, flags,
+//! configuration keys, metrics and HTTP routes. It may grow, but nothing here may change.
 
 use crate::support::{Broker, Gateway, Scratch, retry};
 use kafka_view::ErrorCode;
@@ -195,6 +195,32 @@ events = { linger_seconds = 5 }
 alarms = { linger_seconds = 0, repartition = false }
 "#;
 
+/// The keys and the forms of values that `f2c9b09` adds.
+const KEYS_OF_F2C9B09: &str = r#"
+[upstream]
+bootstrap = ["broker.test:9092"]
+
+[[listener]]
+listen = "127.0.0.1:9092"
+compress = "none"
+
+[listener.spool]
+dir = "f2c9b09-spool"
+topics.readings = { size = "16MiB", partitions = 1 }
+
+[limits]
+handshake_seconds = "40s"
+spool_idle_seconds = 120
+"#;
+
+/// What `--check` makes of them.
+const EFFECTIVE_IN_F2C9B09: &str = r#"
+limits = { connect_seconds = 10, handshake_seconds = 40, spool_idle_seconds = 120 }
+
+[[listener]]
+compress = "none"
+"#;
+
 /// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
 fn check(args: &str, status: i32) -> String {
     run(&format!("--check {args}"), status)
@@ -296,6 +322,14 @@ fn keys_and_forms_of_2877fdf() {
     let output = check("--config 2877fdf.toml", 0);
     let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
     assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_2877FDF).unwrap()), "{output}");
+}
+
+#[test]
+fn keys_and_forms_of_f2c9b09() {
+    write("f2c9b09.toml", KEYS_OF_F2C9B09);
+    let output = check("--config f2c9b09.toml", 0);
+    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+    assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_F2C9B09).unwrap()), "{output}");
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Spools in version 1 of the format, which every later release must open. Never change the files in `format-1/` and `2877fdf/`.
+//! Spools in version 1 of the format, which every later release must open. Never change the files in `format-1/`, `2877fdf/`
+//! and `f2c9b09/`.
 //!
 //! All are compressed with zstd. Those in `format-1/` are what `write` leaves. For another format, `NEW_GOLDEN_SPOOL=DIR` saves
 //! a new set.
@@ -29,18 +30,28 @@ fn a_spool_of_format_1_opens() {
     verify(Site::start(Cluster::start(), unpack("format-1", &FILES), BOTH));
 }
 
-/// `readings` has its codec in a note, and `events` in the summary of its second sector. `readings` also has an open round: the
-/// cluster has stored a full batch, which miniz_oxide compressed, but has not answered.
+/// miniz_oxide has compressed the batch in flight.
 #[test]
 fn a_spool_of_2877fdf_keeps_its_codecs_and_its_open_round() {
+    verify_codecs_and_open_round("2877fdf", 2, 58);
+}
+
+/// zlib-rs has compressed the batch in flight.
+#[test]
+fn a_spool_of_f2c9b09_keeps_its_codecs_and_its_open_round() {
+    verify_codecs_and_open_round("f2c9b09", 14_410, 58);
+}
+
+/// `readings` has its codec in a note, and `events` in the summary of its second sector. `readings` also has an open round: the
+/// cluster has stored a batch of `in_flight` records in this epoch, but has not answered.
+fn verify_codecs_and_open_round(release: &str, epoch: i16, in_flight: usize) {
     const ACKNOWLEDGED: usize = 10;
-    const IN_FLIGHT: usize = 58;
     let readings = numbered();
     let cluster = Cluster::start();
     cluster.state().producers = 100;
-    cluster.state().batches.insert(("readings".into(), 0, 1, 2, 0), IN_FLIGHT);
-    cluster.state().topics.insert("readings".into(), readings[..ACKNOWLEDGED + IN_FLIGHT].into());
-    let site = Site::start(cluster, unpack("2877fdf", &["readings/outbox", "events/outbox"]), BOTH);
+    cluster.state().batches.insert(("readings".into(), 0, 1, epoch, 0), in_flight);
+    cluster.state().topics.insert("readings".into(), readings[..ACKNOWLEDGED + in_flight].into());
+    let site = Site::start(cluster, unpack(release, &["readings/outbox", "events/outbox"]), BOTH);
 
     // The facts and the producer's sequence numbers are known without a link.
     assert_eq!([site.partitions("readings"), site.partitions("events")], [3, 3]);

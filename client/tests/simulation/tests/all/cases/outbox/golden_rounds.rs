@@ -1,14 +1,15 @@
-//! Open rounds of release `2877fdf`, which every later release must finish without duplicates. Never change the files.
+//! Open rounds of earlier releases, which every later release must finish without duplicates. Never change the files.
 //!
-//! Each folder in `2877fdf/` has an outbox's image, and the batches that two partitions had stored at the same moment.
+//! Each folder below has an outbox's image, and the batches that two partitions had stored at the same moment.
 //! The last batch of each partition is unacknowledged. Partition 0 gets most of the records.
 //!
 //! | folder | the round |
 //! |---|---|
-//! | `gzip`, `zstd` | A small batch, and one that fills the default `batch_size`. miniz_oxide or ruzstd has compressed them. |
-//! | `probe-disk`, `probe-flash` | A repair whose checkpoint has all optional fields. A probe replaces a piece in the middle of one lane for the second time, and the other lane waits in doubt. |
+//! | `2877fdf/gzip`, `2877fdf/zstd` | A small batch, and one that fills the default `batch_size`. miniz_oxide or ruzstd has compressed them. |
+//! | `2877fdf/probe-disk`, `2877fdf/probe-flash` | A repair whose checkpoint has all optional fields. A probe replaces a piece in the middle of one lane for the second time, and the other lane waits in doubt. |
+//! | `f2c9b09/gzip-flash`, `f2c9b09/zstd-disk` | Two batches that zlib-rs or libzstd has compressed, after an acknowledged round. |
 //!
-//! A build of the whole workspace has the feature `native`, and so resends the batches with other codec libraries.
+//! A build of the whole workspace resends the batches with the native codecs, and a build of this package with the portable ones.
 
 #![cfg(not(kafka_view_small))]
 
@@ -37,21 +38,29 @@ const WEAK_GZIP: Compression = Compression::new(Codec::Gzip, |input, output| {
 
 #[test]
 fn a_repair_with_all_optional_fields_is_finished() {
-    for (name, geometry) in [("probe-disk", DISK), ("probe-flash", FLASH)] {
+    for (name, geometry) in [("2877fdf/probe-disk", DISK), ("2877fdf/probe-flash", FLASH)] {
         assert_recognized(&mut load(name, geometry), None);
     }
 }
 
 #[test]
 fn a_full_batch_is_recognized_whatever_compresses_it() {
-    for (name, compression) in [("gzip", Compression::GZIP), ("zstd", Compression::ZSTD), ("gzip", WEAK_GZIP)] {
+    for (name, compression) in
+        [("2877fdf/gzip", Compression::GZIP), ("2877fdf/zstd", Compression::ZSTD), ("2877fdf/gzip", WEAK_GZIP)]
+    {
         assert_recognized(&mut load(name, DISK), Some(compression));
     }
 }
 
 #[test]
+fn a_round_of_f2c9b09_is_recognized() {
+    assert_recognized(&mut load("f2c9b09/gzip-flash", FLASH), Some(Compression::GZIP));
+    assert_recognized(&mut load("f2c9b09/zstd-disk", DISK), Some(Compression::ZSTD));
+}
+
+#[test]
 fn a_zstd_batch_that_just_met_its_topics_limit_is_recognized() {
-    let mut rig = load("zstd", DISK);
+    let mut rig = load("2877fdf/zstd", DISK);
     limit_to_stored_batch(&mut rig);
     assert_recognized(&mut rig, Some(Compression::ZSTD));
 }
@@ -59,7 +68,7 @@ fn a_zstd_batch_that_just_met_its_topics_limit_is_recognized() {
 /// A broker checks the size of a batch before it looks for a duplicate.
 #[test]
 fn a_batch_that_outgrows_its_topics_limit_is_counted_and_not_lost() {
-    let mut rig = load("gzip", DISK);
+    let mut rig = load("2877fdf/gzip", DISK);
     limit_to_stored_batch(&mut rig);
     let stored = latest_batch(&rig, 0);
     assert_eq!(drain(&mut rig, Some(WEAK_GZIP)), stored.entries.len());
@@ -73,7 +82,7 @@ fn record(number: u32) -> Sent {
 }
 
 fn unpack(name: &str, file: &str) -> Vec<u8> {
-    let packed = std::fs::read(format!("tests/all/cases/outbox/2877fdf/{name}/{file}.zst")).unwrap();
+    let packed = std::fs::read(format!("tests/all/cases/outbox/{name}/{file}.zst")).unwrap();
     let mut bytes = Vec::new();
     append_decompressed(Codec::Zstd, &packed, 4 << 20, &mut bytes).unwrap();
     bytes
