@@ -90,6 +90,14 @@ macro_rules! apis {
                 }
             }
 
+            #[cfg(feature = "defmt")]
+            fn interned_name(self) -> Option<defmt::Str> {
+                match self.0 {
+                    $($key => Some(defmt::intern!($name)),)+
+                    _ => None,
+                }
+            }
+
             /// Separate from the name, so that programs that print no names do not contain any.
             fn facts(self) -> Option<&'static Facts> {
                 // The keys start at 0 and have no gaps.

@@ -84,6 +84,18 @@ macro_rules! error_codes {
                 }
             }
 
+            #[cfg(feature = "defmt")]
+            fn interned_name(self) -> Option<impl defmt::Format> {
+                #[derive(defmt::Format)]
+                #[allow(non_camel_case_types, clippy::upper_case_acronyms, reason = "the names are Kafka's")]
+                enum Name { $($name),+ }
+
+                match self.0 {
+                    $($code => Some(Name::$name),)+
+                    _ => None,
+                }
+            }
+
             /// What a producer, consumer or admin client does about the code, outside of a transaction.
             /// [`action_for`](Self::action_for) also considers the API. A producer with a transactional ID must use
             /// [`action_in_transaction`](Self::action_in_transaction).

@@ -1,4 +1,7 @@
 //! Bounded `Debug` and `defmt::Format` output, which never contains whole payloads, and padded `Display` output.
+//!
+//! `defmt` output interns every name, so that the text stays on the host. `defmt::intern!` takes only literals, so macros intern
+//! an identifier by deriving `Format` for a local type that contains it.
 
 use core::fmt::{self, Write as _};
 use core::str::SplitAsciiWhitespace;
@@ -20,11 +23,14 @@ macro_rules! show {
         #[cfg(feature = "defmt")]
         impl $(<$($parameter)+>)? defmt::Format for $name $(<$($argument),+>)? {
             #[inline]
+            #[allow(non_camel_case_types, reason = "each field's type parameter has the field's name")]
             fn format(&self, f: defmt::Formatter<'_>) {
+                #[derive(defmt::Format)]
+                #[allow(clippy::struct_field_names, reason = "they are the names to print")]
+                struct $name<$($field),+> { $($field: $field),+ }
+
                 let $this = self;
-                defmt::write!(f, "{=str} {{", stringify!($name));
-                $(defmt::write!(f, " {=str}: {}", stringify!($field), $value);)+
-                defmt::write!(f, " }}");
+                $crate::show::format_value(f, &$name { $($field: &$value),+ });
             }
         }
     };
@@ -35,7 +41,17 @@ macro_rules! show {
     (@ $field:expr, $value:expr) => { $value };
 }
 
-/// Implements text and conversions for a number that may have a name.
+/// A value that `defmt` prints as this identifier.
+#[cfg(feature = "defmt")]
+macro_rules! interned {
+    ($name:ident) => {{
+        #[derive(defmt::Format)]
+        struct $name;
+        $name
+    }};
+}
+
+/// Implements text and conversions for a number that may have a name. The type supplies `name` and `interned_name`.
 macro_rules! named_number {
     ($number:ident) => {
         impl core::fmt::Debug for $number {
@@ -59,9 +75,10 @@ macro_rules! named_number {
         #[cfg(feature = "defmt")]
         impl defmt::Format for $number {
             fn format(&self, f: defmt::Formatter<'_>) {
-                match self.name() {
-                    Some(name) => defmt::write!(f, "{=str}({=i16} {=str})", stringify!($number), self.0, name),
-                    None => defmt::write!(f, "{=str}({=i16})", stringify!($number), self.0),
+                let type_name = interned!($number);
+                match self.interned_name() {
+                    Some(name) => defmt::write!(f, "{}({=i16} {})", type_name, self.0, name),
+                    None => defmt::write!(f, "{}({=i16})", type_name, self.0),
                 }
             }
         }
@@ -78,6 +95,18 @@ macro_rules! named_number {
             }
         }
     };
+}
+
+/// Logs a value. Unlike `Format::format`, this also works for a type that derives `Format`.
+#[cfg(feature = "defmt")]
+pub(crate) fn format_value(f: defmt::Formatter<'_>, value: &impl defmt::Format) {
+    defmt::write!(f, "{}", value);
+}
+
+/// Logs a field that is not the last one of its struct.
+#[cfg(feature = "defmt")]
+pub(crate) fn format_field(f: defmt::Formatter<'_>, name: &impl defmt::Format, value: &impl defmt::Format) {
+    defmt::write!(f, " {}: {},", name, value);
 }
 
 /// Prints a struct, up to the limit. `names` has its name and those of its fields, with spaces between them.

@@ -190,6 +190,7 @@ macro_rules! define_struct {
 
             /// The numbers of the fields.
             #[allow(dead_code, non_camel_case_types, reason = "they have the names of the fields")]
+            #[cfg_attr(feature = "defmt", derive(defmt::Format))]
             enum Number { $($field,)* }
 
             // `Part` documents these methods. Listing those of all messages on its page would bury that.
@@ -232,10 +233,11 @@ macro_rules! define_struct {
                 fn unknown(&self) -> $crate::TaggedFields<'a> { self.unknown_tagged_fields() }
 
                 #[cfg(feature = "defmt")]
+                #[inline]
                 fn format_part(&self, first: u8, end: u8, f: defmt::Formatter<'_>) {
-                    defmt::write!(f, "{=str} {{", stringify!($view));
+                    defmt::write!(f, "{} {{", interned!($view));
                     $( if first <= Number::$field as u8 && end > Number::$field as u8 {
-                        defmt::write!(f, " {=str}: {}", stringify!($field), shown!(self.$field; $declared));
+                        $crate::show::format_field(f, &Number::$field, &shown!(self.$field; $declared));
                     } )*
                     defmt::write!(f, " unknown_tagged_fields: {} }}", self.unknown_tagged_fields());
                 }
@@ -284,6 +286,7 @@ macro_rules! define_struct {
             }
             #[cfg(feature = "defmt")]
             impl defmt::Format for $view<'_> {
+                #[inline]
                 fn format(&self, f: defmt::Formatter<'_>) { self.format_part(0, u8::MAX, f); }
             }
             impl PartialEq for $name<'_> {

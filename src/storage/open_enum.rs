@@ -51,9 +51,10 @@ macro_rules! open_enum {
         }
         #[cfg(feature = "defmt")]
         impl defmt::Format for $name<'_> {
+            #[inline]
             fn format(&self, f: defmt::Formatter<'_>) {
                 match self {
-                    $( Self::$variant(view, ..) => defmt::write!(f, "{=str}({})", stringify!($variant), view), )*
+                    $( Self::$variant(view, ..) => defmt::write!(f, "{}({})", interned!($variant), view), )*
                     Self::Unknown { record_type, bytes } => {
                         defmt::write!(f, "Unknown {{ record_type: {}, {} bytes }}", record_type, bytes.len())
                     }

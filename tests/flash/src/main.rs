@@ -53,6 +53,8 @@ extern "C" fn main() -> i32 {
     in_flight();
     #[cfg(feature = "rewrite")]
     rewrite();
+    #[cfg(feature = "defmt")]
+    log::record_and_error();
     #[cfg(feature = "codecs")]
     codec();
     #[cfg(feature = "types")]
@@ -152,6 +154,34 @@ fn offsets() {
     for committed in response.committed_offsets() {
         output(committed);
     }
+}
+
+#[cfg(feature = "defmt")]
+mod log {
+    use core::hint::black_box;
+    use kafka_view::{BrokerError, records::Record};
+
+    pub fn record_and_error() {
+        if let Some((record, error)) = black_box(None::<(&Record<'_>, &BrokerError)>) {
+            defmt::println!("{} {}", record, error);
+        }
+    }
+
+    #[defmt::global_logger]
+    struct Logger;
+
+    // SAFETY: the logger has no state.
+    unsafe impl defmt::Logger for Logger {
+        fn acquire() {}
+        unsafe fn flush() {}
+        unsafe fn release() {}
+        #[inline(never)]
+        unsafe fn write(bytes: &[u8]) {
+            black_box(bytes);
+        }
+    }
+
+    defmt::timestamp!("");
 }
 
 /// Every field of every record.
