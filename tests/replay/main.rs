@@ -5,9 +5,11 @@
 #![allow(unused_attributes, reason = "each target says `no_main`")]
 
 extern crate self as kafka_view_fuzz;
+#[cfg(feature = "programs")]
 extern crate self as kafka_view_fuzz_command;
 extern crate self as libfuzzer_sys;
 
+#[cfg(feature = "programs")]
 #[path = "../../fuzz/command/src/lib.rs"]
 mod command_shared;
 #[path = "../../fuzz/src/lib.rs"]
@@ -44,6 +46,7 @@ mod library {
     mod zstd;
 }
 
+#[cfg(feature = "programs")]
 #[path = "../../fuzz/command/fuzz_targets"]
 mod command {
     mod capture;
@@ -56,15 +59,18 @@ mod command {
     mod segment;
 }
 
+#[cfg(feature = "programs")]
 #[path = "../../fuzz/client/fuzz_targets"]
 mod clients {
     mod client;
     mod outbox;
 }
 
+#[cfg(feature = "programs")]
 #[path = "../../fuzz/gateway/fuzz_targets/gateway.rs"]
 mod gateway;
 
+#[cfg(feature = "programs")]
 use command_shared::*;
 use library_shared::*;
 use std::collections::BTreeMap;
