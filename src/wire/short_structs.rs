@@ -1,9 +1,10 @@
 //! The fast path for skipping arrays of structs in flexible versions.
 //!
 //! A struct is *flat* if it has only fixed-size fields and arrays of fixed-size elements; strings and bytes count as such
-//! arrays. It is *short* if each array has a one-byte length and is not null, and no tagged fields follow. Most structs in large
+//! arrays. It is *short* if each array has a length of at most three bytes and is not null, and no tagged fields follow. Most structs in large
 //! responses are both. The fast path stops at any other struct, and leaves it and all errors to the general reader.
 
+use crate::varint::short_uvarint;
 use heapless::Vec;
 
 /// The maximum number of arrays in a [`FlatLayout`], and in structs that are compared with their predecessor.
@@ -61,16 +62,16 @@ pub(super) fn after_short_structs(
 ) -> (usize, u32) {
     let Some(mut unread) = bytes.get(start..) else { return (start, count) };
     'structs: while count > 0 {
-        // The position and value of each array's length.
+        // The position and value of each array's length, if that has one byte.
         let mut lengths = Vec::<(usize, u8), MAX_ARRAYS>::new();
         let mut has_all_lengths = true;
         // Nothing overflows: each number is small, and `at` was inside the bytes before it grew.
         let mut at = 0usize;
         for (before, width) in arrays.clone() {
             at = at.wrapping_add(before);
-            let Some(&length @ 1..0x80) = unread.get(at) else { break 'structs };
-            has_all_lengths &= lengths.push((at, length)).is_ok();
-            at = at.wrapping_add(1).wrapping_add(usize::from(length).wrapping_sub(1).wrapping_mul(width));
+            let Some((length @ 1.., after)) = short_uvarint(unread, at) else { break 'structs };
+            has_all_lengths &= after == at.wrapping_add(1) && lengths.push((at, length.to_le_bytes()[0])).is_ok();
+            at = after.wrapping_add((length as usize).wrapping_sub(1).wrapping_mul(width));
         }
         let tags_at = at.wrapping_add(rest);
         let Some([0, after @ ..]) = unread.get(tags_at..) else { break };
@@ -102,7 +103,7 @@ mod tests {
         #[test]
         fn skips_structs_with_short_arrays(
             arrays in prop::collection::vec((0usize..3, 1usize..5), 0..6),
-            kinds in prop::collection::vec((prop::collection::vec(1u8..4, 6), 0usize..30), 1..4),
+            kinds in prop::collection::vec((prop::collection::vec(prop_oneof![9 => 1u8..4, 1 => 127u8..130], 6), 0usize..30), 1..4),
             order in prop::collection::vec(any::<prop::sample::Index>(), 0..12),
             cut in 0usize..4,
         ) {
@@ -110,7 +111,11 @@ mod tests {
             for (lengths, odd) in order.iter().map(|index| index.get(&kinds)) {
                 for (number, (&(before, width), &length)) in arrays.iter().zip(lengths).enumerate() {
                     bytes.extend(vec![9; before]);
-                    bytes.push(if number == *odd { [0, 0x80][number % 2] } else { length });
+                    match length {
+                        _ if number == *odd => bytes.extend([&[0][..], &[0x80; 3]][number % 2]),
+                        0x80.. => bytes.extend([length, 1]),
+                        _ => bytes.push(length),
+                    }
                     bytes.extend(vec![9; usize::from(length - 1) * width]);
                 }
                 bytes.extend([9, 9, u8::from(*odd == 9)]);
