@@ -37,6 +37,12 @@ impl<'a> Short<'a> {
         if SMALL {
             return self.number().map(i64::from);
         }
+        // Most deltas are small, and 64-bit arithmetic is slow on a 32-bit processor.
+        if usize::BITS < 64 {
+            if let Some(delta) = self.number() {
+                return Some(delta.into());
+            }
+        }
         let (value, after) = short_uvarlong(self.bytes, self.at)?;
         self.at = after;
         Some(unzigzag_long(value))
