@@ -6,11 +6,11 @@ use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseEvent as Event};
 use kafka_view::records::BatchEvent;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
-use kafka_view::{ReadError, Uuid};
+use kafka_view::{ErrorScope, ReadError, Uuid};
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{Connection, Network};
 
-/// How many ranges of offsets a partition can acknowledge.
+/// How many ranges of offsets are acknowledged at a time.
 pub const RANGES: usize = 16;
 
 /// Processes records in two steps, because a response lists the acquired offsets after the records.
@@ -19,8 +19,12 @@ pub trait Worker {
     fn stage(&mut self, event: BatchEvent<'_>);
     /// Acts on the staged records in a range, which this member has acquired.
     fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType;
-    /// Drops the other staged records, and keeps the acknowledgements for the next request.
-    fn finish(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
+    /// Drops the staged records at the end of a partition.
+    fn discard(&mut self);
+    /// Keeps acknowledgements for the next request. A partition with many ranges has several sets, in ascending order.
+    fn queue(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
+    /// Notes a partition that has failed, or a damaged batch, which is released.
+    fn report(&mut self, partition: i32, error: ShareError);
 }
 
 /// Why a fetch failed.
@@ -31,37 +35,66 @@ pub enum FetchError {
     Client(Error),
     /// The response is damaged, or the window is too small for it.
     Response(ReadError),
-    /// The broker reported an error, or a batch was damaged or compressed. Such a batch is released.
+    /// The broker refused the request, or a batch was compressed, which this program cannot read.
     Share(ShareError),
 }
 
 /// Sends a request, and passes the records of the response to `worker`.
+///
+/// After an error, send the queued acknowledgements if the connection allows it, and stop fetching.
 pub async fn fetch(
     connection: &mut Connection<'_, impl Network>,
     request: &ShareFetchRequest<'_>,
     worker: &mut impl Worker,
 ) -> Result<(), FetchError> {
     let mut events = connection.call_chunked(request).await.map_err(FetchError::Client)?;
-    let (mut acquired, mut acks) = (ChunkedAcquiredReader::<RANGES>::new(), Acknowledgements::new());
-    let mut result = Ok(());
-    loop {
-        let next = events.next(connection.window()).map_err(FetchError::Response)?;
+    let mut acquired = ChunkedAcquiredReader::<RANGES>::new();
+    let mut acks = Acknowledgements::new();
+    let mut failure = None;
+    let result = loop {
+        let next = match events.next(connection.window()) {
+            Ok(next) => next,
+            Err(error) => break Err(FetchError::Response(error)),
+        };
         match acquired.observe(&events, &next) {
             Ok(Some(event)) => worker.stage(event),
             Ok(None) => {}
-            Err(error) => result = result.and(Err(error)),
+            Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => failure = Some(error.into()),
+            Err(error) if error.is_configuration() => failure = Some(error),
+            Err(error) => worker.report(acquired.partition_index(), error),
         }
         while let Some(range) = acquired.next_range(&mut acks) {
             let kind = worker.commit(acquired.partition_index(), range);
-            result = result.and(acks.add(range.offsets(), kind));
+            while acks.add(range.offsets(), kind) == Err(ShareError::Full) {
+                flush(&acquired, &mut acks, worker);
+            }
+        }
+        if !acks.has_room() {
+            flush(&acquired, &mut acks, worker);
         }
         match next {
-            Next::More => connection.fill().await.map_err(FetchError::Client)?,
-            Next::Event(Event::PartitionData(data)) if data.is_end() => {
-                worker.finish(acquired.topic_id(), acquired.partition_index(), core::mem::take(&mut acks));
+            Next::More => {
+                if let Err(error) = connection.fill().await {
+                    break Err(FetchError::Client(error));
+                }
             }
-            Next::End => return result.map_err(FetchError::Share),
+            Next::Event(Event::PartitionData(data)) if data.is_end() => {
+                flush(&acquired, &mut acks, worker);
+                worker.discard();
+            }
+            Next::End => break failure.map_or(Ok(()), |error| Err(FetchError::Share(error))),
             _ => {}
         }
+    };
+    // The response may have ended inside a partition.
+    flush(&acquired, &mut acks, worker);
+    worker.discard();
+    result
+}
+
+/// Moves the current partition's acknowledgements to the worker.
+fn flush(acquired: &ChunkedAcquiredReader<RANGES>, acks: &mut Acknowledgements<RANGES>, worker: &mut impl Worker) {
+    if !acks.is_empty() {
+        worker.queue(acquired.topic_id(), acquired.partition_index(), core::mem::take(acks));
     }
 }

@@ -10,7 +10,7 @@ pub mod replay;
 
 use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::records::{BatchEvent, RecordPart};
-use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
 use kafka_view::{ApiKey, Str, Uuid};
 use kafka_view_client::Config;
 use kafka_view_client::adapters::{Connection, block_on};
@@ -61,8 +61,14 @@ impl device::Worker for Printer {
         AcknowledgeType::ACCEPT
     }
 
-    /// The recording ends here, so there is no next request for the acknowledgements.
-    fn finish(&mut self, _: Uuid, _: i32, _: Acknowledgements<{ device::RANGES }>) {
+    fn discard(&mut self) {
         self.staged.clear();
+    }
+
+    /// The recording ends here, so there is no next request for the acknowledgements.
+    fn queue(&mut self, _: Uuid, _: i32, _: Acknowledgements<{ device::RANGES }>) {}
+
+    fn report(&mut self, partition: i32, error: ShareError) {
+        eprintln!("partition {partition}: {error}");
     }
 }

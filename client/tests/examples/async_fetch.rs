@@ -1,7 +1,11 @@
 use example::device;
-use kafka_view::records::BatchEvent;
+use kafka_view::messages::share_fetch::{
+    AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchableTopicResponse,
+};
+use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
-use kafka_view::{ErrorCode, Uuid};
+use kafka_view::{ErrorCode, Uuid, frame};
+use std::ops::RangeInclusive;
 
 #[path = "../../examples/async_fetch/main.rs"]
 #[allow(dead_code, reason = "its `main` prints")]
@@ -11,7 +15,8 @@ pub mod example;
 struct Offsets {
     staged: Vec<i64>,
     committed: Vec<(i32, i64)>,
-    acks: Acknowledgements<{ device::RANGES }>,
+    acks: Vec<(RangeInclusive<i64>, AcknowledgeType)>,
+    errors: Vec<ShareError>,
 }
 
 impl device::Worker for Offsets {
@@ -26,9 +31,17 @@ impl device::Worker for Offsets {
         AcknowledgeType::ACCEPT
     }
 
-    fn finish(&mut self, topic_id: Uuid, _: i32, acks: Acknowledgements<{ device::RANGES }>) {
+    fn discard(&mut self) {
+        self.staged.clear();
+    }
+
+    fn report(&mut self, _: i32, error: ShareError) {
+        self.errors.push(error);
+    }
+
+    fn queue(&mut self, topic_id: Uuid, _: i32, acks: Acknowledgements<{ device::RANGES }>) {
         assert_ne!(topic_id, Uuid::ZERO);
-        self.acks = acks;
+        self.acks.extend(acks.iter());
     }
 }
 
@@ -42,7 +55,7 @@ fn a_device_fetches() {
     let (result, offsets) = run(&input);
     result.unwrap();
     assert!(offsets.committed.into_iter().eq((0..8).map(|offset| (0, offset))));
-    assert!(offsets.acks.iter().eq([(0..=7, AcknowledgeType::ACCEPT)]));
+    assert!(offsets.acks.into_iter().eq([(0..=7, AcknowledgeType::ACCEPT)]));
 
     // The error code follows the frame's length, the correlation id, an empty tag section and the throttle time.
     let mut refused = input.clone();
@@ -55,6 +68,43 @@ fn a_device_fetches() {
     let value = input.windows(5).position(|bytes| bytes == b"value").unwrap();
     damaged[value] ^= 1;
     let (result, offsets) = run(&damaged);
-    assert!(matches!(result, Err(device::FetchError::Share(ShareError::Batch(_)))));
-    assert!(offsets.committed.is_empty() && offsets.acks.iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
+    result.unwrap();
+    assert!(matches!(offsets.errors[..], [ShareError::Batch(_)]));
+    assert!(offsets.committed.is_empty() && offsets.acks.into_iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
+}
+
+#[test]
+fn every_committed_record_is_acknowledged() {
+    let mut memory = [0; 2048];
+    let mut batch = RecordBatchBuilder::new(&mut memory, BatchSettings::default()).unwrap();
+    (0..100).for_each(|_| batch.push(&NewRecord::default()).unwrap());
+    let records = Some(batch.finish().unwrap().as_bytes().into());
+    let acquired = (0..100).step_by(2);
+    let range = |offset| AcquiredRecords { first_offset: offset, last_offset: offset, ..Default::default() };
+    let ranges: Vec<_> = acquired.clone().map(range).collect();
+    let partitions = [
+        PartitionData { partition_index: 1, error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() },
+        PartitionData { records, acquired_records: (&ranges).into(), ..Default::default() },
+    ];
+    let topics = [ShareFetchableTopicResponse {
+        topic_id: Uuid([7; 16]),
+        partitions: (&partitions).into(),
+        ..Default::default()
+    }];
+    let mut intact = Vec::new();
+    let response = ShareFetchResponse { responses: (&topics).into(), ..Default::default() };
+    frame::append_response(&response, 1, 0, &mut intact).unwrap();
+    // The last partition ends with more tagged fields than there are bytes.
+    let mut damaged = intact.clone();
+    damaged[intact.len() - 4] = 99;
+
+    for input in [&intact, &damaged] {
+        let mut offsets = Offsets::default();
+        assert_eq!(example::run(input, &mut offsets).is_ok(), *input == intact);
+        assert!(matches!(offsets.errors[..], [ShareError::Broker(_)]));
+        assert_eq!(
+            offsets.acks,
+            Vec::from_iter(acquired.clone().map(|offset| (offset..=offset, AcknowledgeType::ACCEPT)))
+        );
+    }
 }
