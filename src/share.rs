@@ -6,34 +6,47 @@
 //!
 //! | to | use |
 //! |---|---|
-//! | read the acquired records of a response in memory | [`AcquiredReader`] |
+//! | process and acknowledge the records of a response in memory, in order | [`Delivery`] |
+//! | read the acquired records of one partition, and manage the acknowledgements yourself | [`AcquiredReader`] |
 //! | find them in a response that is larger than memory | [`ChunkedAcquiredReader`] |
-//! | accept, release, reject or renew them | [`Acknowledgements`] |
+//! | accept, release, reject or renew records in any order | [`Acknowledgements`] |
 //!
 //! ```
 //! use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 //! use kafka_view::messages::share_fetch::ShareFetchResponseView;
-//! use kafka_view::{Decode, compression::Decompressor, share::Acknowledgements};
+//! use kafka_view::share::{AcknowledgeType, Delivery, Step};
+//! use kafka_view::{Decode, compression::Decompressor};
 //!
 //! # let body = &include_bytes!("../examples/data/share-fetch-response.bin")[9..];
-//! # let (member_id, epoch) = ("S2Fma2EtVmlldy1EZXZpYw", 1);
+//! # let (member_id, mut epoch) = ("S2Fma2EtVmlldy1EZXZpYw", 1);
 //! # let send = |_: &ShareAcknowledgeRequest<'_>| ();
 //! let mut memory = vec![0; 2 << 20]; // a snappy batch from librdkafka has to fit as a whole
 //! let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
-//! for (topic_id, partition) in ShareFetchResponseView::decode(body, 1)?.partitions()? {
-//!     let mut acks = Acknowledgements::<64>::new();
-//!     let mut records = partition.acquired(&mut decompressor)?;
-//!     while let Some(record) = records.next_record(&mut acks)? {
-//!         println!("{}, delivery {}: {:?}", record.offset, record.delivery_count, record.value);
-//!         acks.accept(record.offset)?;
+//! let response = ShareFetchResponseView::decode(body, 1)?;
+//! let mut delivery = Delivery::<64>::new(&response, &mut decompressor);
+//! while let Some((topic_id, partition, step)) = delivery.next_step()? {
+//!     match step {
+//!         Step::Process(record) => {
+//!             println!("{}, delivery {}: {:?}", record.offset, record.delivery_count, record.value);
+//!             delivery.acknowledge(AcknowledgeType::ACCEPT);
+//!         }
+//!         Step::Report(error) => eprintln!("{topic_id}-{partition}: {error}"),
+//!         Step::Send(acks) => {
+//! #           assert!(acks.iter().map(|(offsets, _)| offsets).eq([0..=7]));
+//!             let partitions = [AcknowledgePartition::new(partition, acks)];
+//!             let topics = [AcknowledgeTopic::new(topic_id, &partitions)];
+//!             send(&ShareAcknowledgeRequest::new("workers", member_id, epoch, &topics));
+//!             epoch += 1;
+//!         }
 //!     }
-//! #   assert!(acks.iter().map(|(offsets, _)| offsets).eq([0..=7]));
-//!     let partitions = [AcknowledgePartition::new(partition.partition_index, &acks)];
-//!     let topics = [AcknowledgeTopic::new(topic_id, &partitions)];
-//!     send(&ShareAcknowledgeRequest::new("workers", member_id, epoch, &topics));
 //! }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! # assert_eq!(epoch, 2);
+//! # Ok::<(), kafka_view::share::ShareError>(())
 //! ```
+//!
+//! If you use one of the two readers directly, do what a [`Delivery`] does: continue after an error of a partition or a batch,
+//! send the acknowledgements when they have no [room](Acknowledgements::has_room), and send them before you stop. The broker has
+//! already counted a delivery for every acquired record in the response.
 //!
 //! # Offsets without a record
 //!
@@ -55,12 +68,14 @@
 //! No checksum covers the base offset of a batch. If a corrupt one leaves the whole batches of a response in order, it
 //! looks like compaction: the records get wrong offsets, and their true offsets can become gaps.
 //!
-//! If the [`Acknowledgements`] have no room for such offsets, the broker redelivers them when their lock expires.
+//! If the [`Acknowledgements`] that you pass to a reader have no room for such offsets, the broker redelivers them when their
+//! lock expires. A [`Delivery`] always makes room.
 
 mod acknowledgements;
 mod acquired_reader;
 mod batch_cursor;
 mod chunked_acquired_reader;
+mod delivery;
 mod range_cursor;
 mod share_error;
 
@@ -68,4 +83,5 @@ pub use crate::messages::share_fetch::AcknowledgeType;
 pub use acknowledgements::Acknowledgements;
 pub use acquired_reader::{AcquiredReader, AcquiredRecord};
 pub use chunked_acquired_reader::{AcquiredRange, ChunkedAcquiredReader};
+pub use delivery::{Delivery, Step};
 pub use share_error::ShareError;

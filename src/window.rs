@@ -169,6 +169,7 @@ impl<'x> Input<'x> {
     }
 
     /// Skips the next `n` bytes, or all available bytes if there are fewer.
+    #[inline]
     pub(crate) fn advance(&mut self, n: usize) {
         self.take(n);
     }

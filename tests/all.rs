@@ -16,6 +16,8 @@ mod messages;
 #[path = "../examples/offset_server.rs"]
 #[allow(dead_code, reason = "the tests do not call its `main`")]
 mod offset_server;
+#[path = "../examples/share_fetch/work.rs"]
+mod readme;
 mod records;
 mod repo;
 

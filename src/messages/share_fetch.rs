@@ -233,16 +233,23 @@ impl<'a> ShareFetchResponseView<'a> {
     #[inline]
     pub fn partitions(&self) -> Result<impl Iterator<Item = (Uuid, PartitionDataView<'a>)> + use<'a>, BrokerError> {
         ErrorScope::Request.check(self.error_code)?;
-        Ok(Partitions { topics: self.responses.iter(), topic_id: Uuid::ZERO, partitions: Array::default().iter() })
+        Ok(Partitions::new(self.responses))
     }
 }
 
 /// The partitions of all topics. `flat_map` would copy each view several times.
-struct Partitions<'a> {
+pub(crate) struct Partitions<'a> {
     topics: ArrayIter<'a, ShareFetchableTopicResponseView<'a>>,
     /// The current topic's ID and unread partitions.
     topic_id: Uuid,
     partitions: ArrayIter<'a, PartitionDataView<'a>>,
+}
+
+impl<'a> Partitions<'a> {
+    #[inline]
+    pub(crate) fn new(topics: Array<'a, ShareFetchableTopicResponseView<'a>>) -> Self {
+        Partitions { topics: topics.iter(), topic_id: Uuid::ZERO, partitions: Array::default().iter() }
+    }
 }
 
 impl<'a> Iterator for Partitions<'a> {

@@ -3,7 +3,7 @@
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the field")]
 
 use super::batch::RecordBatch;
-use super::batch_header::{EntryPrefix, MAGIC_AT};
+use super::batch_header::{EntryPrefix, MAGIC, MAGIC_AT};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::wire::{DebugBytes, Records};
 use core::iter::FusedIterator;
@@ -86,6 +86,23 @@ impl<'a> Batches<'a> {
     #[must_use]
     pub const fn rest(&self) -> &'a [u8] {
         self.rest
+    }
+
+    /// Skips the next whole batch if it starts at or before this offset, and returns whether it did.
+    #[inline]
+    pub(crate) fn skip_if_overlapping(&mut self, last_offset: i64) -> bool {
+        // The first bytes nearly always settle it.
+        if let (Some(base_offset), Some(&magic)) = (self.rest.first_chunk(), self.rest.get(MAGIC_AT)) {
+            if i8::from_be_bytes([magic]) == MAGIC && i64::from_be_bytes(*base_offset) > last_offset {
+                return false;
+            }
+        }
+        let mut later = self.clone();
+        let overlaps = later.find_map(Result::ok).is_some_and(|next| next.base_offset() <= last_offset);
+        if overlaps {
+            *self = later;
+        }
+        overlaps
     }
 
     /// Ends the iteration with an error whose offset counts from the current entry.

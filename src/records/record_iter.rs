@@ -31,7 +31,7 @@ use core::iter::FusedIterator;
 pub struct RecordIter<'a> {
     bytes: &'a [u8],
     at: usize,
-    /// The number of records left. 0 in a set of messages, which has no count; this also disables `short_record`.
+    /// The number of records left. 0 in a set of messages, which has no count; this also disables `peek_short`.
     left: usize,
     is_legacy: bool,
     base: Base,
@@ -64,18 +64,22 @@ impl<'a> RecordIter<'a> {
         self.bytes.get(self.at..).unwrap_or_default()
     }
 
-    /// Returns the next record, if it is valid and has short numbers, and has the wanted offset if one is given.
+    /// Returns the next record and its end, if it is valid and has short numbers.
     #[inline(always)]
-    pub(crate) fn short_record(&mut self, wanted: Option<i64>) -> Option<Record<'a>> {
-        let left = self.left.checked_sub(1)?;
-        let mut r = Short { bytes: self.bytes, at: self.at };
-        let record = Record::read_short(&mut r, &self.base)?;
-        if wanted.is_some_and(|offset| offset != record.offset) {
+    pub(crate) fn peek_short(&self) -> Option<(Record<'a>, usize)> {
+        if self.left == 0 {
             return None;
         }
-        self.at = r.at;
-        self.left = left;
-        Some(record)
+        let mut r = Short { bytes: self.bytes, at: self.at };
+        let record = Record::read_short(&mut r, &self.base)?;
+        Some((record, r.at))
+    }
+
+    /// Moves past the record that [`peek_short`](Self::peek_short) found.
+    #[inline(always)]
+    pub(crate) fn pass_short(&mut self, end: usize) {
+        self.at = end;
+        self.left -= 1;
     }
 
     /// Reads the next record and returns it with its size.
@@ -100,7 +104,8 @@ impl<'a> Iterator for RecordIter<'a> {
 
     #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
-        if let Some(record) = self.short_record(None) {
+        if let Some((record, end)) = self.peek_short() {
+            self.pass_short(end);
             return Some(Ok(record));
         }
         if self.left == 0 && self.at == self.bytes.len() {
@@ -173,10 +178,10 @@ mod tests {
             }
             let len = 8 + usize::try_from(next(17)).unwrap();
             bytes[0] = u8::try_from(2 * (len - [0, 1, 1, 1, 2, 3][next(6) as usize])).unwrap();
-            let mut iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
+            let iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
             let wanted = iter.any_record();
-            if let Some(record) = iter.short_record(None) {
-                assert_eq!(wanted, Ok((record, iter.at)), "{bytes:?}");
+            if let Some((record, end)) = iter.peek_short() {
+                assert_eq!(wanted, Ok((record, end)), "{bytes:?}");
                 records += 1;
                 assert_eq!(record.headers.iter().count(), record.headers.len(), "{bytes:?}");
                 headers += record.headers.len();

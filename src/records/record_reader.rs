@@ -115,9 +115,6 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     /// The errors of [`RecordIter`](super::RecordIter) and [`Decompressor::fill`], after all records before the fault.
     #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn next_record(&mut self) -> Result<Option<Record<'_>>, ReadError> {
-        if SMALL {
-            return self.decompress_record();
-        }
         if let Some(layout) = self.peek_layout() {
             return Ok(Some(self.take(layout)));
         }
@@ -129,7 +126,8 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     /// Returns the layout of the next record, if it is already decompressed, is valid and has short numbers.
     #[inline(always)]
     pub(crate) fn peek_layout(&self) -> Option<RecordLayout> {
-        if self.has_failed || self.records.left == 0 {
+        // A microcontroller has no flash to spare for a second copy of the parser.
+        if SMALL || self.has_failed || self.records.left == 0 {
             return None;
         }
         RecordLayout::read(self.decompressor.unread(), &self.records.base)
@@ -180,6 +178,7 @@ impl RecordsToCome {
     }
 
     /// Starts a batch. A negative record count is an error.
+    #[inline]
     pub(super) fn new(header: &BatchHeader<'_>) -> Result<Self, DecodeError> {
         match usize::try_from(header.records_count().unwrap_or(0)) {
             Ok(left) => {

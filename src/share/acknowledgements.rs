@@ -4,7 +4,7 @@
 
 use super::share_error::ShareError;
 use crate::messages::share_fetch::{AcknowledgeType, AcknowledgementBatch, AcknowledgementBatchView};
-use crate::wire::{Items, SMALL};
+use crate::wire::Items;
 use core::mem;
 use core::ops::RangeInclusive;
 use zerocopy::big_endian::I64;
@@ -71,7 +71,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline(always)]
     pub fn accept(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::ACCEPT)
     }
@@ -108,31 +108,54 @@ impl<const N: usize> Acknowledgements<N> {
     /// # Errors
     /// [`Full`](ShareError::Full) or [`InvalidRange`](ShareError::InvalidRange). Every record keeps the acknowledgement
     /// that it had.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn add(&mut self, offsets: RangeInclusive<i64>, kind: AcknowledgeType) -> Result<(), ShareError> {
         let (first, last) = offsets.into_inner();
-        if !SMALL && self.continue_last(first, last, kind) {
-            return Ok(());
+        if first < 0 || last < first {
+            return Err(ShareError::InvalidRange);
         }
-        self.add_anywhere(first, last, kind)
+        if self.append(first, last, kind) { Ok(()) } else { self.add_anywhere(first, last, kind) }
     }
 
-    /// Lengthens the last range, if these offsets directly follow it and have its type, as they do for most records.
+    /// Adds a valid range, if it comes after all others, as nearly all do, and if there is room.
     #[inline(always)]
-    fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
+    pub(super) fn append(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
+        self.continue_last(first, last, kind) || self.start_range(first, last, kind)
+    }
+
+    /// Lengthens the last range, if this valid one directly follows it and has its type.
+    #[inline(always)]
+    pub(super) fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
         let Some(entry) = self.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
-        let continues = entry.kind() == kind && entry.last().checked_add(1) == Some(first) && first <= last;
+        let continues = entry.kind() == kind && entry.last() == first - 1;
         if continues {
             entry.last_offset.set(last);
         }
         continues
     }
 
-    #[cfg_attr(not(kafka_view_small), cold, inline(never))]
-    fn add_anywhere(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> Result<(), ShareError> {
-        if first < 0 || last < first {
-            return Err(ShareError::InvalidRange);
+    #[inline]
+    fn start_range(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
+        let is_last = self.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);
+        is_last && self.push(Entry::new(first, last, kind))
+    }
+
+    /// Puts an entry after the others, if there is room.
+    #[inline]
+    fn push(&mut self, entry: Entry) -> bool {
+        match self.entries.get_mut(self.len) {
+            Some(slot) => *slot = entry,
+            #[cfg(not(kafka_view_small))]
+            None if self.len < N => _ = self.entries.push(entry),
+            None => return false,
         }
+        self.len += 1;
+        true
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn add_anywhere(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> Result<(), ShareError> {
         let new = Entry::new(first, last, kind);
         if self.insert(new) || self.insert_absorbing_gaps(new) { Ok(()) } else { Err(ShareError::Full) }
     }
@@ -159,7 +182,7 @@ impl<const N: usize> Acknowledgements<N> {
     /// If not, send the acknowledgements, [`clear`](Self::clear) them, and continue with the same reader.
     #[must_use]
     pub const fn has_room(&self) -> bool {
-        N.saturating_sub(self.len) >= 2
+        self.len < N.saturating_sub(1)
     }
 
     /// Removes all ranges, once they are sent.
@@ -208,11 +231,7 @@ impl<const N: usize> Acknowledgements<N> {
         }
         self.remove(start, end);
         for entry in [after, Some(new), before].iter().flatten() {
-            #[cfg(not(kafka_view_small))]
-            if self.len == self.entries.len() {
-                let _ = self.entries.push(*entry); // the room was checked above
-            }
-            self.len += 1;
+            self.push(*entry); // the room was checked above
             let mut carried = *entry;
             for slot in self.entries.get_mut(start..self.len).unwrap_or_default() {
                 mem::swap(slot, &mut carried);
@@ -295,6 +314,7 @@ impl Entry {
     }
 
     /// One entry for both, if `next` follows directly and no record changes its type.
+    #[inline]
     fn join(&self, next: &Entry) -> Option<Entry> {
         use AcknowledgeType as Type;
         // A rejected gap could reach a dead-letter topic, and a renewed one would stay locked.

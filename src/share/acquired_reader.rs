@@ -8,12 +8,13 @@ use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::{DecompressError, DecompressErrorKind::MemoryTooSmall, Decompressor};
 use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView, PartitionDataView};
 use crate::read_error::ReadError;
-use crate::records::{Batches, Record};
-use crate::wire::{ArrayIter, SMALL};
-use core::ops::Deref;
+use crate::records::{Batches, Record, RecordLayout};
+use crate::wire::{Array, ArrayIter};
+use core::ops::{Deref, RangeInclusive};
 
 impl<'a> PartitionDataView<'a> {
-    /// Reads the records that the member has acquired. The [`share`](crate::share) module has an example.
+    /// Reads the records that the member has acquired. [`Delivery`](super::Delivery) does that for a whole response, and
+    /// also manages the acknowledgements and the errors.
     ///
     /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it
     /// needs; a compressed message of magic 0 or 1 has to fit as a whole.
@@ -22,15 +23,9 @@ impl<'a> PartitionDataView<'a> {
     /// The partition's `error_code`. Check `acknowledge_error_code` separately: it concerns earlier records.
     #[cfg_attr(not(kafka_view_small), inline)]
     pub fn acquired<'w>(&self, decompressor: &'a mut Decompressor<'w>) -> Result<AcquiredReader<'a, 'w>, BrokerError> {
-        ErrorScope::Partition { index: self.partition_index }.check(self.error_code)?;
-        Ok(AcquiredReader {
-            ranges: self.acquired_records.iter(),
-            range: RangeCursor::new(),
-            batches: self.records.unwrap_or_default().batches(),
-            previous_last: -1,
-            records: BatchCursor::new(decompressor),
-            state: State::BETWEEN_BATCHES,
-        })
+        let mut reader = AcquiredReader::idle(decompressor);
+        reader.start(self)?;
+        Ok(reader)
     }
 }
 
@@ -73,7 +68,50 @@ impl State {
     }
 }
 
-impl AcquiredReader<'_, '_> {
+/// Where [`AcquiredReader::advance`] has stopped.
+pub(super) enum Progress {
+    /// At the start of a range or a batch, whose records may be on the fast path.
+    Moved,
+    /// After acquired offsets without a record, which need this acknowledgement.
+    Missing(RangeInclusive<i64>, AcknowledgeType),
+    /// Before the acquired record with this offset.
+    Record(i64),
+    /// After the last acquired offset.
+    End,
+}
+
+impl<'a, 'w> AcquiredReader<'a, 'w> {
+    /// A reader that has no partition yet.
+    #[inline]
+    pub(super) fn idle(decompressor: &'a mut Decompressor<'w>) -> Self {
+        AcquiredReader {
+            ranges: Array::default().iter(),
+            range: RangeCursor::new(),
+            batches: Batches::new(&[]),
+            previous_last: -1,
+            records: BatchCursor::new(decompressor),
+            state: State::BETWEEN_BATCHES,
+        }
+    }
+
+    /// Moves on to another partition.
+    #[inline]
+    pub(super) fn start(&mut self, partition: &PartitionDataView<'a>) -> Result<(), BrokerError> {
+        ErrorScope::Partition { index: partition.partition_index }.check(partition.error_code)?;
+        self.ranges = partition.acquired_records.iter();
+        self.range = RangeCursor::new();
+        self.batches = partition.records.unwrap_or_default().batches();
+        self.previous_last = -1;
+        self.state = State::BETWEEN_BATCHES;
+        Ok(())
+    }
+
+    /// Drops the remaining acquired offsets.
+    pub(super) fn clear(&mut self) {
+        self.ranges = Array::default().iter();
+        self.range = RangeCursor::new();
+    }
+
     /// Returns the next acquired record, or `None` after the last one.
     ///
     /// It adds the [offsets without a record](crate::share#offsets-without-a-record) that it passes to `acks`, so read
@@ -86,97 +124,146 @@ impl AcquiredReader<'_, '_> {
     /// too large for the decompressor's memory is released alone. A truncated last batch is not an error.
     ///
     /// Each release uses up a delivery, so stop at an error of [configuration](ShareError::is_configuration).
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline(always)]
     pub fn next_record<const N: usize>(
         &mut self,
         acks: &mut Acknowledgements<N>,
     ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
-        if SMALL {
-            return self.find_record(acks);
-        }
-        let Some(wanted) = self.wanted_offset()? else { return Ok(None) };
-        // Nearly always, the batch's next record is the wanted one. Only that case is inlined into the caller's loop.
-        if !self.records.is_compressed() {
-            if let Some(record) = self.records.take_plain(wanted) {
-                let delivery_count = self.deliver(wanted);
-                return Ok(Some(AcquiredRecord { record, delivery_count }));
+        // Without room in `acks`, the locks of offsets without a record expire.
+        loop {
+            if let Some(record) = self.take_plain(|offsets, kind| _ = acks.add(offsets, kind)) {
+                return Ok(Some(record));
             }
-        } else if let Some(layout) = self.records.peek_decompressed(wanted) {
-            let delivery_count = self.deliver(wanted);
-            return Ok(Some(AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }));
+            if let Some(layout) = self.peek_decompressed() {
+                return Ok(Some(self.take_decompressed(layout)));
+            }
+            match self.advance()? {
+                Progress::Moved => {}
+                Progress::Missing(offsets, kind) => _ = acks.add(offsets, kind),
+                Progress::Record(offset) => {
+                    return self.take(offset).inspect_err(|_| _ = acks.release(offset)).map(Some);
+                }
+                Progress::End => return Ok(None),
+            }
         }
-        // Rebuilding the result field by field keeps the records above in registers.
-        let Some(found) = self.find_record(acks)? else { return Ok(None) };
-        Ok(Some(AcquiredRecord { record: Record { ..found.record }, ..found }))
     }
 
-    /// Same as [`seek_batch`](Self::seek_batch), but inlines the case where the current range and batch contain the offset.
+    /// The next acquired offset, if it is in the current range and batch.
     #[inline(always)]
-    fn wanted_offset(&mut self) -> Result<Option<i64>, ShareError> {
-        match self.range.peek() {
-            Some(wanted) if self.state.covers(wanted) => Ok(Some(wanted)),
-            _ => self.seek_batch(),
+    fn wanted_offset(&self) -> Option<i64> {
+        self.range.peek().filter(|wanted| self.state.covers(*wanted))
+    }
+
+    /// The fast path for uncompressed batches: takes the next acquired record of the current range and batch, and passes the
+    /// acquired offsets before that record to `on_missing`.
+    #[inline(always)]
+    pub(super) fn take_plain(
+        &mut self,
+        on_missing: impl FnOnce(RangeInclusive<i64>, AcknowledgeType),
+    ) -> Option<AcquiredRecord<'a>> {
+        let wanted = self.wanted_offset()?;
+        let records = self.records.plain()?;
+        loop {
+            let (record, end) = records.peek_short()?;
+            if record.offset != wanted {
+                if record.offset < wanted {
+                    self.state.missing = AcknowledgeType::GAP;
+                    records.pass_short(end);
+                    continue;
+                }
+                if !self.range.covers(record.offset) || !self.state.covers(record.offset) {
+                    return None;
+                }
+                on_missing(wanted..=record.offset.wrapping_sub(1), self.state.missing);
+            }
+            records.pass_short(end);
+            let delivery_count = self.deliver(record.offset);
+            return Some(AcquiredRecord { record, delivery_count });
         }
     }
 
-    /// Skips the ranges and the batches that have no more acquired offsets, and returns the next acquired offset.
-    #[cfg_attr(not(kafka_view_small), cold)]
-    #[cfg_attr(kafka_view_small, inline)]
-    fn seek_batch(&mut self) -> Result<Option<i64>, ShareError> {
+    /// The fast path for compressed batches: returns the layout of the next record, if that has the next acquired offset.
+    #[inline(always)]
+    pub(super) fn peek_decompressed(&self) -> Option<RecordLayout> {
+        let wanted = self.wanted_offset()?;
+        self.records.peek_decompressed().filter(|layout| layout.offset() == wanted)
+    }
+
+    /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
+    #[inline(always)]
+    pub(super) fn take_decompressed(&mut self, layout: RecordLayout) -> AcquiredRecord<'_> {
+        let delivery_count = self.deliver(layout.offset());
+        AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }
+    }
+
+    /// The slow path: moves toward the next acquired record, in a batch of any format and codec.
+    #[inline(always)]
+    pub(super) fn advance(&mut self) -> Result<Progress, ShareError> {
+        if let Some(wanted) = self.wanted_offset() {
+            return self.seek_record(wanted).map_err(|error| self.state.fail(error));
+        }
+        if self.range.peek().is_none() && self.ranges.len() == 0 {
+            return Ok(Progress::End);
+        }
+        self.seek_batch()
+    }
+
+    /// Skips the ranges and the batches that have no more acquired offsets.
+    fn seek_batch(&mut self) -> Result<Progress, ShareError> {
         loop {
             match self.range.peek() {
-                Some(wanted) if self.state.covers(wanted) => return Ok(Some(wanted)),
-                Some(wanted) => self.next_batch(wanted).map_err(|error| self.state.fail(error))?,
+                Some(wanted) if !self.state.covers(wanted) => {
+                    self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
+                }
+                Some(_) if self.records.has_batch() => return Ok(Progress::Moved),
+                Some(_) => return Ok(self.pass_missing(i64::MAX)),
                 None => {
-                    let Some(range) = self.ranges.next() else { return Ok(None) };
+                    let Some(range) = self.ranges.next() else { return Ok(Progress::End) };
                     self.range.start(&range)?;
                 }
             }
         }
     }
 
-    /// Takes the next acquired record, from a batch of any format and codec.
-    #[cfg_attr(not(kafka_view_small), cold, inline(never))]
-    fn find_record<const N: usize>(
-        &mut self,
-        acks: &mut Acknowledgements<N>,
-    ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
-        let Some(offset) = self.seek_record(acks)? else { return Ok(None) };
-        let delivery_count = self.deliver(offset);
-        match self.records.take() {
-            Ok(record) => Ok(record.map(|record| AcquiredRecord { record, delivery_count })),
-            Err(error) => {
-                let _ = acks.release(offset); // without room, its lock expires
-                match error {
-                    // The batch is intact, and the next call skips the record.
-                    ReadError::Decompress(DecompressError { kind: MemoryTooSmall { .. }, .. }) => Err(error.into()),
-                    _ => Err(self.state.fail(error)),
-                }
-            }
-        }
-    }
-
-    /// Moves to the next acquired record, and returns its offset. Each step passes a record, or the offsets before one.
-    fn seek_record<const N: usize>(&mut self, acks: &mut Acknowledgements<N>) -> Result<Option<i64>, ShareError> {
-        while let Some(wanted) = self.seek_batch()? {
-            let last_missing = match self.records.peek().map_err(|error| self.state.fail(error))? {
-                Some(offset) if offset == wanted => return Ok(Some(wanted)),
+    /// Skips the records before the wanted offset, which is in the current batch.
+    #[cold]
+    fn seek_record(&mut self, wanted: i64) -> Result<Progress, ReadError> {
+        loop {
+            match self.records.peek()? {
+                Some(offset) if offset == wanted => return Ok(Progress::Record(offset)),
                 Some(offset) if offset < wanted => {
                     self.state.missing = AcknowledgeType::GAP;
-                    self.records.skip().map_err(|error| self.state.fail(error))?;
-                    continue;
+                    self.records.skip()?;
                 }
-                Some(offset) => self.state.last_offset.map(|last| last.min(offset.saturating_sub(1))),
-                None => self.state.last_offset,
-            };
-            if let Some(offsets) = last_missing.and_then(|last| self.range.take_through(last)) {
-                let _ = acks.add(offsets, self.state.missing); // without room, their lock expires
+                Some(offset) => return Ok(self.pass_missing(offset.saturating_sub(1))),
+                None => return Ok(self.pass_missing(i64::MAX)),
             }
         }
-        Ok(None)
     }
 
-    /// Advances past the wanted offset, whose record was found, and returns its delivery count.
+    /// Passes the offsets up to and including `last`, as far as they are in the current range and batch.
+    #[inline]
+    fn pass_missing(&mut self, last: i64) -> Progress {
+        let offsets = self.state.last_offset.and_then(|batch_last| self.range.take_through(last.min(batch_last)));
+        offsets.map_or(Progress::Moved, |offsets| Progress::Missing(offsets, self.state.missing))
+    }
+
+    /// Takes the record that [`advance`](Self::advance) found. After an error, the caller releases its offset.
+    #[inline(always)]
+    pub(super) fn take(&mut self, offset: i64) -> Result<AcquiredRecord<'_>, ShareError> {
+        let delivery_count = self.deliver(offset);
+        match self.records.take() {
+            // Rebuilding the record field by field keeps the records of the fast paths in registers.
+            Ok(record) => Ok(AcquiredRecord { record: Record { ..record }, delivery_count }),
+            // The batch is intact, and the next call skips the record.
+            Err(error @ ReadError::Decompress(DecompressError { kind: MemoryTooSmall { .. }, .. })) => {
+                Err(error.into())
+            }
+            Err(error) => Err(self.state.fail(error)),
+        }
+    }
+
+    /// Advances past an acquired offset whose record was found, and returns its delivery count.
     #[inline(always)]
     fn deliver(&mut self, offset: i64) -> i16 {
         self.state.missing = AcknowledgeType::GAP;
@@ -211,9 +298,7 @@ impl AcquiredReader<'_, '_> {
         if base_offset <= self.previous_last {
             return Err(ShareError::BatchOrder);
         }
-        let mut later = self.batches.clone();
-        if later.find_map(Result::ok).is_some_and(|next| next.base_offset() <= last_offset) {
-            self.batches = later;
+        if self.batches.skip_if_overlapping(last_offset) {
             return Err(ShareError::BatchOrder);
         }
         self.previous_last = last_offset;

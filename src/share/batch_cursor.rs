@@ -1,7 +1,7 @@
 //! Reads the records of a batch of any format and codec, with a look at the next offset.
 
 use crate::compression::Decompressor;
-use crate::error::DecodeErrorKind as Kind;
+use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
 use crate::records::{Record, RecordBatch, RecordIter, RecordLayout, RecordReader};
 
@@ -69,24 +69,24 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
         Ok(())
     }
 
-    /// Whether the records come from a compressed batch of magic 2.
-    #[inline(always)]
-    pub(super) fn is_compressed(&self) -> bool {
-        matches!(self.source, Source::Compressed)
+    /// Whether a batch has been started.
+    #[inline]
+    pub(super) fn has_batch(&self) -> bool {
+        !matches!(self.source, Source::Empty)
     }
 
-    /// Takes the next record, if it is uncompressed, has short numbers, and has this offset.
+    /// The unread records, if they are uncompressed and none has been peeked at.
     #[inline(always)]
-    pub(super) fn take_plain(&mut self, wanted: i64) -> Option<Record<'a>> {
+    pub(super) fn plain(&mut self) -> Option<&mut RecordIter<'a>> {
         let Source::Plain { records, peeked: None } = &mut self.source else { return None };
-        records.short_record(Some(wanted))
+        Some(records)
     }
 
-    /// Returns the layout of the next record, if it is already decompressed, has short numbers, and has this offset.
+    /// Returns the layout of the next record, if it is already decompressed and has short numbers.
     #[inline(always)]
-    pub(super) fn peek_decompressed(&self, wanted: i64) -> Option<RecordLayout> {
-        debug_assert!(self.is_compressed());
-        self.reader.peek_layout().filter(|layout| layout.offset() == wanted)
+    pub(super) fn peek_decompressed(&self) -> Option<RecordLayout> {
+        let Source::Compressed = self.source else { return None };
+        self.reader.peek_layout()
     }
 
     /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
@@ -122,13 +122,15 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
     }
 
     /// Takes the record that [`peek`](Self::peek) found.
-    pub(super) fn take(&mut self) -> Result<Option<Record<'_>>, ReadError> {
-        match &mut self.source {
-            Source::Empty => Ok(None),
-            Source::Plain { peeked, .. } => Ok(peeked.take()),
-            Source::Compressed => self.reader.next_record(),
-            Source::Legacy { position, len } => next_message(position, *len, self.reader.decompressor()),
-        }
+    pub(super) fn take(&mut self) -> Result<Record<'_>, ReadError> {
+        let record = match &mut self.source {
+            Source::Empty => None,
+            Source::Plain { peeked, .. } => peeked.take(),
+            Source::Compressed => self.reader.next_record()?,
+            Source::Legacy { position, len } => next_message(position, *len, self.reader.decompressor())?,
+        };
+        debug_assert!(record.is_some(), "`peek` has found a record");
+        record.ok_or(DecodeError::new(Kind::RecordCount, 0).into())
     }
 }
 

@@ -25,8 +25,9 @@ use core::ops::RangeInclusive;
 /// ```
 /// use kafka_view::events::{ChunkedEvents, Next};
 /// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
-/// use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
-/// use kafka_view::{Window, records::BatchEvent};
+/// use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareError};
+/// use kafka_view::{ErrorScope, Window, records::BatchEvent};
+/// use std::mem::take;
 /// # use std::{collections::BTreeMap, io::Read};
 ///
 /// # let mut socket = &include_bytes!("../../examples/data/share-fetch-response.bin")[9..];
@@ -37,32 +38,48 @@ use core::ops::RangeInclusive;
 /// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?;
 /// let (mut acquired, mut acks) = (ChunkedAcquiredReader::<16>::new(), Acknowledgements::<16>::new());
 /// let mut timestamps = BTreeMap::new();
-/// loop {
-///     let next = events.next(&mut window)?;
-///     match acquired.observe(&events, &next)? {
-///         Some(BatchEvent::Record(record)) => _ = timestamps.insert(record.offset, record.timestamp),
-///         Some(BatchEvent::LargeRecord { numbers, .. }) => _ = timestamps.insert(numbers.offset, numbers.timestamp),
-///         _ => {}
+/// let mut result: Result<(), Box<dyn std::error::Error>> = Ok(());
+/// let result = loop {
+///     let next = match events.next(&mut window) {
+///         Ok(next) => next,
+///         Err(error) => break Err(error.into()),
+///     };
+///     match acquired.observe(&events, &next) {
+///         Ok(Some(BatchEvent::Record(record))) => _ = timestamps.insert(record.offset, record.timestamp),
+///         Ok(Some(BatchEvent::LargeRecord { numbers, .. })) => _ = timestamps.insert(numbers.offset, numbers.timestamp),
+///         Ok(_) => {}
+///         Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => result = Err(error.into()),
+///         Err(error) if error.is_configuration() => result = Err(error.into()),
+///         Err(error) => eprintln!("partition {}: {error}", acquired.partition_index()),
 ///     }
 ///     while let Some(range) = acquired.next_range(&mut acks) {
 ///         for (offset, timestamp) in timestamps.range(range.offsets()) {
 ///             println!("{offset}, delivery {}: {timestamp}", range.delivery_count);
 ///         }
-///         acks.add(range.offsets(), AcknowledgeType::ACCEPT)?;
+///         while acks.add(range.offsets(), AcknowledgeType::ACCEPT) == Err(ShareError::Full) {
+///             queue(acquired.topic_id(), acquired.partition_index(), take(&mut acks));
+///         }
+///     }
+///     let ends_partition = matches!(next, Next::Event(Event::PartitionData(partition)) if partition.is_end());
+///     if ends_partition || !acks.has_room() {
+///         queue(acquired.topic_id(), acquired.partition_index(), take(&mut acks));
 ///     }
 ///     match next {
-///         Next::Event(Event::PartitionData(partition)) if partition.is_end() => {
-///             queue(acquired.topic_id(), acquired.partition_index(), core::mem::take(&mut acks));
-///             timestamps.clear();
-///         }
-///         Next::More => match socket.read(window.space())? {
-///             0 => return Err("the connection was closed".into()),
-///             n => window.filled(n),
+///         _ if ends_partition => timestamps.clear(),
+///         Next::More => match socket.read(window.space()) {
+///             Ok(0) => break Err("the connection was closed".into()),
+///             Ok(n) => window.filled(n),
+///             Err(error) => break Err(error.into()),
 ///         },
-///         Next::End => break,
+///         Next::End => break result,
 ///         _ => {}
 ///     }
+/// };
+/// if !acks.is_empty() {
+///     queue(acquired.topic_id(), acquired.partition_index(), acks);
 /// }
+/// // Send the queued acknowledgements in any case, but fetch again only if there was no error.
+/// result?;
 /// # assert_eq!(sent, [(0..=7, AcknowledgeType::ACCEPT)]);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -146,7 +163,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
     ///
     /// # Errors
-    /// Any [`ShareError`] but `Full`. You can continue with the next event after each, but see
+    /// Any [`ShareError`] but `Full` and `Decode`. You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(kafka_view_small, inline(never))]
     #[cfg_attr(not(kafka_view_small), inline(always))]
@@ -265,6 +282,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     }
 
     /// Passes offsets for which no record came.
+    #[inline]
     fn pass_gap(&mut self, last: i64) {
         // A confirmed range can span gaps, so the offset of a candidate must never become one.
         if core::mem::take(&mut self.has_missed) || self.seen < self.last_candidate {

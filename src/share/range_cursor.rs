@@ -21,6 +21,10 @@ impl RangeCursor {
     /// Moves on to the next range.
     #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn start(&mut self, range: &AcquiredRecordsView<'_>) -> Result<(), ShareError> {
+        // With a `batch_size` of 0, Kafka puts an empty range before the first batch.
+        if range.first_offset.checked_sub(1) == Some(range.last_offset) {
+            return Ok(());
+        }
         if range.first_offset < self.first || range.last_offset < range.first_offset {
             return Err(ShareError::InvalidRange);
         }
@@ -37,10 +41,16 @@ impl RangeCursor {
         (self.taken < self.last).then_some(self.taken.wrapping_add(1))
     }
 
-    /// Takes the offset that [`peek`](Self::peek) returned.
+    /// Whether the range ends at or after this offset.
+    #[inline]
+    pub(super) fn covers(&self, offset: i64) -> bool {
+        offset <= self.last
+    }
+
+    /// Takes the offsets up to and including this one, which is in the range.
     #[inline]
     pub(super) fn take(&mut self, offset: i64) {
-        debug_assert_eq!(self.peek(), Some(offset));
+        debug_assert!(self.taken < offset && self.covers(offset));
         self.taken = offset;
     }
 

@@ -2,11 +2,11 @@
 
 use crate::broker_error::BrokerError;
 use crate::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
-use crate::error::DecodeErrorKind::Compressed;
+use crate::error::{DecodeError, DecodeErrorKind::Compressed};
 use crate::read_error::ReadError;
 use core::fmt;
 
-/// An error while reading or acknowledging acquired records.
+/// An error while decoding a ShareFetch response, or while reading or acknowledging its acquired records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -22,6 +22,8 @@ pub enum ShareError {
     /// The [`Acknowledgements`](super::Acknowledgements) have no room for another range. Send and clear them, then try
     /// again.
     Full,
+    /// The response or its frame cannot be decoded.
+    Decode(DecodeError),
 }
 
 impl ShareError {
@@ -49,6 +51,12 @@ impl From<ReadError> for ShareError {
     }
 }
 
+impl From<DecodeError> for ShareError {
+    fn from(error: DecodeError) -> Self {
+        ShareError::Decode(error)
+    }
+}
+
 impl From<BrokerError> for ShareError {
     fn from(error: BrokerError) -> Self {
         ShareError::Broker(error)
@@ -63,6 +71,7 @@ impl fmt::Display for ShareError {
             ShareError::BatchOrder => f.pad("batch offsets overlap or go backwards"),
             ShareError::InvalidRange => f.pad("offset range is negative, reversed or out of order"),
             ShareError::Full => f.pad("no room for another acknowledgement range"),
+            ShareError::Decode(error) => error.fmt(f),
         }
     }
 }
@@ -72,6 +81,7 @@ impl core::error::Error for ShareError {
         match self {
             ShareError::Broker(error) => Some(error),
             ShareError::Batch(error) => Some(error),
+            ShareError::Decode(error) => Some(error),
             ShareError::BatchOrder | ShareError::InvalidRange | ShareError::Full => None,
         }
     }

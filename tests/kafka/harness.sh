@@ -25,3 +25,8 @@ start_cluster() {
   export KAFKA_BROKER
   defer "$cluster" stop "$1"
 }
+
+# Same as start_cluster, with an authorizer that allows everything on resources without an ACL.
+start_cluster_with_acls() {
+  start_cluster "$@" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true
+}

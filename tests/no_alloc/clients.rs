@@ -5,7 +5,7 @@ use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, Delivery};
 use kafka_view::{Decode, Request, Uuid, Window};
 use std::hint::black_box;
 use test_support::chunks::{Chunks, Peer};
@@ -32,6 +32,14 @@ fn acquired_records_do_not_allocate() {
                 show(record);
             }
             show(records);
+
+            let response = ShareFetchResponseView::decode(&body, version).unwrap();
+            let mut delivery = Delivery::<2>::new(&response, &mut decompressor);
+            while let Some(step) = delivery.next_step().unwrap() {
+                show(step);
+                delivery.acknowledge(AcknowledgeType::REJECT);
+            }
+            show(delivery);
 
             let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), version).unwrap();
             let (mut window, mut peer) = (Window::new(&mut window), Peer::new(&body, Chunks::Of(9)));

@@ -4,5 +4,6 @@ pub mod batches;
 mod builder;
 mod compress;
 mod compression;
+mod delivery;
 mod editing;
 pub mod share;

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 const MEMORY: usize = 1 << 17;
-const TOPIC: Uuid = Uuid([7; 16]);
+pub const TOPIC: Uuid = Uuid([7; 16]);
 
 /// What a member that accepts every record makes of a response.
 #[derive(Debug, Default, PartialEq)]
@@ -131,19 +131,19 @@ fn read(body: &[u8]) -> Outcome {
     outcome
 }
 
-fn encode(message: &impl Encode, version: i16) -> Vec<u8> {
+pub fn encode(message: &impl Encode, version: i16) -> Vec<u8> {
     let mut body = Vec::new();
     message.append_to(version, &mut body).unwrap();
     body
 }
 
-fn with_partitions(partitions: &[PartitionData<'_>]) -> Vec<u8> {
+pub fn with_partitions(partitions: &[PartitionData<'_>]) -> Vec<u8> {
     let topics = [ShareFetchableTopicResponse { topic_id: TOPIC, partitions: partitions.into(), ..Default::default() }];
     encode(&ShareFetchResponse { responses: (&topics).into(), ..Default::default() }, 1)
 }
 
 /// A response whose ranges have the delivery counts 1, 2, 3 and so on.
-fn response(log: &[u8], ranges: &[(i64, i64)]) -> Vec<u8> {
+pub fn response(log: &[u8], ranges: &[(i64, i64)]) -> Vec<u8> {
     let range = |(&(first_offset, last_offset), delivery_count)| AcquiredRecords {
         first_offset,
         last_offset,
@@ -158,7 +158,7 @@ fn response(log: &[u8], ranges: &[(i64, i64)]) -> Vec<u8> {
     }])
 }
 
-fn batch(offsets: &[i64], codec: Codec) -> Vec<u8> {
+pub fn batch(offsets: &[i64], codec: Codec) -> Vec<u8> {
     let (mut plain, mut compressed) = ([0; 1024], [0; 1024]);
     let settings = BatchSettings { base_offset: Some(offsets[0]), ..Default::default() };
     let mut batch = RecordBatchBuilder::new(&mut plain, settings).unwrap();
@@ -170,7 +170,7 @@ fn batch(offsets: &[i64], codec: Codec) -> Vec<u8> {
 }
 
 /// Offsets 0 to 8 in three batches, of which the second has this codec.
-fn three_batches(codec: Codec) -> [Vec<u8>; 3] {
+pub fn three_batches(codec: Codec) -> [Vec<u8>; 3] {
     [batch(&[0, 1, 2], Codec::None), batch(&[3, 4, 5], codec), batch(&[6, 7, 8], Codec::None)]
 }
 
@@ -272,9 +272,15 @@ fn the_width_of_a_range_costs_nothing() {
 
 #[test]
 fn overlapping_ranges_deliver_once_and_invalid_ones_are_errors() {
-    let ranges = [(i64::MIN, 0), (1, 3), (2, 4), (6, 5), (0, 0), (8, 8)];
+    let ranges = [(i64::MIN, 0), (1, 3), (2, 4), (6, 4), (0, 0), (8, 8)];
     let outcome = read(&response(&three_batches(Codec::None).concat(), &ranges));
     assert_eq!((outcome.delivered(), outcome.errors), (vec![1, 2, 3, 4, 8], vec![ShareError::InvalidRange; 3]));
+}
+
+#[test]
+fn empty_ranges_are_skipped() {
+    let outcome = read(&response(&three_batches(Codec::None).concat(), &[(0, -1), (0, 2), (6, 5), (6, 8), (9, 8)]));
+    assert_eq!((outcome.delivered(), outcome.errors), (vec![0, 1, 2, 6, 7, 8], vec![]));
 }
 
 #[test]

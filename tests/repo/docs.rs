@@ -40,6 +40,13 @@ fn every_page_is_a_doctest() {
     }
 }
 
+#[test]
+fn the_readme_shows_the_loop_that_the_tests_run() {
+    let example = read("examples/share_fetch/work.rs");
+    let (_module_docs, code) = example.split_once("\n\n").unwrap();
+    assert!(code.contains("pub fn work(") && read("README.md").contains(code));
+}
+
 /// A comment, script or manifest names a page by its path from the root, or from its own folder.
 #[test]
 fn mentioned_pages_exist() {

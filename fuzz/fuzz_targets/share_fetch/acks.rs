@@ -89,7 +89,7 @@ fn overwritten(acks: &[Ack], new: Ack) -> Vec<Ack> {
 }
 
 /// When room runs out, gaps may become accepted or released. Nothing else may change.
-fn assert_only_gaps_differ(expected: &[Ack], found: &[Ack]) {
+pub fn assert_only_gaps_differ(expected: &[Ack], found: &[Ack]) {
     assert_eq!(offsets(found), offsets(expected));
     assert_eq!(found, merged(found.to_vec()), "fewer ranges would do");
     for (range, _) in expected.iter().chain(found) {

@@ -1,11 +1,12 @@
 //! Fuzzes the readers of acquired records: they deliver and acknowledge what a naive model does.
 //!
 //! `generate` writes a response, `log` parses its batches again, and `model` predicts what a member finds in them.
-//! `view`, `chunked` and `acks` compare the library with that prediction.
+//! `view`, `delivery`, `chunked` and `acks` compare the library with that prediction.
 #![no_main]
 
 mod acks;
 mod chunked;
+mod delivery;
 mod generate;
 mod log;
 mod model;
@@ -60,6 +61,8 @@ fn share_fetch(data: &[u8]) {
         check_view(&response, &models, memory, size, &|partition, decompressor, model| {
             check_calls(partition, decompressor, model, &actions);
         });
+        let check_steps = if reader % 2 == 0 { delivery::check::<32> } else { delivery::check::<2> };
+        check_steps(&response, &models, memory, &actions);
     });
 }
 

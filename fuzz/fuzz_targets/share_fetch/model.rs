@@ -137,12 +137,15 @@ impl Model {
     }
 }
 
-/// Removes the offsets that an earlier range contains. `None` is a range that is negative, reversed or out of order.
+/// Removes empty ranges, and the offsets that an earlier range contains. `None` is a range that is negative, reversed or out of order.
 fn disjoint_ranges(ranges: &[Acquired]) -> VecDeque<Option<Acquired>> {
     let mut disjoint = VecDeque::new();
     let mut previous_first = 0;
     let mut covered = -1;
     for range in ranges {
+        if i128::from(range.last) + 1 == i128::from(range.first) {
+            continue;
+        }
         if range.first < previous_first || range.last < range.first {
             disjoint.push_back(None);
             continue;

@@ -2,26 +2,17 @@
 //! same records and gaps in every response.
 
 use super::connection::{Connection, eventually};
+use super::group::{self, MEMBER};
 use crate::records::share::assert_agrees_with_java;
 use crate::support::{java, project};
 use kafka_view::compression::Decompressor;
-use kafka_view::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-};
-use kafka_view::messages::find_coordinator::CoordinatorType;
-use kafka_view::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 use kafka_view::messages::share_fetch::{
     FINAL_EPOCH, FetchPartition, FetchTopic, INITIAL_EPOCH, ShareAcquireMode, ShareFetchRequest,
 };
-use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements};
-use kafka_view::{ErrorCode, Str, Uuid};
+use kafka_view::{ErrorCode, Uuid};
 use serde_json::{Value, json};
-
-const MEMBER: &str = "S2Fma2EtVmlldy1EZXZpYw";
 
 #[test]
 #[ignore = "needs a broker"]
@@ -86,35 +77,8 @@ struct Member<const N: usize> {
 
 impl<const N: usize> Member<N> {
     fn join(group: &'static str, topic: &str, isolation: &str) -> Self {
-        const GROUP_RESOURCE: i8 = 32;
         let mut broker = Connection::open();
-        let configs =
-            [("share.auto.offset.reset", "earliest"), ("share.isolation.level", isolation)].map(|(name, value)| {
-                AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() }
-            });
-        let resources = [AlterConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: group.into(),
-            configs: (&configs).into(),
-            ..Default::default()
-        }];
-        let altered =
-            broker.call(&IncrementalAlterConfigsRequest { resources: (&resources).into(), ..Default::default() });
-        assert!(altered.responses.iter().all(|result| result.error_code.is_ok()), "{altered:?}");
-
-        broker.await_coordinator(CoordinatorType::GROUP, group);
-        let topics = [Str::from(topic)];
-        let mut heartbeat = ShareGroupHeartbeatRequest {
-            group_id: group.into(),
-            member_id: MEMBER.into(),
-            subscribed_topic_names: Some((&topics).into()),
-            ..Default::default()
-        };
-        let topic_id = eventually("the topic is assigned", || {
-            let response = broker.call(&heartbeat);
-            heartbeat.member_epoch = response.member_epoch;
-            Some(response.assignment?.topic_partitions.iter().next()?.topic_id)
-        });
+        let topic_id = group::join(&mut broker, group, &[topic], isolation)[0];
         Member {
             broker,
             group,
@@ -132,11 +96,7 @@ impl<const N: usize> Member<N> {
         let mut offsets = Vec::new();
         eventually(&format!("group {} has no lag", self.group), || {
             offsets.extend(self.fetch());
-            let groups = [DescribeShareGroupOffsetsRequestGroup::all_topics(self.group)];
-            let response =
-                self.broker.call(&DescribeShareGroupOffsetsRequest { groups: (&groups).into(), ..Default::default() });
-            let state =
-                response.groups.iter().flat_map(|group| group.topics).flat_map(|topic| topic.partitions).next()?;
+            let state = group::state(&mut self.broker, self.group, self.topic_id)?;
             (state.start_offset == end || state.lag == 0).then_some(())
         });
         assert_eq!(offsets, expected, "{}", self.group);

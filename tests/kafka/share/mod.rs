@@ -3,3 +3,5 @@
 mod connection;
 mod constructors;
 mod consume;
+mod group;
+mod readme;

@@ -3,16 +3,18 @@
 #![cfg_attr(target_os = "none", no_std, no_main)]
 
 mod floor;
+mod readme;
 
 use core::hint::black_box;
-use kafka_view::compression::{Codec, compress};
+use kafka_view::compression::{Codec, Decompressor, compress};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::{Decode, DecodeError, Encode, Events, Records, Window, frame};
+use kafka_view::share::{Acknowledgements, ShareError};
+use kafka_view::{Decode, DecodeError, Events, Records, Window, frame};
 #[cfg(target_os = "none")]
 use semihosting::{println, process};
 #[cfg(not(target_os = "none"))]
@@ -60,6 +62,24 @@ fn read_records(bytes: &[u8]) -> Result<usize, DecodeError> {
     Ok(count)
 }
 
+/// The same for the acquired records of a response, which it also accepts.
+#[inline(never)]
+fn accept_records(body: &[u8]) -> Result<usize, ShareError> {
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    let mut count = 0;
+    for (_, partition) in ShareFetchResponseView::decode(body, 1)?.partitions()? {
+        let mut acks = Acknowledgements::<8>::new();
+        let mut records = partition.acquired(&mut decompressor)?;
+        while let Some(record) = records.next_record(&mut acks)? {
+            black_box((record.offset, record.timestamp, record.key, record.value, record.headers.len()));
+            acks.accept(record.offset)?;
+            count += 1;
+        }
+        black_box(&acks);
+    }
+    Ok(count)
+}
+
 #[cfg_attr(target_os = "none", cortex_m_rt::entry)]
 fn main() -> ! {
     let mut batch = [0; 16 << 10];
@@ -77,10 +97,11 @@ fn main() -> ! {
         ..Default::default()
     }];
     let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
-    let mut body = [0; 16 << 10];
-    let len =
-        ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.encode(1, &mut body).expect("room");
-    let body = black_box(body.get(..len).unwrap_or_default());
+    let response = ShareFetchResponse { responses: (&topics).into(), ..Default::default() };
+    let mut received = [0; 16 << 10];
+    let len = frame::encode_response(&response, 1, 0, &mut received).expect("room");
+    let response = black_box(&received[frame::PREFIX..len]);
+    let body = &response[5..]; // after the correlation ID and an empty tag section
 
     region("a record: baseline, without checksum", RECORDS, || floor::read_records(batch).unwrap_or(0));
     region("a record: for loop, without checksum", RECORDS, || read_records(batch).unwrap_or(0));
@@ -111,6 +132,9 @@ fn main() -> ! {
         let events = Events::<ShareFetchResponseView<'_>>::new(body, 1).into_iter().flatten();
         events.filter(|event| black_box(event).is_ok()).count() / 6
     });
+    region("a record: the README's loop, with checksum", RECORDS, || readme::accept_all(response));
+    region("a record: acquired and accept, with checksum", RECORDS, || accept_records(body).unwrap_or(0));
+    region("a record: the README's loop on a broker's response of 8 records", 8, readme::read_recording);
     region("a record: in chunks through 512 bytes, with checksum", RECORDS, || {
         let (mut memory, mut rest, mut count) = ([0; 512], body, 0);
         let mut window = Window::new(&mut memory);

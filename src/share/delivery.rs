@@ -1,0 +1,213 @@
+//! Takes a member through a whole response, so that no failure loses an acknowledgement.
+
+use super::acknowledgements::Acknowledgements;
+use super::acquired_reader::{AcquiredReader, AcquiredRecord, Progress};
+use super::share_error::ShareError;
+use crate::broker_error::{BrokerError, ErrorScope};
+use crate::compression::Decompressor;
+use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView};
+use crate::wire::{Array, Uuid};
+use core::ops::RangeInclusive;
+
+/// Turns a ShareFetch response into the [`Step`]s that a member has to take. The [`share`](crate::share) module has an
+/// example.
+///
+/// It runs an [`AcquiredReader`] over each partition, and continues after a partition or a batch that has failed. It does no
+/// I/O, so you can block or `.await` in any step.
+///
+/// It collects up to `N` ranges of acknowledgements, of 19 bytes each. A smaller `N` only means more
+/// [`Send`](Step::Send) steps. Consecutive accepted records share one range, which includes the gaps after them.
+pub struct Delivery<'a, 'w, const N: usize> {
+    partitions: Partitions<'a>,
+    topic_id: Uuid,
+    partition_index: i32,
+    reader: AcquiredReader<'a, 'w>,
+    pending: Pending,
+    /// The error to return after the last step.
+    failure: Option<ShareError>,
+    acks: Acknowledgements<N>,
+}
+
+/// What a member has to do next for a partition. [`Delivery::next_step`] returns it.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[repr(u8)] // With a tag of its own, the compiler knows the variant on the fast path.
+pub enum Step<'x, const N: usize> {
+    /// Process this record, and then [`acknowledge`](Delivery::acknowledge) it.
+    Process(AcquiredRecord<'x>),
+    /// Log or count this failure of the partition, or of one of its batches. Unreadable records are released for you.
+    Report(ShareError),
+    /// Send these acknowledgements, or copy them for your next request. They are never empty, and the next step clears them.
+    Send(&'x Acknowledgements<N>),
+}
+
+/// What the latest step has left to do.
+#[derive(Clone, Copy)]
+enum Pending {
+    Nothing,
+    /// The caller may acknowledge the record at this offset.
+    Acknowledge(i64),
+    /// The caller has sent the acknowledgements.
+    Clear,
+}
+
+/// The next step, before it borrows anything.
+enum Next {
+    /// The reader has moved, and may have a record on its fast path.
+    Read,
+    /// The record at this offset needs the reader's slow path.
+    Take(i64),
+    Report(ShareError),
+    Send,
+    End,
+}
+
+impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
+    /// Starts a response. `N` must be at least 2.
+    ///
+    /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it needs.
+    ///
+    /// If your request carried acknowledgements, also check each partition's `acknowledge_error_code`, which no step reports.
+    #[must_use]
+    #[inline]
+    pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
+        const { assert!(N >= 2, "a record and the gap before it take two ranges") };
+        let failure = ErrorScope::Request.check(response.error_code).err();
+        let topics = if failure.is_none() { response.responses } else { Array::default() };
+        Delivery {
+            partitions: Partitions::new(topics),
+            topic_id: Uuid::ZERO,
+            partition_index: -1,
+            reader: AcquiredReader::idle(decompressor),
+            pending: Pending::Nothing,
+            failure: failure.map(ShareError::Broker),
+            acks: Acknowledgements::new(),
+        }
+    }
+
+    /// Returns the next step with its topic ID and partition index, or `None` after the last one.
+    ///
+    /// To leave the loop early, call [`stop`](Self::stop). A `break` would drop the unsent acknowledgements.
+    ///
+    /// # Errors
+    /// An error comes only in place of `None`, so it drops no record and no acknowledgement.
+    ///
+    /// - [`Broker`](ShareError::Broker) if the whole request has failed.
+    /// - The first reported error of [configuration](ShareError::is_configuration). Stop fetching, because each further
+    ///   delivery would fail too.
+    #[inline(always)]
+    pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
+        let step = loop {
+            if self.acks.has_room() {
+                let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);
+                if let Some(record) = self.reader.take_plain(on_missing) {
+                    self.pending = Pending::Acknowledge(record.offset);
+                    break Step::Process(record);
+                }
+                if let Some(layout) = self.reader.peek_decompressed() {
+                    self.pending = Pending::Acknowledge(layout.offset());
+                    break Step::Process(self.reader.take_decompressed(layout));
+                }
+            }
+            match self.advance() {
+                Next::Read => {}
+                Next::Take(offset) => match self.reader.take(offset) {
+                    Ok(record) => {
+                        self.pending = Pending::Acknowledge(offset);
+                        break Step::Process(record);
+                    }
+                    Err(error) => {
+                        add_missing(&mut self.acks, offset..=offset, AcknowledgeType::RELEASE);
+                        break report(error, &mut self.failure);
+                    }
+                },
+                Next::Report(error) => break report(error, &mut self.failure),
+                Next::Send => {
+                    self.pending = Pending::Clear;
+                    break Step::Send(&self.acks);
+                }
+                Next::End => return self.failure.take().map_or(Ok(None), Err),
+            }
+        };
+        Ok(Some((self.topic_id, self.partition_index, step)))
+    }
+
+    /// Accepts, releases or rejects the record of the latest step. There is always room for that.
+    ///
+    /// It does nothing if that step had no record, or if you have already acknowledged the record. A record that you renew, or
+    /// do not acknowledge, stays locked until its lock expires, or until you acknowledge it in a request of your own.
+    #[inline(always)]
+    pub fn acknowledge(&mut self, kind: AcknowledgeType) {
+        if let Pending::Acknowledge(offset) = self.pending {
+            self.pending = Pending::Nothing;
+            append(&mut self.acks, offset, offset, kind);
+        }
+    }
+
+    /// Skips the unread records, for example at a shutdown. Stay in the loop, because a [`Send`](Step::Send) may follow.
+    ///
+    /// The broker delivers the skipped records again after you close the session, or when their locks expire.
+    pub fn stop(&mut self) {
+        self.partitions = Partitions::new(Array::default());
+        self.reader.clear();
+    }
+
+    /// Finds the next step if the reader has no record on its fast path, or if the acknowledgements are full.
+    #[inline(always)]
+    fn advance(&mut self) -> Next {
+        if let Pending::Clear = self.pending {
+            self.acks.clear();
+        }
+        self.pending = Pending::Nothing;
+        while self.acks.has_room() {
+            match self.reader.advance() {
+                Ok(Progress::Moved) => return Next::Read,
+                Ok(Progress::Missing(offsets, kind)) => add_missing(&mut self.acks, offsets, kind),
+                Ok(Progress::Record(offset)) => return Next::Take(offset),
+                Ok(Progress::End) if !self.acks.is_empty() => break,
+                Ok(Progress::End) => match self.next_partition() {
+                    Some(Ok(())) => {}
+                    Some(Err(error)) => return Next::Report(error.into()),
+                    None => return Next::End,
+                },
+                Err(error) => return Next::Report(error),
+            }
+        }
+        Next::Send
+    }
+
+    /// Starts the next partition, if there is one.
+    #[inline(never)]
+    fn next_partition(&mut self) -> Option<Result<(), BrokerError>> {
+        let (topic_id, partition) = self.partitions.next()?;
+        self.topic_id = topic_id;
+        self.partition_index = partition.partition_index;
+        Some(self.reader.start(&partition))
+    }
+}
+
+/// Keeps the first error of configuration in `failure`.
+#[inline(always)]
+fn report<'x, const N: usize>(error: ShareError, failure: &mut Option<ShareError>) -> Step<'x, N> {
+    if error.is_configuration() {
+        failure.get_or_insert(error);
+    }
+    Step::Report(error)
+}
+
+/// Acknowledges offsets without a record. A gap joins the accepted range before it, so that gaps cause no further requests.
+#[inline]
+fn add_missing<const N: usize>(acks: &mut Acknowledgements<N>, offsets: RangeInclusive<i64>, kind: AcknowledgeType) {
+    let (first, last) = offsets.into_inner();
+    if kind != AcknowledgeType::GAP || !acks.continue_last(first, last, AcknowledgeType::ACCEPT) {
+        append(acks, first, last, kind);
+    }
+}
+
+#[inline(always)]
+fn append<const N: usize>(acks: &mut Acknowledgements<N>, first: i64, last: i64, kind: AcknowledgeType) {
+    let is_added = acks.append(first, last, kind);
+    debug_assert!(is_added, "offsets ascend, and the reader moves only while there is room");
+}
+
+show!([const N: usize] Delivery<'_, '_, N>, |delivery| { topic_id, partition_index, reader, acks });

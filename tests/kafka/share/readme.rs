@@ -1,0 +1,169 @@
+//! Runs the README's loop on topics that kcat has written. The broker needs an authorizer.
+
+use super::connection::{Connection, eventually};
+use super::group::{self, MEMBER};
+use crate::readme::work;
+use crate::support::java;
+use kafka_view::compression::Decompressor;
+use kafka_view::messages::create_acls::{AclCreation, CreateAclsRequest};
+use kafka_view::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
+use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, INITIAL_EPOCH, ShareFetchRequest};
+use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
+use kafka_view::{ErrorCode, Uuid};
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+#[test]
+#[ignore = "needs a broker with ACLs, and kcat: tests/kafka/run readme"]
+fn a_forbidden_topic_costs_the_others_no_record() {
+    let topics = ["jobs-0", "jobs-1", "jobs-2", "forbidden", "jobs-4", "jobs-5", "jobs-6"];
+    for topic in topics {
+        produce(topic, 10, "none");
+    }
+    allow_only_describing("forbidden");
+    let mut member = Member::join("with-acls", &topics);
+    member.consume(60).unwrap();
+    assert_eq!(member.delivery_counts, [1; 60]);
+
+    let forbidden = member.topic_ids.remove(3);
+    assert!(!member.reported.is_empty());
+    for (topic_id, error) in &member.reported {
+        assert_eq!(*topic_id, forbidden);
+        assert!(matches!(error, ShareError::Broker(error) if error.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+    }
+    member.await_no_lag(10);
+}
+
+/// With a `batch_size` of 0, the broker also sends empty ranges.
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn a_large_batch_with_tombstones_is_delivered_once() {
+    produce("tombstones", 5000, "none");
+    for (group, batch_size) in [("default-batches", 500), ("empty-ranges", 0)] {
+        let mut member = Member { batch_size, ..Member::join(group, &["tombstones"]) };
+        member.consume(5000).unwrap();
+        assert_eq!(member.delivery_counts, [1; 5000]);
+        assert_eq!((member.rejected, &member.reported[..]), (1250, &[][..]));
+        member.await_no_lag(5000);
+    }
+}
+
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn an_error_of_configuration_costs_one_delivery() {
+    produce("compressed", 100, "zstd");
+    let mut member = Member { memory: 0, ..Member::join("misconfigured", &["compressed"]) };
+    assert!(member.consume(100).unwrap_err().is_configuration());
+    member.memory = 1 << 20;
+    member.consume(100).unwrap();
+    assert_eq!(member.delivery_counts.iter().max(), Some(&2));
+    member.await_no_lag(100);
+}
+
+/// Creates a topic in which every fourth record is a tombstone.
+fn produce(topic: &str, count: usize, codec: &str) {
+    let mut broker = Connection::open();
+    let topics =
+        [CreatableTopic { name: topic.into(), num_partitions: 1, replication_factor: 1, ..Default::default() }];
+    broker.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() });
+    broker.topic_id(topic);
+
+    let lines: String = (0..count).map(|n| if n % 4 == 3 { "key:\n" } else { "key:a job\n" }).collect();
+    let arguments = ["-P", "-b", &java::broker(), "-t", topic, "-K", ":", "-Z", "-z", codec];
+    let mut kcat = Command::new("kcat").args(arguments).stdin(Stdio::piped()).spawn().expect("kcat is installed");
+    kcat.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
+    assert!(kcat.wait().unwrap().success());
+}
+
+/// The first ACL of a topic forbids every other operation.
+fn allow_only_describing(topic: &str) {
+    const TOPIC: i8 = 2;
+    const DESCRIBE: i8 = 8;
+    const ALLOW: i8 = 3;
+    let creations = [AclCreation {
+        resource_type: TOPIC,
+        resource_name: topic.into(),
+        principal: "User:*".into(),
+        host: "*".into(),
+        operation: DESCRIBE,
+        permission_type: ALLOW,
+        ..Default::default()
+    }];
+    let response = Connection::open().call(&CreateAclsRequest { creations: (&creations).into(), ..Default::default() });
+    assert!(response.results.iter().all(|result| result.error_code.is_ok()), "{response:?}");
+}
+
+struct Member {
+    broker: Connection,
+    group: &'static str,
+    topic_ids: Vec<Uuid>,
+    session_epoch: i32,
+    batch_size: i32,
+    /// The size of the decompressor's memory.
+    memory: usize,
+    /// The delivery count of each processed record.
+    delivery_counts: Vec<i16>,
+    rejected: usize,
+    reported: Vec<(Uuid, ShareError)>,
+}
+
+impl Member {
+    fn join(group: &'static str, topics: &[&str]) -> Self {
+        let mut broker = Connection::open();
+        Member {
+            topic_ids: group::join(&mut broker, group, topics, "read_uncommitted"),
+            broker,
+            group,
+            session_epoch: INITIAL_EPOCH,
+            batch_size: 500,
+            memory: 256 << 10,
+            delivery_counts: Vec::new(),
+            rejected: 0,
+            reported: Vec::new(),
+        }
+    }
+
+    /// Fetches until the loop has processed `count` records, or has failed.
+    fn consume(&mut self, count: usize) -> Result<(), ShareError> {
+        eventually("all records arrive", || {
+            let result = self.fetch();
+            (result.is_err() || self.delivery_counts.len() >= count).then_some(result)
+        })
+    }
+
+    /// Fetches once. Rejects tombstones, and accepts the other records.
+    fn fetch(&mut self) -> Result<(), ShareError> {
+        let partitions = [FetchPartition::new(0, &[])];
+        let topics: Vec<_> = self.topic_ids.iter().map(|id| FetchTopic::new(*id, &partitions)).collect();
+        let request = ShareFetchRequest::new(self.group, MEMBER, self.session_epoch, &topics);
+        self.broker.call_in(1, &ShareFetchRequest { batch_size: self.batch_size, ..request });
+        self.session_epoch += 1;
+
+        let mut memory = vec![0; self.memory];
+        let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
+        let process = |record: &AcquiredRecord<'_>| {
+            self.delivery_counts.push(record.delivery_count);
+            self.rejected += usize::from(record.value.is_none());
+            if record.value.is_some() { AcknowledgeType::ACCEPT } else { AcknowledgeType::REJECT }
+        };
+        let report = |topic_id, _, error| self.reported.push((topic_id, error));
+        work(self.broker.response, 1, &mut decompressor, process, report, |topic| {
+            let response =
+                self.broker.call(&ShareAcknowledgeRequest::new(self.group, MEMBER, self.session_epoch, &[topic]));
+            self.session_epoch += 1;
+            let results = response.responses.iter().flat_map(|topic| topic.partitions);
+            assert!(results.map(|result| result.error_code).eq([ErrorCode::NONE]), "{response:?}");
+        })
+    }
+
+    /// Waits until the broker counts every offset below `end` as done.
+    fn await_no_lag(&mut self, end: i64) {
+        for topic_id in &self.topic_ids {
+            eventually("the group has no lag", || {
+                let state = group::state(&mut self.broker, self.group, *topic_id)?;
+                (state.start_offset == end || state.lag == 0).then_some(())
+            });
+        }
+    }
+}
