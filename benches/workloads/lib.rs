@@ -7,8 +7,10 @@ pub mod allocations;
 pub mod checksum;
 #[cfg(feature = "all")]
 pub mod codecs;
+pub mod consume;
 pub mod fetch;
 pub mod floor;
+pub mod member;
 pub mod metadata;
 pub mod offset_fetch;
 pub mod produce;
@@ -22,6 +24,7 @@ use workload::Workload;
 /// Returns the workloads of messages and records, and `more`, sorted by name.
 pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
     let mut all = share_fetch::workloads();
+    all.extend(consume::workloads());
     all.extend(offset_fetch::workloads());
     all.extend(fetch::workloads());
     all.extend(produce::workloads());

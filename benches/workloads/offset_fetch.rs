@@ -15,28 +15,46 @@ pub fn workloads() -> Vec<Workload> {
     let names = leak((0..TOPICS).map(|i| format!("topic-{i:03}")));
     let offsets = leak((0..PARTITIONS).map(|index| (index, 1_000_000 + i64::from(index))));
     let all_topics = encoded(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("group")]), 9);
-    vec![
+    let mut all = vec![
         Workload::read("read OffsetFetch request", "requested_groups", &request, by_requested_groups),
         Workload::read("read OffsetFetch request", "view", &request, request_by_view),
         Workload::read("read OffsetFetch request", "floor", &request, floor::read_offset_fetch_request),
-        Workload::read("read OffsetFetch", "committed_offsets", &bytes, by_committed_offsets),
-        Workload::read("read OffsetFetch", "view", &bytes, by_view),
-        Workload::read("read OffsetFetch", "Events", &bytes, by_events),
-        Workload::read("read OffsetFetch", "floor", &bytes, floor::read_offset_fetch),
         Workload::write("write OffsetFetch", "value", bytes.len(), move |buf| value.encode(9, buf).unwrap()),
         Workload::write("write OffsetFetch", "array_from_fn", bytes.len(), |buf| by_array_from_fn(names, offsets, buf)),
         Workload::transform("write OffsetFetch", "answer", &all_topics, bytes.len(), |request, buf| {
             by_answer(request, names, offsets, buf) as u64
         }),
         Workload::write("write OffsetFetch", "floor", bytes.len(), move |buf| by_hand.encode(buf)),
+    ];
+    for (name, bytes) in responses() {
+        all.extend([
+            Workload::read(name, "committed_offsets", &bytes, by_committed_offsets),
+            Workload::read(name, "view", &bytes, by_view),
+            Workload::read(name, "Events", &bytes, by_events),
+            Workload::read(name, "floor", &bytes, floor::read_offset_fetch),
+        ]);
+    }
+    all
+}
+
+/// The responses to read, with the names of their workloads.
+pub fn responses() -> [(&'static str, Vec<u8>); 2] {
+    [
+        ("read OffsetFetch", encoded(&response(), 9)),
+        ("read OffsetFetch, metadata of 200 B", encoded(&response_with_metadata("m".repeat(200).leak()), 9)),
     ]
 }
 
 pub fn response() -> OffsetFetchResponse<'static> {
+    response_with_metadata("")
+}
+
+fn response_with_metadata(metadata: &'static str) -> OffsetFetchResponse<'static> {
     let partitions = leak((0..PARTITIONS).map(|partition_index| OffsetFetchResponsePartitions {
         partition_index,
         committed_offset: 1_000_000 + i64::from(partition_index),
         committed_leader_epoch: 7,
+        metadata: Some(metadata.into()),
         ..Default::default()
     }));
     let topics = leak((0..TOPICS).map(|i| OffsetFetchResponseTopics {

@@ -4,6 +4,7 @@ use super::workload::{Workload, encoded, leak};
 use super::{floor, records};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceRequestView, TopicProduceData};
 use kafka_view::{Decode, Encode};
+use std::sync::LazyLock;
 
 pub const VERSION: i16 = 12;
 const TOPIC: &str = "readings";
@@ -12,7 +13,7 @@ const PARTITIONS: i32 = 10;
 pub fn workloads() -> Vec<Workload> {
     let value = request();
     let bytes = encoded(&value, VERSION);
-    let batches = leak((0..PARTITIONS).map(|_| batch()));
+    let batches = leak((0..PARTITIONS).map(batch));
     vec![
         Workload::read("read Produce", "view", &bytes, by_view),
         Workload::read("read Produce", "floor", &bytes, floor::read_produce),
@@ -22,13 +23,15 @@ pub fn workloads() -> Vec<Workload> {
 }
 
 pub fn request() -> ProduceRequest<'static> {
-    let partition = |index| PartitionProduceData { index, records: Some(batch().into()), ..Default::default() };
+    let partition = |index| PartitionProduceData { index, records: Some(batch(index).into()), ..Default::default() };
     let partition_data = leak((0..PARTITIONS).map(partition)).into();
     ProduceRequest::new(leak([TopicProduceData { name: TOPIC.into(), partition_data, ..Default::default() }]))
 }
 
-pub fn batch() -> &'static [u8] {
-    records::batch(100, 0).leak()
+/// The batch of a partition. All ways copy it from the same address.
+pub fn batch(partition: i32) -> &'static [u8] {
+    static BATCHES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| vec![records::batch(100, 0); PARTITIONS as usize]);
+    &BATCHES[partition as usize]
 }
 
 /// Sums up the index and the records of every partition.

@@ -8,12 +8,13 @@ use kafka_view::messages::share_fetch::*;
 use kafka_view::records::{BatchEvent, RecordBatch};
 use kafka_view::share::{Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{Decode, Encode, Events, Records, Uuid, Window};
+use std::ops::RangeInclusive;
 
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {
         all.extend([
-            as_in_readme(name, "acquired", &bytes),
+            with_acquired(name, "acquired", &bytes),
             Workload::read(name, "view", &bytes, |bytes| by_view(bytes, records::verify_crc)),
             Workload::read(name, "Events", &bytes, |bytes| by_events(bytes, records::verify_crc)),
             Workload::read(name, "ChunkedEvents", &bytes, by_chunks),
@@ -64,9 +65,24 @@ fn plain_responses() -> [(&'static str, Vec<u8>); 2] {
 /// A response in which each partition has these batches. All their records are acquired, in this many ranges.
 pub fn response(batches: &'static [u8], topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
     let end = Records::from(batches).batches().last().unwrap().unwrap().next_offset();
-    let acquired = leak((0..ranges).map(|i| AcquiredRecords {
-        first_offset: i * end / ranges,
-        last_offset: (i + 1) * end / ranges - 1,
+    response_with_ranges(
+        batches,
+        topics,
+        partitions,
+        (0..ranges).map(|i| i * end / ranges..=(i + 1) * end / ranges - 1),
+    )
+}
+
+/// A response in which each partition has these batches and these acquired ranges.
+pub fn response_with_ranges(
+    batches: &'static [u8],
+    topics: u8,
+    partitions: i32,
+    ranges: impl Iterator<Item = RangeInclusive<i64>>,
+) -> Vec<u8> {
+    let acquired = leak(ranges.map(|range| AcquiredRecords {
+        first_offset: *range.start(),
+        last_offset: *range.end(),
         delivery_count: 1,
         ..Default::default()
     }));
@@ -84,13 +100,13 @@ pub fn response(batches: &'static [u8], topics: u8, partitions: i32, ranges: i64
     encoded(&ShareFetchResponse { responses: responses.into(), ..Default::default() }, 1)
 }
 
-/// Reads and accepts the acquired records with the calls of the README.
-pub fn as_in_readme(name: impl Into<String>, way: &'static str, response: &[u8]) -> Workload {
+/// Reads and accepts the acquired records with an `AcquiredReader`.
+pub fn with_acquired(name: impl Into<String>, way: &'static str, response: &[u8]) -> Workload {
     let decompressor = records::decompressor();
     Workload::read(name, way, response, move |bytes| by_acquired(bytes, &mut decompressor.borrow_mut()))
 }
 
-/// It also reads the fields that the README ignores, so that its sum is the same as with the other ways.
+/// It also reads the fields that a member ignores, so that its sum is the same as with the other ways.
 fn by_acquired(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
     let mut sum = of_response(&response);
@@ -175,8 +191,9 @@ fn by_acquired_chunks(bytes: &[u8]) -> u64 {
     })
 }
 
+/// Same as [`by_chunks`], and passes each event to `observe`.
 #[inline(always)]
-fn by_chunks_with(
+pub fn by_chunks_with(
     bytes: &[u8],
     mut observe: impl for<'x> FnMut(&ChunkedEvents<ShareFetchResponseView<'_>>, &Next<'x, ShareFetchResponseEvent<'x>>),
 ) -> u64 {

@@ -10,12 +10,14 @@ const MIN_ROUND: Duration = Duration::from_millis(1);
 /// Prints the best time of all rounds. Each round runs every workload, so a busy moment of the machine affects all.
 pub fn print_times(mut all: Vec<Workload>) {
     let mut times = vec![(1, f64::INFINITY); all.len()];
+    // The time of a large copy depends on where its buffers lie, so all ways write into the same one.
+    let mut output = Vec::with_capacity(all.iter().map(Workload::len).max().unwrap_or(0));
     for _ in 0..ROUNDS {
         for (w, (operations, best)) in all.iter_mut().zip(&mut times) {
-            let mut time = time_of(w, *operations);
+            let mut time = w.with_output(&mut output, |w| time_of(w, *operations));
             while time < MIN_ROUND {
                 *operations *= 2;
-                time = time_of(w, *operations);
+                time = w.with_output(&mut output, |w| time_of(w, *operations));
             }
             *best = best.min(time.as_nanos() as f64 / f64::from(*operations));
         }

@@ -15,7 +15,7 @@ pub struct Workload {
 }
 
 /// Reads the input, writes the output, or both. The result is the same for all ways.
-type Operation = Box<dyn Fn(&[u8], &mut [u8]) -> u64>;
+type Operation = Box<dyn Fn(&[u8], &mut Vec<u8>) -> u64>;
 
 impl Workload {
     /// An operation that reads.
@@ -46,12 +46,32 @@ impl Workload {
         len: usize,
         run: impl Fn(&[u8], &mut [u8]) -> u64 + 'static,
     ) -> Self {
+        Workload::with_vec(name, way, input, len, move |input, output| run(input, output))
+    }
+
+    /// Same as [`transform`](Self::transform), for an encoder that needs a `Vec`. It has to leave `len` bytes in it.
+    pub fn with_vec(
+        name: impl Into<String>,
+        way: &'static str,
+        input: &[u8],
+        len: usize,
+        run: impl Fn(&[u8], &mut Vec<u8>) -> u64 + 'static,
+    ) -> Self {
         Workload { name: name.into(), way, input: input.to_vec(), output: vec![0; len], run: Box::new(run) }
     }
 
     /// The number of bytes that an operation reads or writes, whichever is larger.
     pub fn len(&self) -> usize {
         self.input.len().max(self.output.len())
+    }
+
+    /// Calls `run` while the operation writes into `shared` in place of its own buffer.
+    pub fn with_output<T>(&mut self, shared: &mut Vec<u8>, run: impl FnOnce(&mut Self) -> T) -> T {
+        shared.resize(self.output.len(), 0);
+        std::mem::swap(&mut self.output, shared);
+        let result = run(self);
+        std::mem::swap(&mut self.output, shared);
+        result
     }
 
     fn operation(&mut self) -> u64 {

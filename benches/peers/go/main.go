@@ -29,6 +29,8 @@ const (
 
 	// The bits of a batch's attributes that name its codec.
 	codecBits = 7
+	// The bit that marks a control batch.
+	controlBit = 0x20
 )
 
 var (
@@ -42,6 +44,8 @@ func main() {
 		check(err)
 		name, read := filepath.Base(path), offsetFetch
 		switch {
+		case strings.HasPrefix(name, "consume"):
+			read = new(member).consume
 		case strings.Contains(name, "ShareFetch"):
 			read = shareFetch
 		case name == "read Fetch":
@@ -129,7 +133,12 @@ func produce(message []byte) (sum int64) {
 	return sum
 }
 
-func everyRecord(batches []byte) (sum int64) {
+func everyRecord(batches []byte) int64 {
+	return selectedRecords(batches, nil)
+}
+
+// selectedRecords sums up the records that the member accepts, or all records if there is no member.
+func selectedRecords(batches []byte, m *member) (sum int64) {
 	var batch kmsg.RecordBatch
 	var record kmsg.Record
 	for len(batches) > 0 {
@@ -138,17 +147,24 @@ func everyRecord(batches []byte) (sum int64) {
 		if crc32.Checksum(batches[crcEnd:end], castagnoli) != uint32(batch.CRC) {
 			log.Fatal("a batch has a wrong CRC")
 		}
+		batches = batches[end:]
+		if batch.Attributes&controlBit != 0 {
+			continue
+		}
 		records, err := decompressor.Decompress(batch.Records, kgo.CompressionCodecType(batch.Attributes&codecBits))
 		check(err)
 		for range batch.NumRecords {
 			size, prefix := binary.Varint(records)
 			next := prefix + int(size)
 			check(record.UnsafeReadFrom(records[:next]))
-			sum += batch.FirstOffset + int64(record.OffsetDelta) + batch.FirstTimestamp + record.TimestampDelta64
-			sum += ends(record.Key) + ends(record.Value) + int64(len(record.Headers))
 			records = records[next:]
+			offset := batch.FirstOffset + int64(record.OffsetDelta)
+			if m != nil && !m.accept(offset) {
+				continue
+			}
+			sum += offset + batch.FirstTimestamp + record.TimestampDelta64
+			sum += ends(record.Key) + ends(record.Value) + int64(len(record.Headers))
 		}
-		batches = batches[end:]
 	}
 	return sum
 }

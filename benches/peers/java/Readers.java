@@ -2,6 +2,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.ToLongFunction;
 import org.apache.kafka.common.message.FetchResponseData;
@@ -31,10 +33,12 @@ final class Readers {
         for (String path : paths) {
             byte[] message = Files.readAllBytes(Path.of(path));
             String name = Path.of(path).getFileName().toString();
-            ToLongFunction<byte[]> read = switch (name) {
+            ToLongFunction<byte[]> read = switch (name.split(",")[0]) {
                 case "read Fetch" -> Readers::fetch;
                 case "read Produce" -> Readers::produce;
-                default -> name.contains("ShareFetch") ? Readers::shareFetch : Readers::offsetFetch;
+                case "read ShareFetch" -> Readers::shareFetch;
+                case "consume ShareFetch" -> new Member()::consume;
+                default -> Readers::offsetFetch;
             };
             for (long start = System.nanoTime(); System.nanoTime() - start < WARM_UP_NANOS; ) {
                 bestTime(read, message);
@@ -122,13 +126,24 @@ final class Readers {
     }
 
     private static long everyRecord(MemoryRecords records) {
+        return selectedRecords(records, null);
+    }
+
+    /** Sums up the records that the member accepts, or all records if the member is null. */
+    private static long selectedRecords(MemoryRecords records, Member member) {
         long sum = 0;
         for (var batch : records.batches()) {
             batch.ensureValid(); // checks the CRC
+            if (batch.isControlBatch()) {
+                continue;
+            }
             // As in Kafka's consumer.
             try (var iterator = batch.streamingIterator(BUFFERS)) {
                 while (iterator.hasNext()) {
                     var record = iterator.next();
+                    if (member != null && !member.accept(record.offset())) {
+                        continue;
+                    }
                     sum += record.offset() + record.timestamp();
                     sum += ends(record.key()) + ends(record.value()) + record.headers().length;
                 }
@@ -147,5 +162,69 @@ final class Readers {
 
     private static int length(String text) {
         return text == null ? 0 : text.length();
+    }
+
+    /** Selects and acknowledges acquired records, like benches/workloads/member.rs. */
+    private static final class Member {
+        private static final byte GAP = 0;
+        private static final byte ACCEPT = 1;
+
+        private final List<Acknowledgement> acks = new ArrayList<>();
+        private List<ShareFetchResponseData.AcquiredRecords> ranges;
+        private int current;
+
+        long consume(byte[] message) {
+            var response = new ShareFetchResponseData(new ByteBufferAccessor(ByteBuffer.wrap(message)), (short) 1);
+            long sum = 0;
+            for (var topic : response.responses()) {
+                for (var p : topic.partitions()) {
+                    ranges = p.acquiredRecords();
+                    current = 0;
+                    acks.clear();
+                    sum += selectedRecords((MemoryRecords) p.records(), this);
+                    accept(Long.MAX_VALUE);
+                    for (var ack : acks) {
+                        sum += ack.last - ack.first + 1;
+                    }
+                }
+            }
+            return sum;
+        }
+
+        /** Accepts a record if it is acquired, and marks the acquired offsets before it as gaps. */
+        boolean accept(long offset) {
+            for (; current < ranges.size(); current++) {
+                var range = ranges.get(current);
+                if (offset < range.firstOffset()) {
+                    break;
+                }
+                if (range.firstOffset() < offset && range.firstOffset() <= range.lastOffset()) {
+                    acknowledge(range.firstOffset(), Math.min(range.lastOffset(), offset - 1), GAP);
+                }
+                if (offset <= range.lastOffset()) {
+                    acknowledge(offset, offset, ACCEPT);
+                    range.setFirstOffset(offset + 1);
+                    return true;
+                }
+            }
+            return false;
+        }
+
+        private void acknowledge(long first, long last, byte kind) {
+            var ack = acks.isEmpty() ? null : acks.get(acks.size() - 1);
+            if (ack == null || ack.kind != kind || ack.last != first - 1) {
+                ack = new Acknowledgement();
+                ack.first = first;
+                ack.kind = kind;
+                acks.add(ack);
+            }
+            ack.last = last;
+        }
+    }
+
+    private static final class Acknowledgement {
+        long first;
+        long last;
+        byte kind;
     }
 }

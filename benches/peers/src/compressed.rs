@@ -29,8 +29,8 @@ pub fn responses() -> Vec<(String, Vec<u8>)> {
 }
 
 /// Reads each response with `acquired`.
-pub fn as_in_readme(way: &'static str) -> Vec<Workload> {
-    responses().into_iter().map(|(name, bytes)| share_fetch::as_in_readme(name, way, &bytes)).collect()
+pub fn with_acquired(way: &'static str) -> Vec<Workload> {
+    responses().into_iter().map(|(name, bytes)| share_fetch::with_acquired(name, way, &bytes)).collect()
 }
 
 /// Reads each response with a loop over its batches, and with memory that is reused.

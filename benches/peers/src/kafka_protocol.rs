@@ -8,8 +8,9 @@ use ::kafka_protocol::records::{Compression, RecordBatchDecoder, RecordBatchEnco
 use bytes::Bytes;
 use std::cell::RefCell;
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
+use workloads::member::Member;
 use workloads::workload::{Workload, encoded};
-use workloads::{fetch, metadata, offset_fetch, produce, records, share_fetch};
+use workloads::{consume, fetch, metadata, offset_fetch, produce, records, share_fetch};
 
 const WAY: &str = "kafka-protocol";
 
@@ -21,18 +22,23 @@ pub fn workloads() -> Vec<Workload> {
     for (name, bytes) in crate::compressed::responses() {
         all.push(read(name, &bytes, share_fetch_response));
     }
-    let offsets = encoded(&offset_fetch::response(), 9);
-    all.push(read("read OffsetFetch", &offsets, |mut bytes| {
-        let mut sum = 0;
-        for group in OffsetFetchResponse::decode(&mut bytes, 9).unwrap().groups {
-            for topic in group.topics {
-                for partition in topic.partitions {
-                    sum += partition.committed_offset as u64;
+    for (name, bytes) in consume::responses() {
+        let member = RefCell::new(Member::default());
+        all.push(read(name, &bytes, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut())));
+    }
+    for (name, bytes) in offset_fetch::responses() {
+        all.push(read(name, &bytes, |mut bytes| {
+            let mut sum = 0;
+            for group in OffsetFetchResponse::decode(&mut bytes, 9).unwrap().groups {
+                for topic in group.topics {
+                    for partition in topic.partitions {
+                        sum += partition.committed_offset as u64;
+                    }
                 }
             }
-        }
-        sum
-    }));
+            sum
+        }));
+    }
     for (name, bytes) in metadata::responses() {
         all.push(read(name, &bytes, |mut bytes| {
             let mut led = 0;
@@ -57,11 +63,15 @@ pub fn workloads() -> Vec<Workload> {
     all.push(read("read Fetch", &fetch::response(), fetch_response));
     let request = encoded(&produce::request(), produce::VERSION);
     all.push(read("read Produce", &request, produce_request));
-    let value = ProduceRequest::decode(&mut Bytes::from(request.clone()), produce::VERSION).unwrap();
+    let mut value = ProduceRequest::decode(&mut Bytes::from(request.clone()), produce::VERSION).unwrap();
+    for partition in &mut value.topic_data[0].partition_data {
+        partition.records = Some(Bytes::from_static(produce::batch(partition.index)));
+    }
     all.push(write("write Produce", &request, move |buf| value.encode(buf, produce::VERSION).unwrap()));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode(&mut Bytes::from(request.clone()), 1).unwrap();
     all.push(write("write ShareFetch", &request, move |buf| value.encode(buf, 1).unwrap()));
+    let offsets = encoded(&offset_fetch::response(), 9);
     let value = OffsetFetchResponse::decode(&mut Bytes::from(offsets.clone()), 9).unwrap();
     all.push(write("write OffsetFetch", &offsets, move |buf| value.encode(buf, 9).unwrap()));
     let response = metadata::large_response();
@@ -85,33 +95,22 @@ fn read(name: impl Into<String>, bytes: &[u8], run: impl Fn(Bytes) -> u64 + 'sta
     Workload::read(name, WAY, bytes, move |_| run(counted.clone()))
 }
 
-/// Encodes into a `Vec`, because the encoder needs a growable buffer. Only the first operation, whose output is compared,
-/// copies the bytes into the workload's buffer.
 fn write(name: &'static str, expected: &[u8], run: impl Fn(&mut Vec<u8>) + 'static) -> Workload {
-    let own = RefCell::new(Vec::with_capacity(2 * expected.len()));
-    Workload::write(name, WAY, expected.len(), move |buf| {
-        let mut own = own.borrow_mut();
-        let is_first = own.is_empty();
-        own.clear();
-        run(&mut own);
-        if is_first {
-            buf[..own.len()].copy_from_slice(&own);
-        }
-        own.len()
+    Workload::with_vec(name, WAY, &[], expected.len(), move |_, buf| {
+        buf.clear();
+        run(buf);
+        buf.len() as u64
     })
 }
 
 fn rewrite(name: &str, bytes: &[u8], len: usize, change: impl Fn(&mut MetadataResponse) + 'static) -> Workload {
     let counted = Bytes::copy_from_slice(bytes);
-    let own = RefCell::new(Vec::with_capacity(2 * len));
-    Workload::transform(name, WAY, bytes, len, move |_, buf| {
-        let mut own = own.borrow_mut();
-        own.clear();
+    Workload::with_vec(name, WAY, bytes, len, move |_, buf| {
+        buf.clear();
         let mut response = MetadataResponse::decode(&mut counted.clone(), 12).unwrap();
         change(&mut response);
-        response.encode(&mut *own, 12).unwrap();
-        buf[..own.len()].copy_from_slice(&own);
-        own.len() as u64
+        response.encode(buf, 12).unwrap();
+        buf.len() as u64
     })
 }
 
@@ -138,6 +137,18 @@ fn share_fetch_response(mut bytes: Bytes) -> u64 {
     sum
 }
 
+fn consume_share_fetch(mut bytes: Bytes, member: &mut Member) -> u64 {
+    let mut sum = 0;
+    for topic in ShareFetchResponse::decode(&mut bytes, 1).unwrap().responses {
+        for p in topic.partitions {
+            member.start(p.acquired_records.iter().map(|range| (range.first_offset, range.last_offset)));
+            sum += selected_records(p.records, |is_control, offset| !is_control && member.accept(offset));
+            sum += member.finish();
+        }
+    }
+    sum
+}
+
 fn fetch_response(mut bytes: Bytes) -> u64 {
     let mut sum = 0;
     for topic in FetchResponse::decode(&mut bytes, fetch::VERSION).unwrap().responses {
@@ -160,9 +171,18 @@ fn produce_request(mut bytes: Bytes) -> u64 {
 
 #[inline(always)]
 fn every_record(batches: Option<Bytes>) -> u64 {
+    selected_records(batches, |_, _| true)
+}
+
+/// `selects` gets whether a record is a control record, and its offset.
+#[inline(always)]
+fn selected_records(batches: Option<Bytes>, mut selects: impl FnMut(bool, i64) -> bool) -> u64 {
     let mut sum = 0u64;
     for set in RecordBatchDecoder::decode_all(&mut batches.unwrap_or_default()).unwrap() {
         for record in set.records {
+            if !selects(record.control, record.offset) {
+                continue;
+            }
             sum = sum.wrapping_add(record.offset as u64).wrapping_add(record.timestamp as u64);
             sum += records::ends(record.key.as_deref());
             sum += records::ends(record.value.as_deref()) + record.headers.len() as u64;

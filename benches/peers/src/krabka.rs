@@ -8,9 +8,11 @@ use krabka_protocol::borrowed::share_fetch_request::ShareFetchRequest;
 use krabka_protocol::borrowed::share_fetch_response::ShareFetchResponse;
 use krabka_protocol::records::{Record, RecordBatch, RecordsPayload, RecordsPayloadBorrowed, validate_one_v2_batch};
 use krabka_protocol::{Decode, DecodeBorrow, Encode, owned};
+use std::cell::RefCell;
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
+use workloads::member::Member;
 use workloads::workload::{Workload, encoded};
-use workloads::{checksum, fetch, metadata, offset_fetch, produce, records, share_fetch};
+use workloads::{checksum, consume, fetch, metadata, offset_fetch, produce, records, share_fetch};
 
 const WAY: &str = "krabka";
 
@@ -19,18 +21,23 @@ pub fn workloads() -> Vec<Workload> {
     for (name, bytes) in share_fetch::responses() {
         all.push(Workload::read(name, WAY, &bytes, share_fetch_response));
     }
-    let offsets = encoded(&offset_fetch::response(), 9);
-    all.push(Workload::read("read OffsetFetch", WAY, &offsets, |mut bytes| {
-        let mut sum = 0;
-        for group in OffsetFetchResponse::decode_borrow(&mut bytes, 9).unwrap().groups {
-            for topic in group.topics {
-                for partition in topic.partitions {
-                    sum += partition.committed_offset as u64;
+    for (name, bytes) in consume::responses() {
+        let member = RefCell::new(Member::default());
+        all.push(Workload::read(name, WAY, &bytes, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut())));
+    }
+    for (name, bytes) in offset_fetch::responses() {
+        all.push(Workload::read(name, WAY, &bytes, |mut bytes| {
+            let mut sum = 0;
+            for group in OffsetFetchResponse::decode_borrow(&mut bytes, 9).unwrap().groups {
+                for topic in group.topics {
+                    for partition in topic.partitions {
+                        sum += partition.committed_offset as u64;
+                    }
                 }
             }
-        }
-        sum
-    }));
+            sum
+        }));
+    }
     for (name, bytes) in metadata::responses() {
         all.push(Workload::read(name, WAY, &bytes, |mut bytes| {
             let mut led = 0;
@@ -59,6 +66,7 @@ pub fn workloads() -> Vec<Workload> {
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode_borrow(&mut &*request.clone().leak(), 1).unwrap();
     all.push(Workload::write("write ShareFetch", WAY, request.len(), move |buf| write(&value, buf, 1)));
+    let offsets = encoded(&offset_fetch::response(), 9);
     let value = OffsetFetchResponse::decode_borrow(&mut &*offsets.clone().leak(), 9).unwrap();
     all.push(Workload::write("write OffsetFetch", WAY, offsets.len(), move |buf| write(&value, buf, 9)));
     let bytes = metadata::large_response();
@@ -119,6 +127,18 @@ fn share_fetch_response(mut bytes: &[u8]) -> u64 {
     sum
 }
 
+fn consume_share_fetch(mut bytes: &[u8], member: &mut Member) -> u64 {
+    let mut sum = 0;
+    for topic in ShareFetchResponse::decode_borrow(&mut bytes, 1).unwrap().responses {
+        for p in topic.partitions {
+            member.start(p.acquired_records.iter().map(|range| (range.first_offset, range.last_offset)));
+            sum += selected_records(p.records, |offset| member.accept(offset));
+            sum += member.finish();
+        }
+    }
+    sum
+}
+
 fn fetch_response(mut bytes: &[u8]) -> u64 {
     let mut sum = 0;
     for topic in FetchResponse::decode_borrow(&mut bytes, fetch::VERSION).unwrap().responses {
@@ -141,14 +161,24 @@ fn produce_request(mut bytes: &[u8]) -> u64 {
 
 #[inline(always)]
 fn every_record(payload: Option<RecordsPayloadBorrowed<'_>>) -> u64 {
+    selected_records(payload, |_| true)
+}
+
+/// Skips control batches, and the records whose offset `selects` refuses.
+#[inline(always)]
+fn selected_records(payload: Option<RecordsPayloadBorrowed<'_>>, mut selects: impl FnMut(i64) -> bool) -> u64 {
     let mut sum = 0u64;
     // Decoding the message has checked the CRCs.
     let Some(RecordsPayloadBorrowed::V2(batches)) = payload else { panic!("unexpected format of records") };
-    for batch in &batches {
+    for batch in batches.iter().filter(|batch| !batch.attributes().is_control_batch()) {
         let (offset, timestamp) = (batch.header().base_offset.get(), batch.header().base_timestamp.get());
         for record in batch {
             let record = record.unwrap();
-            sum = sum.wrapping_add((offset + i64::from(record.offset_delta)) as u64);
+            let offset = offset + i64::from(record.offset_delta);
+            if !selects(offset) {
+                continue;
+            }
+            sum = sum.wrapping_add(offset as u64);
             sum = sum.wrapping_add((timestamp + record.timestamp_delta) as u64);
             sum += records::ends(record.key) + records::ends(record.value);
             sum += record.headers.len() as u64;
@@ -185,7 +215,7 @@ fn write_records() -> Workload {
 fn write_produce(request: &[u8]) -> Workload {
     let mut value = owned::produce_request::ProduceRequest::decode(&mut &*request, produce::VERSION).unwrap();
     for partition in &mut value.topic_data[0].partition_data {
-        partition.records = Some(RecordsPayload::Raw(produce::batch().into()));
+        partition.records = Some(RecordsPayload::Raw(produce::batch(partition.index).into()));
     }
     Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION))
 }

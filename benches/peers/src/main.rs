@@ -20,7 +20,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use workloads::timing::print_times;
 use workloads::workload::{Workload, encoded};
-use workloads::{fetch, offset_fetch, produce, share_fetch};
+use workloads::{consume, fetch, offset_fetch, produce, share_fetch};
 
 /// The way of this build's views and functions.
 const OURS: &str = if cfg!(feature = "native") { "native" } else { "view" };
@@ -45,7 +45,7 @@ fn all() -> Vec<Workload> {
     let mut more = kafka_protocol::workloads();
     more.extend(krabka::workloads());
     more.extend(codecs::workloads(OURS));
-    more.extend(compressed::as_in_readme("acquired"));
+    more.extend(compressed::with_acquired("acquired"));
     workloads::all(more)
 }
 
@@ -53,7 +53,7 @@ fn all() -> Vec<Workload> {
 fn all() -> Vec<Workload> {
     let mut all = codecs::workloads(OURS);
     // In one program, so that their rounds alternate.
-    all.extend(compressed::as_in_readme(OURS));
+    all.extend(compressed::with_acquired(OURS));
     all.extend(compressed::by_batch());
     all.extend(krabka::compressed_workloads());
     all.sort_by(|a, b| a.name.cmp(&b.name));
@@ -61,12 +61,10 @@ fn all() -> Vec<Workload> {
 }
 
 fn write_inputs(folder: &Path) {
-    let others = [
-        ("read OffsetFetch", encoded(&offset_fetch::response(), 9)),
-        ("read Fetch", fetch::response()),
-        ("read Produce", encoded(&produce::request(), produce::VERSION)),
-    ];
-    let plain = share_fetch::responses().into_iter().chain(others).map(|(name, bytes)| (name.to_owned(), bytes));
+    let others = [("read Fetch", fetch::response()), ("read Produce", encoded(&produce::request(), produce::VERSION))];
+    let share_fetches = share_fetch::responses().into_iter().chain(consume::responses());
+    let plain =
+        share_fetches.chain(offset_fetch::responses()).chain(others).map(|(name, bytes)| (name.to_owned(), bytes));
     for (name, bytes) in plain.chain(compressed::responses()) {
         std::fs::write(folder.join(name), bytes).expect("the folder is writable");
     }

@@ -1,6 +1,8 @@
 //! The floors for record batches, and for the messages that carry them.
 
 use super::{Out, Slice};
+use crate::member::Member;
+use crate::records::ends;
 
 /// Checks the CRC of a batch.
 pub fn verify_crc(crc: u32, bytes: &[u8]) {
@@ -95,6 +97,63 @@ pub fn read_share_fetch(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
     }
     s.tags();
     assert!(s.0.is_empty());
+    sum
+}
+
+pub fn consume_share_fetch(bytes: &[u8], member: &mut Member) -> u64 {
+    let mut s = Slice(bytes);
+    let mut sum = 0;
+    s.take(4 + 2);
+    s.string();
+    s.take(4);
+    for _ in 0..s.count() {
+        s.take(16);
+        for _ in 0..s.count() {
+            s.take(4 + 2);
+            s.string();
+            s.take(2);
+            s.string();
+            s.take(4 + 4);
+            s.tags();
+            let n = s.count();
+            let batches = s.take(n);
+            member.start((0..s.count()).map(|_| {
+                let range = (s.i64() as i64, s.i64() as i64);
+                s.take(2);
+                s.tags();
+                range
+            }));
+            sum += acquired_records(batches, member) + member.finish();
+            s.tags();
+        }
+        s.tags();
+    }
+    assert_eq!(s.0, [1, 0], "no node endpoints and no tagged fields");
+    sum
+}
+
+/// Same as [`every_record`], for the records that the member accepts.
+#[inline(always)]
+fn acquired_records(bytes: &[u8], member: &mut Member) -> u64 {
+    let mut sum = 0;
+    let mut set = Slice(bytes);
+    while !set.0.is_empty() {
+        let is_control = set.0[22] & 0x20 != 0;
+        let (base_offset, base_timestamp, count, mut batch) = batch(&mut set, verify_crc);
+        if is_control {
+            continue;
+        }
+        for _ in 0..count {
+            let length = batch.varint() as usize;
+            let mut record = Slice(batch.take(length));
+            record.take(1);
+            let timestamp = base_timestamp + record.varint() as u64;
+            let offset = base_offset + record.varint() as u64;
+            if member.accept(offset as i64) {
+                sum += offset + timestamp + ends(Some(record.sized())) + ends(Some(record.sized())) + record.headers();
+            }
+        }
+    }
     sum
 }
 

@@ -8,10 +8,18 @@ use anyhow::{Context, Result};
 const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 
 /// The headline workloads, each with the way that the manual teaches.
-const DOCUMENTED: [(&str, &str); 13] = [
+const DOCUMENTED: [(&str, &str); 21] = [
+    ("consume ShareFetch, 1 partition", "Delivery"),
+    ("consume ShareFetch, 100 batches of 1 record", "Delivery"),
+    ("consume ShareFetch, 500 partitions of 1 record", "Delivery"),
+    ("consume ShareFetch, compacted", "Delivery"),
+    ("consume ShareFetch, small transactions", "Delivery"),
+    ("consume ShareFetch, a fifth redelivered", "Delivery"),
+    ("consume ShareFetch, values of 100 kB", "Delivery"),
     (SMALL_SHARE_FETCH, "acquired"),
     (LARGE_SHARE_FETCH, "acquired"),
     (OFFSET_FETCH, "committed_offsets"),
+    ("read OffsetFetch, metadata of 200 B", "committed_offsets"),
     ("read ShareFetch, README", "acquired"),
     ("read ShareFetch, hourly records", "acquired"),
     (SMALL_BATCHES, "acquired"),
