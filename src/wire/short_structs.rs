@@ -1,10 +1,10 @@
 //! The fast path for skipping arrays of structs in flexible versions.
 //!
 //! A struct is *flat* if it has only fixed-size fields and arrays of fixed-size elements; strings and bytes count as such
-//! arrays. It is *short* if each array has a length of at most three bytes and is not null, and no tagged fields follow. Most structs in large
-//! responses are both. The fast path stops at any other struct, and leaves it and all errors to the general reader.
+//! arrays. It is *short* if each array has a one-byte length and is not null, and no tagged fields follow. The length of a string
+//! or of bytes may also have two bytes. Most structs in large responses are flat and short. The fast path stops at any other
+//! struct, and leaves it and all errors to the general reader.
 
-use crate::varint::short_uvarint;
 use heapless::Vec;
 
 /// The maximum number of arrays in a [`FlatLayout`], and in structs that are compared with their predecessor.
@@ -62,16 +62,25 @@ pub(super) fn after_short_structs(
 ) -> (usize, u32) {
     let Some(mut unread) = bytes.get(start..) else { return (start, count) };
     'structs: while count > 0 {
-        // The position and value of each array's length, if that has one byte.
+        // The position and the first byte of each array's length.
         let mut lengths = Vec::<(usize, u8), MAX_ARRAYS>::new();
         let mut has_all_lengths = true;
         // Nothing overflows: each number is small, and `at` was inside the bytes before it grew.
         let mut at = 0usize;
         for (before, width) in arrays.clone() {
             at = at.wrapping_add(before);
-            let Some((length @ 1.., after)) = short_uvarint(unread, at) else { break 'structs };
-            has_all_lengths &= after == at.wrapping_add(1) && lengths.push((at, length.to_le_bytes()[0])).is_ok();
-            at = after.wrapping_add((length as usize).wrapping_sub(1).wrapping_mul(width));
+            // Arrays of wider numbers are rarely long, and the second byte would cost each of them time.
+            let is_short = |first: &&u8| matches!((**first, width), (1..0x80, _) | (0x80.., 1));
+            let Some(&first) = unread.get(at).filter(is_short) else { break 'structs };
+            has_all_lengths &= lengths.push((at, first)).is_ok();
+            let mut length = usize::from(first);
+            if first >= 0x80 {
+                at = at.wrapping_add(1);
+                let Some(&second @ 1..0x80) = unread.get(at) else { break 'structs };
+                length = (length & 0x7f) | usize::from(second) << 7;
+                has_all_lengths = false;
+            }
+            at = at.wrapping_add(1).wrapping_add(length.wrapping_sub(1).wrapping_mul(width));
         }
         let tags_at = at.wrapping_add(rest);
         let Some([0, after @ ..]) = unread.get(tags_at..) else { break };
@@ -111,6 +120,7 @@ mod tests {
             for (lengths, odd) in order.iter().map(|index| index.get(&kinds)) {
                 for (number, (&(before, width), &length)) in arrays.iter().zip(lengths).enumerate() {
                     bytes.extend(vec![9; before]);
+                    let length = if width == 1 { length } else { length.min(127) };
                     match length {
                         _ if number == *odd => bytes.extend([&[0][..], &[0x80; 3]][number % 2]),
                         0x80.. => bytes.extend([length, 1]),
