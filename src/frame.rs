@@ -1,8 +1,8 @@
 //! Frames: an int32 length comes before each request and response on a connection.
 //!
-//! [`split`] returns the first frame of the received bytes. [`response_preamble`] reads the start of a response that is
-//! larger than memory. [`encode_request`] and [`encode_response`] write a message as a frame; [`request_pieces`] and
-//! [`response_pieces`] do so without copying its records. [`decode_response`] reads the response to a request.
+//! [`split`] returns the first frame of the received bytes. [`request_head`] and [`response_preamble`] read the start of a
+//! frame that is larger than memory. [`encode_request`] and [`encode_response`] write a message as a frame; [`request_pieces`]
+//! and [`response_pieces`] do so without copying its records. [`decode_response`] reads the response to a request.
 
 #![expect(
     clippy::arithmetic_side_effects,
@@ -15,7 +15,9 @@ use crate::error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, F
 use crate::message::append_encoded;
 use crate::message::{Decode, Encode, Request, Response};
 use crate::messages::api_versions::ApiVersionsResponseView;
-use crate::messages::header::{PlainRequestHeader, RequestHeader, RequestPreamble, ResponseHeader, ResponseHeaderView};
+use crate::messages::header::{
+    PlainRequestHeader, RequestHeader, RequestHeaderView, RequestPreamble, ResponseHeader, ResponseHeaderView,
+};
 use crate::schema::{MessageKind, Schema};
 use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
@@ -137,17 +139,72 @@ pub fn response_preamble(
     let content = received.get(..length).unwrap_or(received);
     let version = api_key.response_header_version(api_version);
     let version = version.ok_or(DecodeError::new(DecodeErrorKind::UnsupportedVersion, 0))?;
-    let (header, rest) = ResponseHeaderView::decode_prefix(content, version).map_err(|error| {
-        let frame_is_too_short = error.missing as usize > length - content.len();
-        let error = if frame_is_too_short { error.closed() } else { error };
-        error.shifted(PREFIX)
-    })?;
+    let (header, rest) = ResponseHeaderView::decode_prefix(content, version)
+        .map_err(|error| header_error(error, length - content.len()))?;
     let header_len = content.len() - rest.len();
     Ok(ResponsePreamble {
         correlation_id: header.correlation_id,
         size: PREFIX + header_len,
         body_len: length - header_len,
     })
+}
+
+/// What comes before the body of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct RequestHead {
+    /// The API of the request.
+    pub api_key: ApiKey,
+    /// The version of the request.
+    pub api_version: i16,
+    /// A number that the response repeats.
+    pub correlation_id: i32,
+    /// The size of the frame's length and the header in bytes, which is where the body starts.
+    pub size: usize,
+    /// The length of the body in bytes.
+    pub body_len: usize,
+}
+
+/// Reads the length and the header of a request whose body need not have arrived.
+///
+/// ```
+/// use kafka_view::{ApiKey, frame::request_head};
+///
+/// // The first 16 bytes of a request with 40,000,000.
+/// let received = b"\x02\x62\x5a\0\0\0\0\x08\0\0\0\x07\0\x02me";
+/// assert!(request_head(&received[..15], 100 << 20).unwrap_err().is_incomplete());
+/// let head = request_head(received, 100 << 20)?;
+/// assert_eq!((head.api_key, head.size, head.body_len), (ApiKey::PRODUCE, 16, 39_999_988));
+/// # Ok::<(), kafka_view::DecodeError>(())
+/// ```
+///
+/// # Errors
+/// [`Incomplete`](DecodeErrorKind::Incomplete) if there are too few bytes: receive more, and try again. The errors of
+/// [`split`] for the length, and of [`RequestHeaderView::split`] for the header.
+/// [`InvalidLength`](DecodeErrorKind::InvalidLength) if the frame ends in the header.
+pub fn request_head(bytes: &[u8], limit: usize) -> Result<RequestHead, DecodeError> {
+    let length = length(bytes, FrameKind::Request, limit)?;
+    let received = bytes.get(PREFIX..).unwrap_or_default();
+    let content = received.get(..length).unwrap_or(received);
+    let (header, rest) =
+        RequestHeaderView::split(content).map_err(|error| header_error(error, length - content.len()))?;
+    let header_len = content.len() - rest.len();
+    Ok(RequestHead {
+        api_key: header.request_api_key,
+        api_version: header.request_api_version,
+        correlation_id: header.correlation_id,
+        size: PREFIX + header_len,
+        body_len: length - header_len,
+    })
+}
+
+/// Converts an error in a header into one in its frame, of which `to_come` bytes have not arrived.
+#[inline]
+fn header_error(error: DecodeError, to_come: usize) -> DecodeError {
+    let frame_is_too_short = error.missing as usize > to_come;
+    let error = if frame_is_too_short { error.closed() } else { error };
+    error.shifted(PREFIX)
 }
 
 /// Writes a request into `buf`, ready to send: frame length, header and body. Returns the number of bytes.
@@ -180,6 +237,8 @@ pub fn encode_request(
 }
 
 /// Appends a request to `out`, ready to send, and returns its length. After an error, `out` is unchanged.
+///
+/// Like [`Encode::append_to`], it may encode the message twice.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
@@ -338,6 +397,8 @@ pub fn encode_response(
 }
 
 /// Appends a response to `out`, as [`append_request`] appends a request.
+///
+/// Like [`Encode::append_to`], it may encode the message twice, so the sources of its arrays must only read.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.

@@ -4,9 +4,8 @@
 
 use crate::ApiKey;
 use crate::error::{DecodeError, DecodeErrorKind};
-use crate::frame::{self, FrameKind, PREFIX};
+use crate::frame::{self, PREFIX};
 use crate::messages::Message;
-use crate::messages::header::RequestHeaderView;
 use crate::schema::{ChunkedSelect, Entities, MessageKind, Schema};
 
 /// The message in a frame. Positions and lengths include the frame's length prefix.
@@ -21,14 +20,9 @@ pub(super) struct FrameHead {
 
 impl FrameHead {
     pub(super) fn request(start: &[u8], limit: usize) -> Result<Self, DecodeError> {
-        let len = frame::length(start, FrameKind::Request, limit)? + PREFIX;
-        let start = start.get(..len).unwrap_or(start);
-        let (header, body) = RequestHeaderView::split(start.get(PREFIX..).unwrap_or_default()).map_err(|error| {
-            let error = if start.len() == len { error.closed() } else { error };
-            error.shifted(PREFIX)
-        })?;
-        let message = Message::of(header.request_api_key, MessageKind::Request);
-        Ok(Self::new(message, header.request_api_version, start.len() - body.len(), len))
+        let head = frame::request_head(start, limit)?;
+        let message = Message::of(head.api_key, MessageKind::Request);
+        Ok(Self::new(message, head.api_version, head.size, head.size + head.body_len))
     }
 
     pub(super) fn response(api_key: ApiKey, version: i16, start: &[u8], limit: usize) -> Result<Self, DecodeError> {
