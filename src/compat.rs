@@ -9,7 +9,9 @@ mod methods;
 mod record_stream;
 
 pub mod root {
+    #[doc(hidden)]
     pub use crate::message::WithLifetime as Rebind;
+    #[doc(hidden)]
     pub use stream::{ChunkStream, Stream};
 
     #[deprecated = "use `in_flight`"]

@@ -155,6 +155,9 @@ pub trait Encode: Write + Sized {
 
     /// Appends the body to `out`, and returns its length. After an error, `out` is unchanged.
     ///
+    /// A message that exceeds 1 KiB, or the spare capacity of `out`, is encoded twice: the first pass finds its length. Each pass
+    /// runs the sources of [generated elements](crate::Items#generated-elements).
+    ///
     /// ```
     /// use kafka_view::{Encode, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
     ///

@@ -27,14 +27,14 @@ message! {
         /// Whether to return a retriable error, not an offset, while a transaction is committing offsets (KIP-447).
         RequireStable require_stable: bool @(7..);
     }
-    /// A topic.
+    /// A topic, up to version 7.
     struct OffsetFetchRequestTopic, OffsetFetchRequestTopicView {
         /// The topic name.
         Name             name:              string, entity(topicName);
         /// The partition indexes.
         PartitionIndexes partition_indexes: [int32];
     }
-    /// A group.
+    /// A group, from version 8.
     struct OffsetFetchRequestGroup, OffsetFetchRequestGroupView; search matches {
         /// The group ID.
         GroupId     group_id:     string, entity(groupId);
@@ -45,7 +45,7 @@ message! {
         /// The topics; null for all topics with committed offsets.
         Topics      topics:       [OffsetFetchRequestTopics, OffsetFetchRequestTopicsView] nullable;
     }
-    /// A topic.
+    /// A topic, from version 8.
     struct OffsetFetchRequestTopics, OffsetFetchRequestTopicsView; search matches {
         /// The topic name; replaced by the topic ID in version 10.
         Name             name:              string @(..=9), ignorable, entity(topicName);
@@ -69,14 +69,14 @@ message! {
         /// The result for each group.
         Groups         groups:           [OffsetFetchResponseGroup, OffsetFetchResponseGroupView] @(8..);
     }
-    /// The result for a topic.
+    /// The result for a topic, up to version 7.
     struct OffsetFetchResponseTopic, OffsetFetchResponseTopicView {
         /// The topic name.
         Name       name:       string, entity(topicName);
         /// The result for each partition.
         Partitions partitions: [OffsetFetchResponsePartition, OffsetFetchResponsePartitionView];
     }
-    /// The result for a partition.
+    /// The result for a partition, up to version 7.
     struct OffsetFetchResponsePartition, OffsetFetchResponsePartitionView {
         /// The partition index.
         PartitionIndex       partition_index:        int32;
@@ -89,7 +89,7 @@ message! {
         /// The error for this partition.
         ErrorCode            error_code:             error_code;
     }
-    /// The result for a group.
+    /// The result for a group, from version 8.
     struct OffsetFetchResponseGroup, OffsetFetchResponseGroupView {
         /// The group ID.
         GroupId   group_id:   string, entity(groupId);
@@ -98,7 +98,7 @@ message! {
         /// The error for this group.
         ErrorCode error_code: error_code;
     }
-    /// The result for a topic.
+    /// The result for a topic, from version 8.
     struct OffsetFetchResponseTopics, OffsetFetchResponseTopicsView {
         /// The topic name; replaced by the topic ID in version 10.
         Name       name:       string @(..=9), ignorable, entity(topicName);
@@ -107,7 +107,7 @@ message! {
         /// The result for each partition.
         Partitions partitions: [OffsetFetchResponsePartitions, OffsetFetchResponsePartitionsView];
     }
-    /// The result for a partition.
+    /// The result for a partition, from version 8.
     struct OffsetFetchResponsePartitions, OffsetFetchResponsePartitionsView {
         /// The partition index.
         PartitionIndex       partition_index:        int32;

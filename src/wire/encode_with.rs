@@ -5,6 +5,8 @@ use super::{Array, ArrayWriter, Element, ElementSink, Generator, Items, Transcod
 impl<'a, T: Element<'a>> Array<'a, T> {
     /// Changes the elements while they are encoded, so that neither they nor their new strings need storage.
     ///
+    /// **`change` must only read**, because it may run several times for an element, or not at all.
+    ///
     /// `change` gets an element and the place where it writes the new one. It can use local buffers, and change an array
     /// inside the element in the same way. [`Items`](Items#generated-elements) has the rules for such arrays.
     ///

@@ -5,6 +5,8 @@ use core::marker::PhantomData;
 
 /// Makes an array from a closure that pushes the elements. A reference to the result becomes [`Items`] by `into()`.
 ///
+/// **The closure must only read**, because it runs several times. Act first, and then encode the results.
+///
 /// An element is encoded as soon as it is pushed. It can therefore borrow from the closure's local variables, such as a
 /// formatted name or a nested array.
 ///

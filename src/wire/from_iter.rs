@@ -5,6 +5,8 @@ use core::marker::PhantomData;
 
 /// Makes an array from an iterator, without storing its elements. A reference to the result becomes [`Items`] by `into()`.
 ///
+/// **The iterator must only read**, because it may run several times, or not at all. Act first, and then encode the results.
+///
 /// The iterator yields values, or anything that converts into them, such as views or `&str`. If an element borrows from a local
 /// variable, such as another array of this kind, use [`array_from_fn`](crate::array_from_fn).
 ///

@@ -32,8 +32,10 @@ use core::{fmt, marker::PhantomData};
 /// [`array_from_iter`](crate::array_from_iter), [`array_from_fn`](crate::array_from_fn) and [`Array::encode_with`] generate
 /// elements while the message is encoded, so the elements need no storage.
 ///
-/// - The iterator or closure may run several times, and should yield the same elements each time. If it does not, you get either
-///   a well-formed message or [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
+/// - **The iterator or closure must only read.** It may run several times, or not at all, so one that stores a batch can store it
+///   twice or lose it. Act first, and then encode the results.
+/// - It should yield the same elements each time. If it does not, you get either a well-formed message or
+///   [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
 /// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.
 /// - [`len`](Self::len) counts the elements, but [`iter`](Self::iter) and `Debug` omit them. Unless the array is empty, it is
 ///   equal only to itself.

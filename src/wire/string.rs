@@ -58,6 +58,15 @@ impl<'a> From<&'a str> for Str<'a> {
     }
 }
 
+#[cfg(feature = "alloc")]
+#[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+impl<'a> From<&'a alloc::string::String> for Str<'a> {
+    #[inline]
+    fn from(text: &'a alloc::string::String) -> Self {
+        Str(text.as_bytes())
+    }
+}
+
 impl<'a> From<&'a [u8]> for Str<'a> {
     #[inline]
     fn from(bytes: &'a [u8]) -> Self {

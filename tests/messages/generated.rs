@@ -182,7 +182,7 @@ fn the_error_names_the_array_whose_count_changed() {
 fn appending_gives_up_on_a_source_that_keeps_growing() {
     let len = AtomicUsize::new(2000);
     let groups = array_from_fn(|groups| {
-        groups.push(OffsetFetchRequestGroup::all_topics(&*"g".repeat(len.fetch_add(1, Relaxed))))
+        groups.push(OffsetFetchRequestGroup::all_topics(&"g".repeat(len.fetch_add(1, Relaxed))))
     });
     let mut out = vec![1, 2];
     assert_eq!(

@@ -16,6 +16,8 @@ const FIRST_BATCHED: i16 = 8;
 impl<'a> OffsetFetchRequestView<'a> {
     /// Returns the response to this request, in any version and without a heap. Encode it in the request's version.
     ///
+    /// **`look_up` must only read**, because it runs more than once, while the response is encoded.
+    ///
     /// `look_up` gets each of the [`requested_groups`](Self::requested_groups), and either pushes the group's topics or returns
     /// the group's error. An error discards any topics that were pushed, and goes where clients of the version expect it:
     ///
