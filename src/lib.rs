@@ -1,11 +1,41 @@
-//! A zero-copy, `no_std`, allocation-free core for the Apache Kafka wire protocol.
+//! A zero-copy, `no_std`, allocation-free core for the Apache Kafka wire protocol, with dedicated calls for ShareFetch and
+//! OffsetFetch.
 //!
-//! It turns bytes into borrowing views, and plain structs into bytes, for every API and version of Kafka 3.9 to 4.4.
+//! | message | as a client | as a server |
+//! |---|---|---|
+//! | [ShareFetch](messages::share_fetch) | [`share::Delivery`] selects, verifies and acknowledges the acquired records | encode a [`ShareFetchResponse`](messages::share_fetch::ShareFetchResponse) |
+//! | [OffsetFetch](messages::offset_fetch) | [`committed_offsets`](messages::offset_fetch::OffsetFetchResponseView::committed_offsets) reads any version | [`answer`](messages::offset_fetch::OffsetFetchRequestView::answer) writes any version |
+//!
+//! The crate turns bytes into borrowing views, and plain structs into bytes, for every API and version of Kafka 3.9 to 4.4.
 //! Decoding checks a message once and never panics, whatever the input.
 //!
 //! # Tour
 //!
-//! A connection carries [frames](frame). Take one, and decode it as the response to your request:
+//! A connection carries [frames](frame). Take one, and decode it as the response to your request. This one answers ShareFetch:
+//!
+//! ```
+//! use kafka_view::share::{AcknowledgeType, Delivery, Step};
+//! use kafka_view::{compression::Decompressor, frame, messages::share_fetch::ShareFetchRequest};
+//!
+//! # let stream = include_bytes!("../examples/data/share-fetch-response.bin");
+//! # let mut decompressor = Decompressor::new(&mut [], 0);
+//! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
+//! let (correlation_id, response) = frame::decode_response::<ShareFetchRequest>(content, 1)?;
+//! let mut delivery = Delivery::<32>::new(&response, &mut decompressor);
+//! while let Some((topic_id, partition, step)) = delivery.next_step()? {
+//!     match step {
+//!         Step::Process(record) => {
+//!             println!("offset {}: {:?}", record.offset, record.value);
+//!             delivery.acknowledge(AcknowledgeType::ACCEPT);
+//!         }
+//!         Step::Report(error) => eprintln!("{topic_id}-{partition}: {error}"),
+//!         Step::Send(acks) => println!("put {acks:?} into your next request"),
+//!     }
+//! }
+//! # Ok::<(), kafka_view::share::ShareError>(())
+//! ```
+//!
+//! This one answers OffsetFetch:
 //!
 //! ```
 //! use kafka_view::{frame, messages::offset_fetch::OffsetFetchRequest};
@@ -64,6 +94,7 @@
 //! | handle an error of a broker | [`ErrorCode::action`] |
 //! | print an error with the name of its field | [`EncodeError::named`], [`DecodeError::named`] |
 //! | read records that brokers persist | `storage`, with the feature of that name |
+//! | fuzz your own handler | `mutator`, with the feature of that name |
 //! | use sockets of `embedded-io` | `io`, with the feature `embedded-io` or `embedded-io-async` |
 //!
 //! # Features
@@ -77,6 +108,7 @@
 //! | `zstd` | compression and decompression with a heap; needs Rust 1.87 |
 //! | `zstd-native` | `zstd` with libzstd, which is faster and compresses better; needs a C compiler and Rust 1.87 |
 //! | `alloc` | encodes, decompresses and builds batches into a `Vec`, changes arrays while they are encoded, and compresses with gzip |
+//! | `mutator` | a structure-aware mutator for fuzzers; includes `alloc` |
 //! | `storage` | the 85 records that brokers persist in internal topics, the metadata log and beside segments |
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
 //! | `defmt` | `defmt::Format` for messages, records, events and errors |
@@ -155,6 +187,9 @@ pub mod in_flight;
 #[cfg_attr(docsrs, doc(cfg(any(feature = "embedded-io", feature = "embedded-io-async"))))]
 pub mod io;
 pub mod messages;
+#[cfg(feature = "mutator")]
+#[cfg_attr(docsrs, doc(cfg(feature = "mutator")))]
+pub mod mutator;
 mod read_error;
 pub mod records;
 pub mod rewrite;

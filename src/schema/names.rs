@@ -102,7 +102,7 @@ impl DefaultValue {
     }
 
     /// The default as a value of the field's type.
-    pub(super) fn value(self, field_type: FieldType) -> Value<'static> {
+    pub(crate) fn value(self, field_type: FieldType) -> Value<'static> {
         let number = match self {
             DefaultValue::Null => return Value::Null,
             DefaultValue::Int(number) => number,

@@ -15,6 +15,7 @@ mod answers;
 mod differences;
 mod kcat;
 mod launcher;
+mod mutator;
 mod records;
 mod remote_log;
 mod schemas;

@@ -8,6 +8,7 @@ mod error_codes;
 mod facts;
 mod generated;
 mod headers;
+pub mod mutator;
 mod notes;
 mod padding;
 mod pieces;

@@ -17,6 +17,7 @@ mod library_shared;
 
 #[path = "../../fuzz/fuzz_targets"]
 mod library {
+    mod answer;
     mod builder;
     mod chunks;
     mod chunks_records;
@@ -95,21 +96,55 @@ impl From<()> for Corpus {
 
 macro_rules! fuzz_target {
     ($target:expr) => {
+        fn run_target(data: &[u8]) -> crate::Corpus {
+            let target = $target;
+            crate::Corpus::from(target(data))
+        }
+
         #[test]
         fn accepts_its_seeds() {
-            crate::replay(module_path!(), $target);
+            crate::replay(module_path!(), run_target);
         }
     };
 }
 use fuzz_target;
 
-fn replay<T: Into<Corpus>>(module: &str, target: fn(&[u8]) -> T) {
+macro_rules! fuzz_mutator {
+    ($mutator:expr) => {
+        #[test]
+        fn accepts_most_of_its_mutants() {
+            crate::replay_mutants(run_target, $mutator);
+        }
+    };
+}
+use fuzz_mutator;
+
+/// Changes the last byte, or adds the first one.
+fn fuzzer_mutate(data: &mut [u8], size: usize, _max_size: usize) -> usize {
+    let last = size.saturating_sub(1);
+    data[last] = data[last].wrapping_add(1);
+    last + 1
+}
+
+fn replay_mutants(target: fn(&[u8]) -> Corpus, mutator: fn(&mut [u8], usize, usize, u32) -> usize) {
+    const MAX_SIZE: usize = 1500;
+    let mut data = [0; MAX_SIZE];
+    let mut size = 0;
+    let mut kept = 0;
+    for seed in 0..1000 {
+        size = mutator(&mut data, size, MAX_SIZE, seed);
+        kept += usize::from(target(&data[..size]) == Corpus::Keep);
+    }
+    assert!(kept > 800, "only {kept} of 1000 mutants were valid");
+}
+
+fn replay(module: &str, target: fn(&[u8]) -> Corpus) {
     let name = module.rsplit("::").next().unwrap();
     let seeds = seeds_of(name);
     let mut kept = 0;
     for seed in seeds.iter().step_by(one_of(seeds.len().div_ceil(50))) {
         let verdict = catch_unwind(|| target(seed)).unwrap_or_else(|_| panic!("{name} fails on {}", hex::encode(seed)));
-        kept += usize::from(verdict.into() == Corpus::Keep);
+        kept += usize::from(verdict == Corpus::Keep);
     }
     assert!(kept > 0, "{name} has rejected all of its seeds");
 }

@@ -324,6 +324,8 @@ fn debug_of_all_other_types() {
         ChunkedSelect: chunked_select;
         Piece: rewrite::Piece::Send(&payload);
         ClientIds: client_ids;
+        RequestHead: frame::request_head(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0, 0], 99).unwrap();
+        Input: mutator::Input::Request(&[ApiKey::FETCH; 9000]);
         ResponsePreamble: frame::response_preamble(&[0, 0, 0, 9, 0, 0, 0, 7], ApiKey::API_VERSIONS, 0, 99).unwrap();
         Window: full;
         Pieces: fetched_again.encode_pieces(1, &mut vec![PAYLOAD; 5000]).unwrap();

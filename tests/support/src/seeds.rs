@@ -61,6 +61,13 @@ pub fn from_vectors() -> BTreeMap<String, Vec<Vec<u8>>> {
     for (_, text) in pastes.split("=== ").filter_map(|part| part.split_once('\n')) {
         seeds.add("inputs", &[&[1, 0], text.as_bytes()]);
     }
+    for version in 0..=10 {
+        seeds.add("answer", &[&crate::servers::offset_fetch_request(version, &["even"], Some(60))]);
+        seeds.add("answer", &[&crate::servers::offset_fetch_request(version, &["odd"], Some(2))]);
+    }
+    for version in 0..=2 {
+        seeds.add("answer", &[&crate::servers::share_fetch_request(version, 2)]);
+    }
     seeds.by_target
 }
 
