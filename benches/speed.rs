@@ -8,7 +8,7 @@ use workloads::workload::Workload;
 
 /// The names and ways that run without the feature `all`.
 const DEFAULT_WORKLOADS: &[(&str, &[&str])] = &[
-    ("consume ShareFetch, 1 partition", &["Delivery"]),
+    ("consume ShareFetch, 1 partition", &["ShareDelivery"]),
     ("read ShareFetch, 1 partition", &["acquired", "view"]),
     ("read ShareFetch, 100 partitions", &["acquired", "view"]),
     ("read OffsetFetch", &["committed_offsets", "view"]),

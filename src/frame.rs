@@ -149,7 +149,9 @@ pub fn response_preamble(
     })
 }
 
-/// What comes before the body of a request.
+/// What comes before the body of a request: the fields of a [`RequestPreamble`], and the sizes of header and body.
+///
+/// For the client ID, pass `bytes[PREFIX..size]` to [`RequestHeaderView::split`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -171,7 +173,7 @@ pub struct RequestHead {
 /// ```
 /// use kafka_view::{ApiKey, frame::request_head};
 ///
-/// // The first 16 bytes of a request with 40,000,000.
+/// // The first 16 bytes of a request of 40,000,000 bytes.
 /// let received = b"\x02\x62\x5a\0\0\0\0\x08\0\0\0\x07\0\x02me";
 /// assert!(request_head(&received[..15], 100 << 20).unwrap_err().is_incomplete());
 /// let head = request_head(received, 100 << 20)?;

@@ -3,7 +3,7 @@
 //!
 //! | message | as a client | as a server |
 //! |---|---|---|
-//! | [ShareFetch](messages::share_fetch) | [`share::Delivery`] selects, verifies and acknowledges the acquired records | encode a [`ShareFetchResponse`](messages::share_fetch::ShareFetchResponse) |
+//! | [ShareFetch](messages::share_fetch) | [`share::ShareDelivery`] selects, verifies and acknowledges the acquired records | encode a [`ShareFetchResponse`](messages::share_fetch::ShareFetchResponse) |
 //! | [OffsetFetch](messages::offset_fetch) | [`committed_offsets`](messages::offset_fetch::OffsetFetchResponseView::committed_offsets) reads any version | [`answer`](messages::offset_fetch::OffsetFetchRequestView::answer) writes any version |
 //!
 //! The crate turns bytes into borrowing views, and plain structs into bytes, for every API and version of Kafka 3.9 to 4.4.
@@ -11,17 +11,17 @@
 //!
 //! # Tour
 //!
-//! A connection carries [frames](frame). Take one, and decode it as the response to your request. This one answers ShareFetch:
+//! A connection carries [frames](frame). Take one, and decode it as the response to your request. This is a ShareFetch response:
 //!
 //! ```
-//! use kafka_view::share::{AcknowledgeType, Delivery, Step};
+//! use kafka_view::share::{AcknowledgeType, ShareDelivery, Step};
 //! use kafka_view::{compression::Decompressor, frame, messages::share_fetch::ShareFetchRequest};
 //!
 //! # let stream = include_bytes!("../examples/data/share-fetch-response.bin");
 //! # let mut decompressor = Decompressor::new(&mut [], 0);
 //! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
 //! let (correlation_id, response) = frame::decode_response::<ShareFetchRequest>(content, 1)?;
-//! let mut delivery = Delivery::<32>::new(&response, &mut decompressor);
+//! let mut delivery = ShareDelivery::<32>::new(&response, &mut decompressor);
 //! while let Some((topic_id, partition, step)) = delivery.next_step()? {
 //!     match step {
 //!         Step::Process(record) => {
@@ -35,7 +35,7 @@
 //! # Ok::<(), kafka_view::share::ShareError>(())
 //! ```
 //!
-//! This one answers OffsetFetch:
+//! This is an OffsetFetch response:
 //!
 //! ```
 //! use kafka_view::{frame, messages::offset_fetch::OffsetFetchRequest};

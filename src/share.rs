@@ -6,7 +6,7 @@
 //!
 //! | to | use |
 //! |---|---|
-//! | process and acknowledge the records of a response in memory, in order | [`Delivery`] |
+//! | process and acknowledge the records of a response in memory, in order | [`ShareDelivery`] |
 //! | read the acquired records of one partition, and manage the acknowledgements yourself | [`AcquiredReader`] |
 //! | find them in a response that is larger than memory | [`ChunkedAcquiredReader`] |
 //! | accept, release, reject or renew records in any order | [`Acknowledgements`] |
@@ -14,7 +14,7 @@
 //! ```
 //! use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 //! use kafka_view::messages::share_fetch::ShareFetchResponseView;
-//! use kafka_view::share::{AcknowledgeType, Delivery, Step};
+//! use kafka_view::share::{AcknowledgeType, ShareDelivery, Step};
 //! use kafka_view::{Decode, compression::Decompressor};
 //!
 //! # let body = &include_bytes!("../examples/data/share-fetch-response.bin")[9..];
@@ -23,7 +23,7 @@
 //! let mut memory = vec![0; 2 << 20]; // a snappy batch from librdkafka has to fit as a whole
 //! let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
 //! let response = ShareFetchResponseView::decode(body, 1)?;
-//! let mut delivery = Delivery::<64>::new(&response, &mut decompressor);
+//! let mut delivery = ShareDelivery::<64>::new(&response, &mut decompressor);
 //! while let Some((topic_id, partition, step)) = delivery.next_step()? {
 //!     match step {
 //!         Step::Process(record) => {
@@ -44,7 +44,7 @@
 //! # Ok::<(), kafka_view::share::ShareError>(())
 //! ```
 //!
-//! If you use one of the two readers directly, do what a [`Delivery`] does: continue after an error of a partition or a batch,
+//! If you use one of the two readers directly, do what a [`ShareDelivery`] does: continue after an error of a partition or a batch,
 //! send the acknowledgements when they have no [room](Acknowledgements::has_room), and send them before you stop. The broker has
 //! already counted a delivery for every acquired record in the response.
 //!
@@ -69,7 +69,7 @@
 //! looks like compaction: the records get wrong offsets, and their true offsets can become gaps.
 //!
 //! If the [`Acknowledgements`] that you pass to a reader have no room for such offsets, the broker redelivers them when their
-//! lock expires. A [`Delivery`] always makes room.
+//! lock expires. A [`ShareDelivery`] always makes room.
 
 mod acknowledgements;
 mod acquired_reader;
@@ -83,5 +83,5 @@ pub use crate::messages::share_fetch::AcknowledgeType;
 pub use acknowledgements::Acknowledgements;
 pub use acquired_reader::{AcquiredReader, AcquiredRecord};
 pub use chunked_acquired_reader::{AcquiredRange, ChunkedAcquiredReader};
-pub use delivery::{Delivery, Step};
+pub use delivery::{ShareDelivery, Step};
 pub use share_error::ShareError;

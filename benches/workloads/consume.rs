@@ -11,7 +11,7 @@ use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, BatchSettings, ControlRecord, NewRecord, RecordBatchBuilder};
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, Delivery, Step};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareDelivery, Step};
 use std::cell::RefCell;
 
 /// The workload whose records do not fit into the chunked reader's window.
@@ -22,7 +22,7 @@ const END_OFFSET: usize = 500;
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {
-        for (way, run) in [("Delivery", by_delivery as fn(&[u8], &mut _) -> u64), ("acquired", by_acquired)] {
+        for (way, run) in [("ShareDelivery", by_delivery as fn(&[u8], &mut _) -> u64), ("acquired", by_acquired)] {
             let decompressor = records::decompressor();
             all.push(Workload::read(name, way, &bytes, move |bytes| run(bytes, &mut decompressor.borrow_mut())));
         }
@@ -88,7 +88,7 @@ fn marker(offset: i64) -> Vec<u8> {
 /// The README's loop, for a body without a header, which is what the other ways get.
 fn by_delivery(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
-    let mut delivery = Delivery::<32>::new(&response, decompressor);
+    let mut delivery = ShareDelivery::<32>::new(&response, decompressor);
     let mut sum = 0;
     while let Some((_, _, step)) = delivery.next_step().unwrap() {
         match step {

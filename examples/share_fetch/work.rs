@@ -2,10 +2,11 @@
 
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic};
 use kafka_view::messages::share_fetch::ShareFetchRequest;
-use kafka_view::share::{AcknowledgeType, AcquiredRecord, Delivery, ShareError, Step};
+use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareDelivery, ShareError, Step};
 use kafka_view::{Uuid, compression::Decompressor, frame};
 
-/// Works through a ShareFetch response, which comes without its four-byte length. Stop fetching if this fails.
+/// Works through a ShareFetch response, which comes without its four-byte length.
+/// Stop fetching after an error that `is_configuration`, such as a missing codec.
 pub fn work(
     response: &[u8],
     version: i16,
@@ -15,7 +16,7 @@ pub fn work(
     mut send: impl FnMut(AcknowledgeTopic<'_>),
 ) -> Result<(), ShareError> {
     let (_correlation_id, response) = frame::decode_response::<ShareFetchRequest>(response, version)?;
-    let mut delivery = Delivery::<32>::new(&response, decompressor); // at most 32 ranges of offsets per request
+    let mut delivery = ShareDelivery::<32>::new(&response, decompressor); // at most 32 ranges of offsets per request
     while let Some((topic_id, partition, step)) = delivery.next_step()? {
         match step {
             Step::Process(record) => {

@@ -160,7 +160,8 @@ impl<'a> ShareFetchRequest<'a> {
     ///
     /// If `topics` renews a lock, the request says so and all limits are 0, as the broker requires.
     ///
-    /// The default has `max_records` 0, which acquires nothing.
+    /// The default has `max_records` 0, which acquires nothing. It also has `batch_size` 0, which can hang a broker thread in a
+    /// group that reads only committed transactions.
     #[must_use]
     pub fn new(
         group_id: impl Into<Str<'a>>,

@@ -1,4 +1,4 @@
-//! Picks a place in a message, and changes it. A place is as likely to be picked at any depth.
+//! Picks a place in a message, and changes it. A field's chance does not depend on its depth.
 
 #![expect(clippy::arithmetic_side_effects, reason = "weights are small multiples of the number of nodes in memory")]
 

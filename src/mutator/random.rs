@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 /// How much the caller's function may lengthen a field at once. No word in libFuzzer's dictionary is longer.
 const MAX_GROWTH: usize = 64;
 
-/// Changes the first bytes of a buffer. It gets their number and the largest new number, and returns the new one.
+/// Takes `bytes`, `size` and `max_size`. Mutates `bytes[..size]`, and returns the new size, which is at most `max_size`.
 type MutateBytes<'m> = dyn FnMut(&mut [u8], usize, usize) -> usize + 'm;
 
 pub(super) struct Random<'m> {

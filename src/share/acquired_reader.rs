@@ -13,7 +13,7 @@ use crate::wire::{Array, ArrayIter};
 use core::ops::{Deref, RangeInclusive};
 
 impl<'a> PartitionDataView<'a> {
-    /// Reads the records that the member has acquired. [`Delivery`](super::Delivery) does that for a whole response, and
+    /// Reads the records that the member has acquired. [`ShareDelivery`](super::ShareDelivery) does that for a whole response, and
     /// also manages the acknowledgements and the errors.
     ///
     /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it

@@ -38,8 +38,8 @@ use core::ops::RangeInclusive;
 /// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?;
 /// let (mut acquired, mut acks) = (ChunkedAcquiredReader::<16>::new(), Acknowledgements::<16>::new());
 /// let mut timestamps = BTreeMap::new();
-/// let mut result: Result<(), Box<dyn std::error::Error>> = Ok(());
-/// let result = loop {
+/// let mut failure: Option<ShareError> = None;
+/// let result: Result<(), Box<dyn std::error::Error>> = loop {
 ///     let next = match events.next(&mut window) {
 ///         Ok(next) => next,
 ///         Err(error) => break Err(error.into()),
@@ -48,20 +48,21 @@ use core::ops::RangeInclusive;
 ///         Ok(Some(BatchEvent::Record(record))) => _ = timestamps.insert(record.offset, record.timestamp),
 ///         Ok(Some(BatchEvent::LargeRecord { numbers, .. })) => _ = timestamps.insert(numbers.offset, numbers.timestamp),
 ///         Ok(_) => {}
-///         Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => result = Err(error.into()),
-///         Err(error) if error.is_configuration() => result = Err(error.into()),
+///         Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => failure = Some(error.into()),
+///         Err(error) if error.is_configuration() => failure = Some(error),
 ///         Err(error) => eprintln!("partition {}: {error}", acquired.partition_index()),
 ///     }
 ///     while let Some(range) = acquired.next_range(&mut acks) {
 ///         for (offset, timestamp) in timestamps.range(range.offsets()) {
 ///             println!("{offset}, delivery {}: {timestamp}", range.delivery_count);
 ///         }
-///         while acks.add(range.offsets(), AcknowledgeType::ACCEPT) == Err(ShareError::Full) {
+///         if !acks.has_room() {
 ///             queue(acquired.topic_id(), acquired.partition_index(), take(&mut acks));
 ///         }
+///         acks.add(range.offsets(), AcknowledgeType::ACCEPT)?; // there is room
 ///     }
 ///     let ends_partition = matches!(next, Next::Event(Event::PartitionData(partition)) if partition.is_end());
-///     if ends_partition || !acks.has_room() {
+///     if (ends_partition && !acks.is_empty()) || !acks.has_room() {
 ///         queue(acquired.topic_id(), acquired.partition_index(), take(&mut acks));
 ///     }
 ///     match next {
@@ -71,18 +72,20 @@ use core::ops::RangeInclusive;
 ///             Ok(n) => window.filled(n),
 ///             Err(error) => break Err(error.into()),
 ///         },
-///         Next::End => break result,
+///         Next::End => break failure.map_or(Ok(()), |error| Err(error.into())),
 ///         _ => {}
 ///     }
 /// };
 /// if !acks.is_empty() {
 ///     queue(acquired.topic_id(), acquired.partition_index(), acks);
 /// }
-/// // Send the queued acknowledgements in any case, but fetch again only if there was no error.
+/// // Send the queued acknowledgements in any case. After a configuration error, use ShareAcknowledge, and stop fetching.
 /// result?;
 /// # assert_eq!(sent, [(0..=7, AcknowledgeType::ACCEPT)]);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
+///
+/// A partition may be queued several times. Join its ranges, because Kafka ignores all but its last entry in a request.
 ///
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
 /// `N` unreadable batches, the rest of the partition may be released instead of confirmed.
@@ -163,7 +166,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
     ///
     /// # Errors
-    /// Any [`ShareError`] but `Full` and `Decode`. You can continue with the next event after each, but see
+    /// Any [`ShareError`] but `Full`, `Decode` and `Acknowledge`.
+    /// You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(kafka_view_small, inline(never))]
     #[cfg_attr(not(kafka_view_small), inline(always))]

@@ -7,6 +7,7 @@ use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::Decompressor;
 use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView};
 use crate::wire::{Array, Uuid};
+use core::mem;
 use core::ops::RangeInclusive;
 
 /// Turns a ShareFetch response into the [`Step`]s that a member has to take. The [`share`](crate::share) module has an
@@ -15,9 +16,10 @@ use core::ops::RangeInclusive;
 /// It runs an [`AcquiredReader`] over each partition, and continues after a partition or a batch that has failed. It does no
 /// I/O, so you can block or `.await` in any step.
 ///
-/// It collects up to `N` ranges of acknowledgements, of 19 bytes each. A smaller `N` only means more
-/// [`Send`](Step::Send) steps. Consecutive accepted records share one range, which includes the gaps after them.
-pub struct Delivery<'a, 'w, const N: usize> {
+/// It collects up to `N` ranges of acknowledgements, of 19 bytes each, and sends them when fewer than two are free. A smaller `N`
+/// only means more [`Send`](Step::Send) steps, and 32 suits most members. Consecutive accepted records share one range, which
+/// includes the gaps after them.
+pub struct ShareDelivery<'a, 'w, const N: usize> {
     partitions: Partitions<'a>,
     topic_id: Uuid,
     partition_index: i32,
@@ -25,19 +27,27 @@ pub struct Delivery<'a, 'w, const N: usize> {
     pending: Pending,
     /// The error to return after the last step.
     failure: Option<ShareError>,
+    /// The number of ranges at which the reader pauses and the acknowledgements are sent.
+    send_at: usize,
     acks: Acknowledgements<N>,
 }
 
-/// What a member has to do next for a partition. [`Delivery::next_step`] returns it.
+/// What a member has to do next for a partition. [`ShareDelivery::next_step`] returns it.
+///
+/// Its memory layout may change between releases.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[repr(u8)] // With a tag of its own, the compiler knows the variant on the fast path.
 pub enum Step<'x, const N: usize> {
-    /// Process this record, and then [`acknowledge`](Delivery::acknowledge) it.
+    /// Process this record, and then [`acknowledge`](ShareDelivery::acknowledge) it.
     Process(AcquiredRecord<'x>),
-    /// Log or count this failure of the partition, or of one of its batches. Unreadable records are released for you.
+    /// Log or count this failure of the partition, of one of its batches, or of the acknowledgements that your request carried
+    /// for it. Unreadable records are released for you.
     Report(ShareError),
-    /// Send these acknowledgements, or copy them for your next request. They are never empty, and the next step clears them.
+    /// Send these acknowledgements. They are never empty, and the next step clears them.
+    ///
+    /// A partition can have several such steps. If you collect them for one request, join their ranges, because Kafka silently
+    /// ignores all but the last entry of a partition.
     Send(&'x Acknowledgements<N>),
 }
 
@@ -49,6 +59,8 @@ enum Pending {
     Acknowledge(i64),
     /// The caller has sent the acknowledgements.
     Clear,
+    /// The partition's fetch has failed, which is reported after its failed acknowledgements.
+    Report(BrokerError),
 }
 
 /// The next step, before it borrows anything.
@@ -62,25 +74,27 @@ enum Next {
     End,
 }
 
-impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
+impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
+    /// The usual value of `send_at`. Below it, there is room for a record and for the gap before the record.
+    const FULL: usize = N.saturating_sub(1);
+
     /// Starts a response. `N` must be at least 2.
     ///
     /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it needs.
-    ///
-    /// If your request carried acknowledgements, also check each partition's `acknowledge_error_code`, which no step reports.
     #[must_use]
     #[inline]
     pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
         const { assert!(N >= 2, "a record and the gap before it take two ranges") };
         let failure = ErrorScope::Request.check(response.error_code).err();
         let topics = if failure.is_none() { response.responses } else { Array::default() };
-        Delivery {
+        ShareDelivery {
             partitions: Partitions::new(topics),
             topic_id: Uuid::ZERO,
             partition_index: -1,
             reader: AcquiredReader::idle(decompressor),
             pending: Pending::Nothing,
             failure: failure.map(ShareError::Broker),
+            send_at: Self::FULL,
             acks: Acknowledgements::new(),
         }
     }
@@ -93,12 +107,13 @@ impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
     /// An error comes only in place of `None`, so it drops no record and no acknowledgement.
     ///
     /// - [`Broker`](ShareError::Broker) if the whole request has failed.
-    /// - The first reported error of [configuration](ShareError::is_configuration). Stop fetching, because each further
+    /// - The first reported [configuration error](ShareError::is_configuration). Stop fetching, because each further
     ///   delivery would fail too.
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
         let step = loop {
-            if self.acks.has_room() {
+            // After a `Send` step, this test fails or the reader has ended. So `advance` clears the acknowledgements first.
+            if self.acks.len() < self.send_at {
                 let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);
                 if let Some(record) = self.reader.take_plain(on_missing) {
                     self.pending = Pending::Acknowledge(record.offset);
@@ -144,9 +159,18 @@ impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
         }
     }
 
-    /// Skips the unread records, for example at a shutdown. Stay in the loop, because a [`Send`](Step::Send) may follow.
+    /// Asks for a [`Send`](Step::Send) step as soon as there is something to send.
     ///
-    /// The broker delivers the skipped records again after you close the session, or when their locks expire.
+    /// Call it after a slow job. Otherwise, the acknowledgements may wait until the partition ends, and the broker refuses all of
+    /// them if their locks have expired by then.
+    pub fn flush(&mut self) {
+        self.send_at = 1;
+    }
+
+    /// Skips the unread records at a shutdown. Stay in the loop, because a [`Send`](Step::Send) step may follow.
+    ///
+    /// The broker delivers the skipped records again after you close the session, or when their locks expire. Each of them may have
+    /// used up a delivery, so if only one job has failed, release its record and continue instead.
     pub fn stop(&mut self) {
         self.partitions = Partitions::new(Array::default());
         self.reader.clear();
@@ -155,11 +179,15 @@ impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
     /// Finds the next step if the reader has no record on its fast path, or if the acknowledgements are full.
     #[inline(always)]
     fn advance(&mut self) -> Next {
-        if let Pending::Clear = self.pending {
-            self.acks.clear();
+        match mem::replace(&mut self.pending, Pending::Nothing) {
+            Pending::Clear => {
+                self.acks.clear();
+                self.send_at = Self::FULL;
+            }
+            Pending::Report(error) => return Next::Report(error.into()),
+            Pending::Nothing | Pending::Acknowledge(_) => {}
         }
-        self.pending = Pending::Nothing;
-        while self.acks.has_room() {
+        while self.acks.len() < self.send_at {
             match self.reader.advance() {
                 Ok(Progress::Moved) => return Next::Read,
                 Ok(Progress::Missing(offsets, kind)) => add_missing(&mut self.acks, offsets, kind),
@@ -167,7 +195,7 @@ impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
                 Ok(Progress::End) if !self.acks.is_empty() => break,
                 Ok(Progress::End) => match self.next_partition() {
                     Some(Ok(())) => {}
-                    Some(Err(error)) => return Next::Report(error.into()),
+                    Some(Err(error)) => return Next::Report(error),
                     None => return Next::End,
                 },
                 Err(error) => return Next::Report(error),
@@ -178,15 +206,21 @@ impl<'a, 'w, const N: usize> Delivery<'a, 'w, N> {
 
     /// Starts the next partition, if there is one.
     #[inline(never)]
-    fn next_partition(&mut self) -> Option<Result<(), BrokerError>> {
+    fn next_partition(&mut self) -> Option<Result<(), ShareError>> {
         let (topic_id, partition) = self.partitions.next()?;
         self.topic_id = topic_id;
         self.partition_index = partition.partition_index;
-        Some(self.reader.start(&partition))
+        let fetched = self.reader.start(&partition);
+        let scope = ErrorScope::Partition { index: partition.partition_index };
+        if let Err(error) = scope.check(partition.acknowledge_error_code) {
+            self.pending = fetched.err().map_or(Pending::Nothing, Pending::Report);
+            return Some(Err(ShareError::Acknowledge(error)));
+        }
+        Some(fetched.map_err(ShareError::Broker))
     }
 }
 
-/// Keeps the first error of configuration in `failure`.
+/// Keeps the first configuration error in `failure`.
 #[inline(always)]
 fn report<'x, const N: usize>(error: ShareError, failure: &mut Option<ShareError>) -> Step<'x, N> {
     if error.is_configuration() {
@@ -210,4 +244,4 @@ fn append<const N: usize>(acks: &mut Acknowledgements<N>, first: i64, last: i64,
     debug_assert!(is_added, "offsets ascend, and the reader moves only while there is room");
 }
 
-show!([const N: usize] Delivery<'_, '_, N>, |delivery| { topic_id, partition_index, reader, acks });
+show!([const N: usize] ShareDelivery<'_, '_, N>, |delivery| { topic_id, partition_index, reader, acks });

@@ -4,6 +4,7 @@ use crate::broker_error::BrokerError;
 use crate::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
 use crate::error::{DecodeError, DecodeErrorKind::Compressed};
 use crate::read_error::ReadError;
+use crate::show::padded;
 use core::fmt;
 
 /// An error while decoding a ShareFetch response, or while reading or acknowledging its acquired records.
@@ -24,6 +25,8 @@ pub enum ShareError {
     Full,
     /// The response or its frame cannot be decoded.
     Decode(DecodeError),
+    /// The broker refused the acknowledgements that the request carried for a partition, so their records may come again.
+    Acknowledge(BrokerError),
 }
 
 impl ShareError {
@@ -72,6 +75,7 @@ impl fmt::Display for ShareError {
             ShareError::InvalidRange => f.pad("offset range is negative, reversed or out of order"),
             ShareError::Full => f.pad("no room for another acknowledgement range"),
             ShareError::Decode(error) => error.fmt(f),
+            ShareError::Acknowledge(error) => padded(f, &|f| write!(f, "acknowledging {error}")),
         }
     }
 }
@@ -79,7 +83,7 @@ impl fmt::Display for ShareError {
 impl core::error::Error for ShareError {
     fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
         match self {
-            ShareError::Broker(error) => Some(error),
+            ShareError::Broker(error) | ShareError::Acknowledge(error) => Some(error),
             ShareError::Batch(error) => Some(error),
             ShareError::Decode(error) => Some(error),
             ShareError::BatchOrder | ShareError::InvalidRange | ShareError::Full => None,

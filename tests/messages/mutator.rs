@@ -188,9 +188,18 @@ fn seeds_with_any_batch_stay_valid_and_keep_their_codecs() {
         let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
         let mut content = vec![0; 4]; // the correlation ID
         FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(4, &mut content).unwrap();
-        for seed in seeds.by_ref().take(4) {
+        let mut values = BTreeMap::new();
+        for seed in seeds.by_ref().take(12) {
             let fields = checked_fields(split(input, &mutated(input, &content, 4000, seed)));
-            codecs.extend(fields.into_iter().filter(|field| field.0 == "codec").map(|field| field.1));
+            let records = |fields: &[(&'static str, String)]| {
+                Vec::from_iter(fields.iter().filter(|field| field.0 == "value").cloned())
+            };
+            let batches = Vec::from_iter(fields.iter().filter(|field| field.0 == "codec"));
+            // Two mutants of one batch with different values show that the batch was compressed again.
+            if let [(_, codec)] = batches[..] {
+                let earlier = values.insert(codec.clone(), records(&fields));
+                codecs.extend(earlier.filter(|earlier| *earlier != records(&fields)).map(|_| codec.clone()));
+            }
         }
     }
     assert!(["gzip", "lz4", "snappy", "zstd"].iter().all(|codec| codecs.contains(*codec)), "{codecs:?}");

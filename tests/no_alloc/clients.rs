@@ -5,7 +5,7 @@ use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, Delivery};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareDelivery};
 use kafka_view::{Decode, Request, Uuid, Window};
 use std::hint::black_box;
 use test_support::chunks::{Chunks, Peer};
@@ -34,7 +34,7 @@ fn acquired_records_do_not_allocate() {
             show(records);
 
             let response = ShareFetchResponseView::decode(&body, version).unwrap();
-            let mut delivery = Delivery::<2>::new(&response, &mut decompressor);
+            let mut delivery = ShareDelivery::<2>::new(&response, &mut decompressor);
             while let Some(step) = delivery.next_step().unwrap() {
                 show(step);
                 delivery.acknowledge(AcknowledgeType::REJECT);

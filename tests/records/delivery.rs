@@ -1,4 +1,4 @@
-//! The README's loop on responses that fail in part, and the `Delivery` that it is built on.
+//! The README's loop on responses that fail in part, and the `ShareDelivery` that it is built on.
 
 use super::share::{TOPIC, batch, encode, response, three_batches, with_partitions};
 use crate::readme::work;
@@ -6,7 +6,7 @@ use crate::support::vectors::{bytes_of, rows, version_of};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::share_fetch::{PartitionData, ShareFetchResponse, ShareFetchResponseView};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::share::{AcknowledgeType as Type, AcquiredRecord, Delivery, ShareError, Step};
+use kafka_view::share::{AcknowledgeType as Type, AcquiredRecord, ShareDelivery, ShareError, Step};
 use kafka_view::{Decode, ErrorCode};
 use std::ops::RangeInclusive;
 
@@ -123,7 +123,7 @@ fn gaps_between_accepted_records_cause_no_requests() {
 }
 
 #[test]
-fn an_error_of_configuration_is_returned_after_everything_is_sent() {
+fn a_configuration_error_is_returned_after_everything_is_sent() {
     let compressed = three_batches(Codec::Snappy);
     // No build has a codec with the number 7.
     let mut unknown = compressed.clone();
@@ -169,7 +169,7 @@ fn stopping_at_any_step_sends_what_was_processed_once() {
     let mut memory = vec![0; MEMORY];
     let mut decompressor = Decompressor::new(&mut memory, 1 << 24);
     for (last_step, count) in [1, 2, 3, 3, 4, 5, 5, 6, 7, 8, 8].into_iter().enumerate() {
-        let mut delivery = Delivery::<3>::new(&response, &mut decompressor);
+        let mut delivery = ShareDelivery::<3>::new(&response, &mut decompressor);
         let mut processed = Vec::new();
         let mut sent = Vec::new();
         for number in 0.. {
@@ -187,4 +187,36 @@ fn stopping_at_any_step_sends_what_was_processed_once() {
         }
         assert_eq!((processed.len(), sent), (count, processed), "step {last_step}");
     }
+}
+
+#[test]
+fn refused_acknowledgements_are_reported_and_the_partition_is_read() {
+    let acknowledge_error_code = ErrorCode::INVALID_RECORD_STATE;
+    let refused = PartitionData { acknowledge_error_code, ..healthy(0) };
+    let failed = PartitionData { acknowledge_error_code, error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..healthy(1) };
+    let run = accept_all(&with_partitions(&[refused, failed]));
+    let expected = [
+        "acknowledging partition 0 failed with INVALID_RECORD_STATE",
+        "acknowledging partition 1 failed with INVALID_RECORD_STATE",
+        "partition 1 failed with NOT_LEADER_OR_FOLLOWER",
+    ];
+    assert_eq!(Vec::from_iter(run.reported.iter().map(|(_, error)| error.to_string())), expected);
+    assert_eq!((run.acks, run.failure), (vec![(0, 0..=2, Type::ACCEPT)], None));
+}
+
+#[test]
+fn a_flush_sends_once() {
+    let body = response(&log(0..8, Codec::None), &[(0, 7)]);
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    let mut delivery = ShareDelivery::<32>::new(&ShareFetchResponseView::decode(&body, 1).unwrap(), &mut decompressor);
+    let mut sent = Vec::new();
+    while let Some((_, _, step)) = delivery.next_step().unwrap() {
+        match step {
+            Step::Process(record) if record.offset == 2 => delivery.flush(),
+            Step::Send(acks) => sent.extend(acks.iter().map(|ack| ack.0)),
+            _ => {}
+        }
+        delivery.acknowledge(Type::ACCEPT);
+    }
+    assert_eq!(sent, [0..=2, 3..=7]);
 }

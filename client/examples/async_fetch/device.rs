@@ -21,7 +21,8 @@ pub trait Worker {
     fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType;
     /// Drops the staged records at the end of a partition.
     fn discard(&mut self);
-    /// Keeps acknowledgements for the next request. A partition with many ranges has several sets, in ascending order.
+    /// Keeps acknowledgements for the next request. A partition with many ranges has several sets, in ascending order. Join
+    /// them, because Kafka ignores all but the last entry of a partition.
     fn queue(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
     /// Notes a partition that has failed, or a damaged batch, which is released.
     fn report(&mut self, partition: i32, error: ShareError);
@@ -41,7 +42,8 @@ pub enum FetchError {
 
 /// Sends a request, and passes the records of the response to `worker`.
 ///
-/// After an error, send the queued acknowledgements if the connection allows it, and stop fetching.
+/// After an error, send the queued acknowledgements with ShareAcknowledge, if the connection allows it. Stop fetching if the error
+/// is a [configuration error](ShareError::is_configuration).
 pub async fn fetch(
     connection: &mut Connection<'_, impl Network>,
     request: &ShareFetchRequest<'_>,
@@ -65,9 +67,10 @@ pub async fn fetch(
         }
         while let Some(range) = acquired.next_range(&mut acks) {
             let kind = worker.commit(acquired.partition_index(), range);
-            while acks.add(range.offsets(), kind) == Err(ShareError::Full) {
+            if !acks.has_room() {
                 flush(&acquired, &mut acks, worker);
             }
+            failure = failure.or(acks.add(range.offsets(), kind).err());
         }
         if !acks.has_room() {
             flush(&acquired, &mut acks, worker);

@@ -73,27 +73,32 @@ fn a_device_fetches() {
     assert!(offsets.committed.is_empty() && offsets.acks.into_iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
 }
 
-#[test]
-fn every_committed_record_is_acknowledged() {
-    let mut memory = [0; 2048];
-    let mut batch = RecordBatchBuilder::new(&mut memory, BatchSettings::default()).unwrap();
-    (0..100).for_each(|_| batch.push(&NewRecord::default()).unwrap());
-    let records = Some(batch.finish().unwrap().as_bytes().into());
-    let acquired = (0..100).step_by(2);
-    let range = |offset| AcquiredRecords { first_offset: offset, last_offset: offset, ..Default::default() };
-    let ranges: Vec<_> = acquired.clone().map(range).collect();
+/// A frame with a partition that has failed, and one with this log and these acquired ranges.
+fn response(log: &[u8], ranges: impl Iterator<Item = RangeInclusive<i64>>) -> Vec<u8> {
+    let range = |(first_offset, last_offset)| AcquiredRecords { first_offset, last_offset, ..Default::default() };
+    let ranges: Vec<_> = ranges.map(RangeInclusive::into_inner).map(range).collect();
     let partitions = [
         PartitionData { partition_index: 1, error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() },
-        PartitionData { records, acquired_records: (&ranges).into(), ..Default::default() },
+        PartitionData { records: Some(log.into()), acquired_records: (&ranges).into(), ..Default::default() },
     ];
     let topics = [ShareFetchableTopicResponse {
         topic_id: Uuid([7; 16]),
         partitions: (&partitions).into(),
         ..Default::default()
     }];
-    let mut intact = Vec::new();
+    let mut bytes = Vec::new();
     let response = ShareFetchResponse { responses: (&topics).into(), ..Default::default() };
-    frame::append_response(&response, 1, 0, &mut intact).unwrap();
+    frame::append_response(&response, 1, 0, &mut bytes).unwrap();
+    bytes
+}
+
+#[test]
+fn every_committed_record_is_acknowledged() {
+    let mut memory = [0; 2048];
+    let mut batch = RecordBatchBuilder::new(&mut memory, BatchSettings::default()).unwrap();
+    (0..100).for_each(|_| batch.push(&NewRecord::default()).unwrap());
+    let acquired = (0..100).step_by(2);
+    let intact = response(batch.finish().unwrap().as_bytes(), acquired.clone().map(|offset| offset..=offset));
     // The last partition ends with more tagged fields than there are bytes.
     let mut damaged = intact.clone();
     damaged[intact.len() - 4] = 99;
@@ -106,5 +111,25 @@ fn every_committed_record_is_acknowledged() {
             offsets.acks,
             Vec::from_iter(acquired.clone().map(|offset| (offset..=offset, AcknowledgeType::ACCEPT)))
         );
+    }
+}
+
+#[test]
+fn a_corrupt_batch_is_released_however_full_the_acknowledgements_are() {
+    let batch = |offsets: std::ops::Range<i64>, damage: u8| {
+        let mut memory = [0; 1024];
+        let settings = BatchSettings { base_offset: Some(offsets.start), ..Default::default() };
+        let mut builder = RecordBatchBuilder::new(&mut memory, settings).unwrap();
+        offsets.for_each(|_| builder.push(&NewRecord::default()).unwrap());
+        let mut bytes = builder.finish().unwrap().as_bytes().to_vec();
+        bytes[17] ^= damage; // in the checksum
+        bytes
+    };
+    let log = [batch(0..50, 0), batch(50..51, 1), batch(51..52, 0), batch(52..53, 1)].concat();
+    for earlier in 0..20 {
+        let ranges = (0..earlier).map(|n| 2 * n..=2 * n).chain([50..=52]);
+        let mut offsets = Offsets::default();
+        example::run(&response(&log, ranges.clone()), &mut offsets).unwrap();
+        assert!(offsets.acks.into_iter().flat_map(|ack| ack.0).eq(ranges.flatten()), "{earlier}");
     }
 }

@@ -1,4 +1,4 @@
-//! Checks `Delivery`.
+//! Checks `ShareDelivery`.
 
 use super::OUTPUT_LIMIT;
 use super::acks;
@@ -7,16 +7,22 @@ use super::model::{Fault, Model};
 use kafka_view::Decode;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
-use kafka_view::share::{AcknowledgeType as Type, Delivery, ShareError, Step};
+use kafka_view::share::{AcknowledgeType as Type, ShareDelivery, ShareError, Step};
 
 /// Compares the steps of a whole response with the models of its partitions. `actions` choose the acknowledgements.
 pub fn check<const N: usize>(response: &Response, models: &[Model], memory: &mut [u8], actions: &[u8; 8]) {
     let view = ShareFetchResponseView::decode(&response.body, response.version).expect("the response is valid");
     let mut decompressor = Decompressor::new(memory, OUTPUT_LIMIT);
-    let mut delivery = Delivery::<N>::new(&view, &mut decompressor);
+    let mut delivery = ShareDelivery::<N>::new(&view, &mut decompressor);
     let mut failure = view.partitions().err().map(ShareError::from);
     if failure.is_none() {
         for (written, model) in response.partitions.iter().zip(models) {
+            if written.acknowledge_error_code != 0 {
+                let Step::Report(ShareError::Acknowledge(error)) = next_step(&mut delivery, written) else {
+                    panic!("the refused acknowledgements are not reported")
+                };
+                assert_eq!(error.code.0, written.acknowledge_error_code);
+            }
             if written.error_code == 0 {
                 failure = failure.or(check_partition(&mut delivery, written, model, actions));
             } else {
@@ -29,9 +35,9 @@ pub fn check<const N: usize>(response: &Response, models: &[Model], memory: &mut
     assert!(matches!(delivery.next_step(), Ok(None)));
 }
 
-/// Takes steps until the partition has all its results and acknowledgements. Returns its first error of configuration.
+/// Takes steps until the partition has all its results and acknowledgements. Returns its first configuration error.
 fn check_partition<const N: usize>(
-    delivery: &mut Delivery<'_, '_, N>,
+    delivery: &mut ShareDelivery<'_, '_, N>,
     written: &Partition,
     model: &Model,
     actions: &[u8; 8],
@@ -67,6 +73,9 @@ fn check_partition<const N: usize>(
                 sent.extend(acks.iter());
             }
         }
+        if actions[sent.len() % 8] >= 192 {
+            delivery.flush();
+        }
         // No record is waiting for an acknowledgement, so this must change nothing.
         delivery.acknowledge(Type::REJECT);
     }
@@ -74,7 +83,7 @@ fn check_partition<const N: usize>(
     failure
 }
 
-fn next_step<'x, const N: usize>(delivery: &'x mut Delivery<'_, '_, N>, written: &Partition) -> Step<'x, N> {
+fn next_step<'x, const N: usize>(delivery: &'x mut ShareDelivery<'_, '_, N>, written: &Partition) -> Step<'x, N> {
     let (topic_id, index, step) = delivery.next_step().expect("an error comes last").expect("a step is missing");
     assert_eq!((topic_id.0, index), (written.topic_id, written.index));
     step

@@ -20,6 +20,7 @@ pub struct Partition {
     pub topic_id: [u8; 16],
     pub index: i32,
     pub error_code: i16,
+    pub acknowledge_error_code: i16,
     pub records: Vec<u8>,
     pub ranges: Vec<Acquired>,
 }
@@ -68,7 +69,7 @@ fn partition(writer: &mut BodyWriter<'_>, version: i16, topic_id: [u8; 16]) -> P
     let index = writer.int32();
     let error_code = writer.error_code();
     writer.write_length(None); // ErrorMessage
-    writer.error_code(); // AcknowledgeErrorCode
+    let acknowledge_error_code = writer.error_code();
     writer.write_length(None); // AcknowledgeErrorMessage
     writer.body.extend([0; 8]); // CurrentLeader
     writer.tags();
@@ -90,7 +91,7 @@ fn partition(writer: &mut BodyWriter<'_>, version: i16, topic_id: [u8; 16]) -> P
         writer.tags();
     }
     writer.tags();
-    Partition { topic_id, index, error_code, records, ranges }
+    Partition { topic_id, index, error_code, acknowledge_error_code, records, ranges }
 }
 
 fn ranges(input: &mut Input<'_>, mut next: i64) -> Vec<Acquired> {

@@ -27,6 +27,8 @@ extern "C" fn main() -> i32 {
     views::share_fetch();
     #[cfg(feature = "five")]
     views::four_more();
+    #[cfg(feature = "readme")]
+    readme();
     #[cfg(feature = "acquired")]
     output(acquired());
     #[cfg(feature = "offsets")]
@@ -129,7 +131,24 @@ mod views {
     }
 }
 
+#[cfg(feature = "readme")]
+#[path = "../../../examples/share_fetch/work.rs"]
+mod example;
+
 /// The loop of the README.
+#[cfg(feature = "readme")]
+fn readme() {
+    use kafka_view::compression::Decompressor;
+    use kafka_view::share::{AcknowledgeType, AcquiredRecord};
+    let process = |record: &AcquiredRecord<'_>| {
+        output(record);
+        AcknowledgeType::ACCEPT
+    };
+    let report = |topic_id, partition, error| output((topic_id, partition, error));
+    output(example::work(input(), 1, &mut Decompressor::new(&mut [], 0), process, report, |topic| output(topic)));
+}
+
+/// The same records through an `AcquiredReader`, up to the first error.
 #[cfg(feature = "acquired")]
 fn acquired() -> Option<()> {
     use kafka_view::messages::share_fetch::ShareFetchResponseView;

@@ -51,7 +51,7 @@ fn a_large_batch_with_tombstones_is_delivered_once() {
 
 #[test]
 #[ignore = "needs a broker and kcat: tests/kafka/run readme"]
-fn an_error_of_configuration_costs_one_delivery() {
+fn a_configuration_error_costs_one_delivery() {
     produce("compressed", 100, "zstd");
     let mut member = Member { memory: 0, ..Member::join("misconfigured", &["compressed"]) };
     assert!(member.consume(100).unwrap_err().is_configuration());

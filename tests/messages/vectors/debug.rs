@@ -420,10 +420,10 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
     let record = reader.next_record(&mut acks).unwrap().unwrap();
     let mut idle = Decompressor::new(&mut [], 0);
     let mut delivery =
-        kafka_view::share::Delivery::<1000>::new(&ShareFetchResponseView::decode(&fetched, 1).unwrap(), &mut idle);
+        kafka_view::share::ShareDelivery::<1000>::new(&ShareFetchResponseView::decode(&fetched, 1).unwrap(), &mut idle);
     shown! {
         Step: delivery.next_step().unwrap().unwrap().2;
-        Delivery: delivery;
+        ShareDelivery: delivery;
         CoordinatorNode: FindCoordinatorResponseView::decode(&found, 1).unwrap().coordinator().unwrap();
         CoordinatorType: CoordinatorType(i8::MIN);
         IsolationLevel: IsolationLevel(i8::MIN);

@@ -9,7 +9,7 @@ use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareDelivery};
 use kafka_view::{Decode, Request, Uuid, Window};
 
 pub fn run() {
@@ -36,6 +36,12 @@ fn acquired() {
         report(black_box(&mut records).next_record(black_box(&mut Acknowledgements::<4>::new())));
         show(records);
     }
+    let mut delivery = ShareDelivery::<4>::new(&response, &mut decompressor);
+    report(black_box(&mut delivery).next_step());
+    black_box(&mut delivery).acknowledge(black_box(AcknowledgeType::ACCEPT));
+    black_box(&mut delivery).flush();
+    black_box(&mut delivery).stop();
+    show(delivery);
 }
 
 fn acquired_in_chunks() {

@@ -473,6 +473,7 @@ fn talk() {
     }
     output(read);
     output(io::read_response_preamble(&mut Socket, &mut window, api_key, number(), size()));
+    output(frame::request_head(input(), size()));
     output(frame::response_preamble(input(), api_key, number(), size()));
     output(frame::length(input(), frame::FrameKind::Response, size()));
     output(io::fill(&mut Socket, &mut window));

@@ -9,13 +9,13 @@ const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 
 /// The headline workloads, each with the way that the manual teaches.
 const DOCUMENTED: [(&str, &str); 21] = [
-    ("consume ShareFetch, 1 partition", "Delivery"),
-    ("consume ShareFetch, 100 batches of 1 record", "Delivery"),
-    ("consume ShareFetch, 500 partitions of 1 record", "Delivery"),
-    ("consume ShareFetch, compacted", "Delivery"),
-    ("consume ShareFetch, small transactions", "Delivery"),
-    ("consume ShareFetch, a fifth redelivered", "Delivery"),
-    ("consume ShareFetch, values of 100 kB", "Delivery"),
+    ("consume ShareFetch, 1 partition", "ShareDelivery"),
+    ("consume ShareFetch, 100 batches of 1 record", "ShareDelivery"),
+    ("consume ShareFetch, 500 partitions of 1 record", "ShareDelivery"),
+    ("consume ShareFetch, compacted", "ShareDelivery"),
+    ("consume ShareFetch, small transactions", "ShareDelivery"),
+    ("consume ShareFetch, a fifth redelivered", "ShareDelivery"),
+    ("consume ShareFetch, values of 100 kB", "ShareDelivery"),
     (SMALL_SHARE_FETCH, "acquired"),
     (LARGE_SHARE_FETCH, "acquired"),
     (OFFSET_FETCH, "committed_offsets"),
