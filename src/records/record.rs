@@ -121,8 +121,8 @@ impl<'a> Record<'a> {
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers
         let deltas = RecordDeltas::read_short(r)?;
-        // A microcontroller has too few registers to keep the numbers, so it computes them last.
-        let numbers = if crate::wire::SMALL { None } else { Some(deltas.resolve(base)) };
+        // A 32-bit processor has too few registers to keep the numbers, so it computes them last.
+        let numbers = if crate::wire::SMALL || usize::BITS < 64 { None } else { Some(deltas.resolve(base)) };
         let key = r.sized()?;
         let value = r.sized()?;
         let headers = RecordHeaders::read_short(r)?;

@@ -37,13 +37,13 @@ impl<'a> Short<'a> {
         if SMALL {
             return self.number().map(i64::from);
         }
-        // Most deltas are small, and 64-bit arithmetic is slow on a 32-bit processor.
-        if usize::BITS < 64 {
-            if let Some(delta) = self.number() {
-                return Some(delta.into());
-            }
-        }
-        let (value, after) = short_uvarlong(self.bytes, self.at)?;
+        let (value, after) = if usize::BITS >= 64 {
+            short_uvarlong(self.bytes, self.at)?
+        } else if let Some(delta) = self.number() {
+            return Some(delta.into());
+        } else {
+            rare_uvarlong(self.bytes, self.at)?
+        };
         self.at = after;
         Some(unzigzag_long(value))
     }
@@ -67,6 +67,13 @@ impl<'a> Short<'a> {
         self.at = end;
         Some(Some(bytes))
     }
+}
+
+/// Keeps 64-bit arithmetic out of the loops of a 32-bit processor.
+#[cold]
+#[inline(never)]
+fn rare_uvarlong(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+    short_uvarlong(bytes, at)
 }
 
 /// Reads a length and that number of bytes. A negative length is null. After an error, `rest` is unchanged.

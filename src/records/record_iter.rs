@@ -41,6 +41,12 @@ pub struct RecordIter<'a> {
     count_error: DecodeError,
 }
 
+/// The place of a [`RecordIter`] between two records.
+pub(crate) struct Position {
+    at: usize,
+    left: usize,
+}
+
 impl<'a> RecordIter<'a> {
     #[inline]
     pub(super) fn new(bytes: &'a [u8], left: usize, base: Base, start: usize, count_error: DecodeError) -> Self {
@@ -66,20 +72,18 @@ impl<'a> RecordIter<'a> {
 
     /// Returns the next record and its end, if it is valid and has short numbers.
     #[inline(always)]
-    pub(crate) fn peek_short(&self) -> Option<(Record<'a>, usize)> {
-        if self.left == 0 {
-            return None;
-        }
+    pub(crate) fn peek_short(&self) -> Option<(Record<'a>, Position)> {
+        let left = self.left.checked_sub(1)?;
         let mut r = Short { bytes: self.bytes, at: self.at };
         let record = Record::read_short(&mut r, &self.base)?;
-        Some((record, r.at))
+        Some((record, Position { at: r.at, left }))
     }
 
     /// Moves past the record that [`peek_short`](Self::peek_short) found.
     #[inline(always)]
-    pub(crate) fn pass_short(&mut self, end: usize) {
-        self.at = end;
-        self.left -= 1;
+    pub(crate) fn pass_short(&mut self, end: Position) {
+        self.at = end.at;
+        self.left = end.left;
     }
 
     /// Reads the next record and returns it with its size.
@@ -181,7 +185,7 @@ mod tests {
             let iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
             let wanted = iter.any_record();
             if let Some((record, end)) = iter.peek_short() {
-                assert_eq!(wanted, Ok((record, end)), "{bytes:?}");
+                assert_eq!(wanted, Ok((record, end.at)), "{bytes:?}");
                 records += 1;
                 assert_eq!(record.headers.iter().count(), record.headers.len(), "{bytes:?}");
                 headers += record.headers.len();

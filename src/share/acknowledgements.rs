@@ -48,7 +48,7 @@ pub struct Acknowledgements<const N: usize> {
     /// constant expressions, and entries need none.
     #[cfg(not(kafka_view_small))]
     entries: mem::ManuallyDrop<heapless::Vec<Entry, N>>,
-    /// Microcontrollers have few slots, and a plain array takes less stack to construct.
+    /// Microcontrollers have few slots, and a plain array of zeros takes less stack to construct.
     #[cfg(kafka_view_small)]
     entries: [Entry; N],
 }
@@ -62,7 +62,7 @@ impl<const N: usize> Acknowledgements<N> {
             #[cfg(not(kafka_view_small))]
             entries: mem::ManuallyDrop::new(heapless::Vec::new()),
             #[cfg(kafka_view_small)]
-            entries: [Entry::new(0, 0, AcknowledgeType::GAP); N],
+            entries: [const { Entry { types_length: 0, ..Entry::new(0, 0, AcknowledgeType::GAP) } }; N],
             len: 0,
         }
     }
@@ -134,10 +134,11 @@ impl<const N: usize> Acknowledgements<N> {
         continues
     }
 
-    #[inline]
-    fn start_range(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
-        let is_last = self.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);
-        is_last && self.push(Entry::new(first, last, kind))
+    inline_on_hosts! {
+        fn start_range(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
+            let is_last = self.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);
+            is_last && self.push(Entry::new(first, last, kind))
+        }
     }
 
     /// Puts an entry after the others, if there is room.
@@ -314,7 +315,7 @@ impl Entry {
     }
 
     /// One entry for both, if `next` follows directly and no record changes its type.
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline)]
     fn join(&self, next: &Entry) -> Option<Entry> {
         use AcknowledgeType as Type;
         // A rejected gap could reach a dead-letter topic, and a renewed one would stay locked.

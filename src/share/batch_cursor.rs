@@ -101,7 +101,7 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
             Source::Empty => Ok(None),
             Source::Plain { records, peeked } => {
                 if peeked.is_none() {
-                    *peeked = records.next().transpose()?;
+                    *peeked = next_plain(records)?;
                 }
                 Ok(peeked.as_ref().map(|record| record.offset))
             }
@@ -134,13 +134,19 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
     }
 }
 
+/// The slow path has a single copy of the iterator's code.
+#[inline(never)]
+fn next_plain<'a>(records: &mut RecordIter<'a>) -> Result<Option<Record<'a>>, DecodeError> {
+    records.next().transpose()
+}
+
 fn next_message<'x>(
     position: &mut RecordIter<'static>,
     len: usize,
     decompressor: &'x Decompressor<'_>,
 ) -> Result<Option<Record<'x>>, ReadError> {
     let mut records = position.with_bytes(decompressor.unread().get(..len).unwrap_or_default());
-    let record = records.next();
+    let record = next_plain(&mut records);
     *position = records.with_bytes(&[]);
-    record.transpose().map_err(ReadError::Decompressed)
+    record.map_err(ReadError::Decompressed)
 }

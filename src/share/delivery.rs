@@ -78,24 +78,25 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     /// The usual value of `send_at`. Below it, there is room for a record and for the gap before the record.
     const FULL: usize = N.saturating_sub(1);
 
-    /// Starts a response. `N` must be at least 2.
-    ///
-    /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it needs.
-    #[must_use]
-    #[inline]
-    pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
-        const { assert!(N >= 2, "a record and the gap before it take two ranges") };
-        let failure = ErrorScope::Request.check(response.error_code).err();
-        let topics = if failure.is_none() { response.responses } else { Array::default() };
-        ShareDelivery {
-            partitions: Partitions::new(topics),
-            topic_id: Uuid::ZERO,
-            partition_index: -1,
-            reader: AcquiredReader::idle(decompressor),
-            pending: Pending::Nothing,
-            failure: failure.map(ShareError::Broker),
-            send_at: Self::FULL,
-            acks: Acknowledgements::new(),
+    inline_on_hosts! {
+        /// Starts a response. `N` must be at least 2.
+        ///
+        /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it needs.
+        #[must_use]
+        pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
+            const { assert!(N >= 2, "a record and the gap before it take two ranges") };
+            let failure = ErrorScope::Request.check(response.error_code).err();
+            let topics = if failure.is_none() { response.responses } else { Array::default() };
+            ShareDelivery {
+                partitions: Partitions::new(topics),
+                topic_id: Uuid::ZERO,
+                partition_index: -1,
+                reader: AcquiredReader::idle(decompressor),
+                pending: Pending::Nothing,
+                failure: failure.map(ShareError::Broker),
+                send_at: Self::FULL,
+                acks: Acknowledgements::new(),
+            }
         }
     }
 
@@ -177,7 +178,8 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     }
 
     /// Finds the next step if the reader has no record on its fast path, or if the acknowledgements are full.
-    #[inline(always)]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline(never))]
     fn advance(&mut self) -> Next {
         match mem::replace(&mut self.pending, Pending::Nothing) {
             Pending::Clear => {
@@ -229,12 +231,13 @@ fn report<'x, const N: usize>(error: ShareError, failure: &mut Option<ShareError
     Step::Report(error)
 }
 
-/// Acknowledges offsets without a record. A gap joins the accepted range before it, so that gaps cause no further requests.
-#[inline]
-fn add_missing<const N: usize>(acks: &mut Acknowledgements<N>, offsets: RangeInclusive<i64>, kind: AcknowledgeType) {
-    let (first, last) = offsets.into_inner();
-    if kind != AcknowledgeType::GAP || !acks.continue_last(first, last, AcknowledgeType::ACCEPT) {
-        append(acks, first, last, kind);
+inline_on_hosts! {
+    /// Acknowledges offsets without a record. A gap joins the accepted range before it, so that gaps cause no further requests.
+    fn add_missing<const N: usize>(acks: &mut Acknowledgements<N>, offsets: RangeInclusive<i64>, kind: AcknowledgeType) {
+        let (first, last) = offsets.into_inner();
+        if kind != AcknowledgeType::GAP || !acks.continue_last(first, last, AcknowledgeType::ACCEPT) {
+            append(acks, first, last, kind);
+        }
     }
 }
 
