@@ -199,35 +199,25 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     /// The slow path: moves toward the next acquired record, in a batch of any format and codec.
     #[inline(always)]
     pub(super) fn advance(&mut self) -> Result<Progress, ShareError> {
-        if let Some(wanted) = self.wanted_offset() {
-            return self.seek_record(wanted).map_err(|error| self.state.fail(error));
-        }
-        if self.range.peek().is_none() && self.ranges.len() == 0 {
-            return Ok(Progress::End);
-        }
-        self.seek_batch()
+        let Some(wanted) = self.range.peek() else {
+            let Some(range) = self.ranges.next() else { return Ok(Progress::End) };
+            return self.range.start(&range).map(|()| Progress::Moved);
+        };
+        let progress = if self.state.covers(wanted) { self.seek_record(wanted) } else { self.seek_batch(wanted) };
+        progress.map_err(|error| self.state.fail(error))
     }
 
-    /// Skips the ranges and the batches that have no more acquired offsets.
-    fn seek_batch(&mut self) -> Result<Progress, ShareError> {
-        loop {
-            match self.range.peek() {
-                Some(wanted) if !self.state.covers(wanted) => {
-                    self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
-                }
-                Some(_) if self.records.has_batch() => return Ok(Progress::Moved),
-                Some(_) => return Ok(self.pass_missing(i64::MAX)),
-                None => {
-                    let Some(range) = self.ranges.next() else { return Ok(Progress::End) };
-                    self.range.start(&range)?;
-                }
-            }
+    /// Skips the batches before the wanted offset.
+    fn seek_batch(&mut self, wanted: i64) -> Result<Progress, ShareError> {
+        while !self.state.covers(wanted) {
+            self.next_batch(wanted)?;
         }
+        Ok(if self.records.has_batch() { Progress::Moved } else { self.pass_missing(i64::MAX) })
     }
 
     /// Skips the records before the wanted offset, which is in the current batch.
     #[cold]
-    fn seek_record(&mut self, wanted: i64) -> Result<Progress, ReadError> {
+    fn seek_record(&mut self, wanted: i64) -> Result<Progress, ShareError> {
         loop {
             match self.records.peek()? {
                 Some(offset) if offset == wanted => return Ok(Progress::Record(offset)),
