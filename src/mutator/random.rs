@@ -4,6 +4,8 @@ use alloc::vec::Vec;
 
 /// How much the caller's function may lengthen a field at once. No word in libFuzzer's dictionary is longer.
 const MAX_GROWTH: usize = 64;
+/// How often the caller's function is asked for a word.
+const WORD_ATTEMPTS: usize = 64;
 
 /// Takes `bytes`, `size` and `max_size`. Mutates `bytes[..size]`, and returns the new size, which is at most `max_size`.
 type MutateBytes<'m> = dyn FnMut(&mut [u8], usize, usize) -> usize + 'm;
@@ -68,9 +70,19 @@ impl<'m> Random<'m> {
                 let limit = if self.one_in(8) { 300 } else { 20 };
                 bytes.resize(self.below(limit), b'a');
             }
-            // From nothing, the result can be exactly one word of the fuzzer's dictionary.
-            2 => self.mutate_first(0, bytes),
+            2 | 3 => self.replace_with_word(bytes),
             _ => self.mutate_first(bytes.len(), bytes),
+        }
+    }
+
+    /// Given no bytes, a fuzzer sometimes returns a word from its dictionary or from a comparison, such as a topic name. It mostly
+    /// returns a number or one repeated byte, so this asks until the result looks like text.
+    fn replace_with_word(&mut self, bytes: &mut Vec<u8>) {
+        for _ in 0..WORD_ATTEMPTS {
+            self.mutate_first(0, bytes);
+            if bytes.iter().all(u8::is_ascii_graphic) && bytes.iter().any(|byte| Some(byte) != bytes.first()) {
+                break;
+            }
         }
     }
 
