@@ -3,29 +3,38 @@
 import functools
 import struct
 import sys
+import threading
 import time
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import confluent_kafka as kafka
 
 RECORD_HEADER = struct.Struct(">iqI")
 DEFAULT_VALUE_LIMIT = 990_000
+CONCURRENT_JOBS = 8
+
+Config = dict[str, Any]
+# The partition, the timestamp and the value.
+InputRecord = tuple[int, int, bytes]
 
 
-def read_input(path):
+def read_input(path: str) -> Iterator[InputRecord]:
     with open(path, "rb") as file:
         while header := file.read(RECORD_HEADER.size):
             partition, timestamp, length = RECORD_HEADER.unpack(header)
             yield partition, timestamp, file.read(length)
 
 
-def print_outcome(number, error, record):
+def print_outcome(number: int, error: kafka.KafkaError | None, record: kafka.Message) -> None:
     if error:
         print(error, file=sys.stderr)
     position = (-1 if part is None else part for part in (record.partition(), record.offset()))
     print("refused" if error else "stored", number, *position)
 
 
-def produce(config, topic, records, pause):
+def produce(config: Config, topic: str, records: list[InputRecord], pause: float) -> None:
     longest = max(len(value) for _, _, value in records)
     if longest > DEFAULT_VALUE_LIMIT:
         config["message.max.bytes"] = 2 * longest
@@ -42,27 +51,39 @@ def produce(config, topic, records, pause):
 
 
 class Jobs:
-    def __init__(self, records, pause, failing):
+    def __init__(self, records: list[InputRecord], pause: float, failing: int | None, concurrency: int) -> None:
         self.records = records
         self.pause = pause
         self.failing = failing
+        self.output_lock = threading.Lock()
+        # Threads would only slow down jobs that take no time.
+        self.map = ThreadPoolExecutor(concurrency).map if pause and concurrency > 1 else map
 
-    def run(self, record):
+    def run(self, record: kafka.Message) -> bool:
         """Returns whether the job has succeeded."""
         number = int.from_bytes(record.key(), "big")
         _, _, value = self.records[number]
         if record.value() != value:
-            print(f"error record {number} has the wrong value")
+            self.report(f"error record {number} has the wrong value")
         if self.pause:
             time.sleep(self.pause)
         if number == self.failing:
             self.failing = None
             return False
-        print("received", number, record.partition(), record.offset())
+        self.report(f"received {number} {record.partition()} {record.offset()}")
         return True
 
+    def run_in_order(self, records: list[kafka.Message]) -> None:
+        for record in records:
+            if not self.run(record):
+                self.run(record)
 
-def receive(poll):
+    def report(self, line: str) -> None:
+        with self.output_lock:
+            print(line, flush=self.pause > 0)
+
+
+def receive(poll: Callable[[], Iterable[kafka.Message]]) -> Iterator[list[kafka.Message]]:
     while True:
         sys.stdout.flush()
         try:
@@ -73,11 +94,10 @@ def receive(poll):
         for record in records:
             if record.error():
                 print(record.error(), file=sys.stderr)
-            else:
-                yield record
+        yield [record for record in records if not record.error()]
 
 
-def consume(config, topic, jobs, joins):
+def consume(config: Config, topic: str, jobs: Jobs, joins: bool) -> None:
     config |= {"group.protocol": "consumer", "auto.offset.reset": "earliest", "enable.auto.commit": joins}
     consumer = kafka.Consumer(config)
     if joins:
@@ -85,30 +105,33 @@ def consume(config, topic, jobs, joins):
     else:
         partitions = consumer.list_topics(topic).topics[topic].partitions
         consumer.assign([kafka.TopicPartition(topic, partition, kafka.OFFSET_BEGINNING) for partition in partitions])
-    for record in receive(lambda: consumer.consume(1000, 0.1)):
-        if not jobs.run(record):
-            jobs.run(record)
+    for records in receive(lambda: consumer.consume(1000, 0.1)):
+        by_partition: dict[int, list[kafka.Message]] = {}
+        for record in records:
+            by_partition.setdefault(record.partition(), []).append(record)
+        list(jobs.map(jobs.run_in_order, by_partition.values()))
 
 
-def share(config, topic, jobs):
+def share(config: Config, topic: str, jobs: Jobs) -> None:
     consumer = kafka.ShareConsumer(config | {"share.acknowledgement.mode": "explicit"})
     consumer.subscribe([topic])
-    for record in receive(lambda: consumer.poll(1)):
-        consumer.acknowledge(record, kafka.AcknowledgeType.ACCEPT if jobs.run(record) else kafka.AcknowledgeType.RELEASE)
+    for records in receive(lambda: consumer.poll(1)):
+        for record, has_succeeded in zip(records, jobs.map(jobs.run, records)):
+            consumer.acknowledge(record, kafka.AcknowledgeType.ACCEPT if has_succeeded else kafka.AcknowledgeType.RELEASE)
 
 
-def main(role, brokers, topic, group, path, codec, pause_ms, failing_job):
+def main(role: str, brokers: str, topic: str, group: str, path: str, codec: str, pause_ms: str, failing_job: str) -> None:
     # With PYTHONUNBUFFERED, each word would cost a system call.
     sys.stdout.reconfigure(write_through=False)
-    config = {"bootstrap.servers": brokers}
+    config = {"bootstrap.servers": brokers, "client.id": group}
     records = list(read_input(path))
     pause = int(pause_ms) / 1000
-    jobs = Jobs(records, pause, int(failing_job))
+    jobs = Jobs(records, pause, int(failing_job), CONCURRENT_JOBS if role.endswith("-serve") else 1)
     if role == "producer":
         produce(config | {"compression.type": codec}, topic, records, pause)
     elif role in ("consumer", "group", "group-serve"):
         consume(config | {"group.id": group}, topic, jobs, joins=role != "consumer")
-    elif role == "share-serve":
+    elif role in ("share", "share-serve"):
         share(config | {"group.id": group}, topic, jobs)
     else:
         sys.exit(f"unknown role {role}")

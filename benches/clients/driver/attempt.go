@@ -2,7 +2,7 @@
 //
 // input.go describes the file INPUT. A sender sends its records, pauses after each, and exits when all have an outcome. A consumer
 // runs a job of PAUSE_MS for each record, until it is killed. The job for record number FAILING_JOB fails once; -1 means none.
-// ledger.go describes what the programs print.
+// GROUP is also the client ID. ledger.go describes what the programs print.
 
 package main
 
@@ -24,10 +24,14 @@ const (
 	stallTime     = 25 * time.Second
 	attemptTime   = time.Minute
 	watchInterval = 100 * time.Millisecond
+	// The default of a share group.
+	lockDuration = 30 * time.Second
+	// The last acknowledgements may be lost on a silent connection, and their records then have to be delivered again.
+	finalOffsetsTime = requestTimeout + lockDuration + stallTime
 )
 
 var (
-	errStalled    = fmt.Errorf("a stall: no record for %v", stallTime)
+	errStalled    = errors.New("a stall")
 	errUnfinished = errors.New("out of time")
 )
 
@@ -51,6 +55,7 @@ type attempt struct {
 	// elapsed counts from the first connection, except while a broker is down.
 	elapsed, progressAt time.Duration
 	isBrokerDown        bool
+	bytesAtProgress     int
 	// A stall counts from here at the earliest, because a broken connection can waste all earlier transfers.
 	excusedUntil time.Duration
 
@@ -119,14 +124,30 @@ func (a *attempt) addLine(line string) error {
 	}
 	if a.ledger.finished > before {
 		a.progressAt = a.elapsed
-	}
-	if !a.role.sends() && a.ledger.finished == len(a.input) {
-		return errComplete
+		a.bytesAtProgress = a.linkBytes()
 	}
 	return nil
 }
 
-// watch runs the attempt's clock until the context ends, or the client stalls or runs out of time.
+func (a *attempt) hasReceivedAll() bool {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	return !a.role.sends() && a.ledger.finished == len(a.input)
+}
+
+// awaitFinalOffsets lets our member run until the brokers know that it has finished all records.
+func (a *attempt) awaitFinalOffsets(ctx context.Context) error {
+	if a.client != ours || !a.role.isShareMember() && !a.role.isGroupMember() {
+		return nil
+	}
+	for deadline := time.Now().Add(finalOffsetsTime); ; time.Sleep(time.Second) {
+		if err := a.topic.checkFinished(a.group, a.role); err == nil || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// watch runs the attempt's clock until the context ends, or the client stalls, runs out of time or has received all records.
 func (a *attempt) watch(ctx context.Context) error {
 	select {
 	case <-a.link.slow:
@@ -140,6 +161,9 @@ func (a *attempt) watch(ctx context.Context) error {
 		if err := a.advance(time.Since(start)); err != nil {
 			return err
 		}
+		if a.hasReceivedAll() {
+			return cmp.Or(a.awaitFinalOffsets(ctx), errComplete)
+		}
 	}
 	return nil
 }
@@ -151,11 +175,11 @@ func (a *attempt) advance(step time.Duration) error {
 		a.elapsed += step
 	}
 	switch {
-	case a.elapsed > max(a.progressAt, a.excusedUntil)+stallTime:
+	case a.elapsed > max(a.progressAt, a.excusedUntil)+a.stallLimit():
 		return errStalled
 	// Only a record after the time limit ends the attempt here. Testing elapsed instead would hide a stall that begins shortly
 	// before the limit.
-	case a.progressAt > attemptTime:
+	case a.progressAt > a.timeLimit():
 		return errUnfinished
 	}
 	return nil
@@ -200,8 +224,16 @@ func (a *attempt) restartBroker(broker netip.AddrPort) {
 	a.isBrokerDown = false
 }
 
-// bytes leaves out the heartbeats, because the sweep's clusters ask for unusually many.
-func (a *attempt) bytes() int { return int(a.link.arrived.Load() - a.link.heartbeats.Load()) }
+// bytes counts up to a consumer's last record, because only our consumer keeps running after it.
+func (a *attempt) bytes() int {
+	if a.hasReceivedAll() {
+		return a.bytesAtProgress
+	}
+	return a.linkBytes()
+}
+
+// linkBytes leaves out the heartbeats, because the sweep's clusters ask for unusually many.
+func (a *attempt) linkBytes() int { return int(a.link.arrived.Load() - a.link.heartbeats.Load()) }
 
 func (a *attempt) String() string {
 	text := fmt.Sprintf("%s: %s records in %.1f s, %s bytes", a.client, grouped(a.ledger.finished), a.elapsed.Seconds(),

@@ -51,11 +51,26 @@ func (c *cluster) routes() (routes []route) {
 	return routes
 }
 
-// createGroup returns the name of a new group. If it becomes a share group, it starts at the earliest offset.
+// createGroup returns the name of a new group. If it becomes a share group, it starts at the earliest offset, and skips
+// aborted records.
 func (c *cluster) createGroup() string {
 	group := newName()
 	check(retry(func() error { return c.startAtEarliest(group) }))
+	check(retry(func() error { return c.configureGroup(group, "share.isolation.level", "read_committed") }))
 	return group
+}
+
+func (c *cluster) setFetchQuota(clientID string, bytesPerSecond int) error {
+	request := kmsg.NewPtrAlterClientQuotasRequest()
+	request.Entries = []kmsg.AlterClientQuotasRequestEntry{{
+		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: &clientID}},
+		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "consumer_byte_rate", Value: float64(bytesPerSecond)}},
+	}}
+	response, err := request.RequestWith(background, c)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Entries[0].ErrorCode)
 }
 
 func (c *cluster) createTopicFor(d draw) topic {

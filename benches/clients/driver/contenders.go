@@ -36,6 +36,9 @@ const (
 	shareServer role = "share-serve"
 )
 
+func (r role) isShareMember() bool { return r == shareConsumer || r == shareServer }
+func (r role) isGroupMember() bool { return r == groupConsumer || r == groupServer }
+
 func (r role) sends() bool { return r == producer || r == outboxProducer || r == spool || r == bridge }
 
 type contender struct {

@@ -15,11 +15,12 @@ const (
 	// A draw needs at most this long for its bytes, for its round trips, and for its pauses.
 	workTime = 12 * time.Second
 
-	minValueLen   = 10
-	maxValueLen   = 20_000_000
-	maxVolume     = 64_000_000
-	maxRecords    = 50_000
-	maxPartitions = 2_000
+	minValueLen       = 10
+	maxValueLen       = 20_000_000
+	maxVolume         = 64_000_000
+	maxRecords        = 50_000
+	maxPartitions     = 2_000
+	maxAbortedRecords = 5_000
 	// Brokers need too long to create the replicas of a larger topic.
 	maxReplicatedPartitions = 100
 	// Roughly what a partition costs in metadata, offsets and batch headers.
@@ -89,6 +90,9 @@ type draw struct {
 	writer     string        // the client that fills the topic for a consumer
 	pause      time.Duration // after each record that is sent, or as the duration of each job
 
+	abortedRecords int // in a transaction before the first record
+	hasQuota       bool
+
 	event         event
 	eventRecord   int  // the number of the record at which the event happens
 	losesResponse bool // a sender's connection breaks in a response, instead of in a request
@@ -112,7 +116,39 @@ func newDraw(seed uint64) draw {
 	d.chooseLimits(random)
 	d.chooseValueLens(random)
 	d.eventRecord = random.IntN(len(d.valueLens))
+	if d.role == shareServer {
+		d.chooseShareConditions(random)
+	}
 	return d
+}
+
+func (d *draw) chooseShareConditions(random *rand.Rand) {
+	d.role = pick(random, shareConsumer, shareServer)
+	d.abortedRecords = pick(random, logUniform(random, 100, maxAbortedRecords), 0)
+	d.hasQuota = pick(random, false, false, true)
+}
+
+// timeLimit is longer under a quota, because the records of a throttled response return only when their locks expire.
+func (d draw) timeLimit() time.Duration {
+	if d.hasQuota {
+		return attemptTime + 2*lockDuration
+	}
+	return attemptTime
+}
+
+func (d draw) stallLimit() time.Duration {
+	if d.hasQuota {
+		return stallTime + lockDuration
+	}
+	return stallTime
+}
+
+// quota returns the bytes per second and broker at which a topic of this size takes a little longer than Kafka's quota window.
+// The window always has room for two batches, because a batch that exceeds it is never delivered.
+func (d draw) quota(topicSize int) int {
+	const windowSeconds, topicSeconds, minQuota = 10, 15, 10_000
+	largestBatch := min(topicSize, max(producerBatchSize, d.valueLimit))
+	return max(topicSize/min(d.brokers, d.partitions)/topicSeconds, 2*largestBatch/windowSeconds, minQuota)
 }
 
 // eventsOf lists a restart less often than the other events, because a restart needs the cluster to itself.
@@ -192,6 +228,7 @@ func (d draw) filling() draw {
 	d.role = producer
 	d.shape = shape{}
 	d.pause = 0
+	d.hasQuota = false
 	d.event = noEvent
 	return d
 }
@@ -219,6 +256,8 @@ func (d draw) String() string {
 	addIf(d.pause > 0, ", %v each", d.pause)
 	fmt.Fprintf(&text, "; brokers: %d, partitions: %d", d.brokers, d.partitions)
 	addIf(d.hasBusyPartition && d.partitions > 1, ", one busy")
+	addIf(d.abortedRecords > 0, ", %s aborted records", grouped(d.abortedRecords))
+	addIf(d.hasQuota, ", a fetch quota")
 	addIf(d.rate == 0, "; loopback")
 	addIf(d.rate > 0, "; %s kbit/s", grouped(d.rate/kbit))
 	addIf(d.event != noEvent, "; %s at record %d", d.event, d.eventRecord)

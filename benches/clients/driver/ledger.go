@@ -116,7 +116,7 @@ func (l *ledger) addArrival(number int, at position) error {
 		l.repeated++
 		return nil
 	}
-	if number < l.latest[at.partition] && l.role != shareServer {
+	if number < l.latest[at.partition] && !l.role.isShareMember() {
 		return fmt.Errorf("out of order: record %d follows record %d", number, l.latest[at.partition])
 	}
 	e.hasArrived = true

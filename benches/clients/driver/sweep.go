@@ -150,11 +150,20 @@ func (s *sweep) runDraw(d draw, c *cluster) {
 		peerTopic = c.createTopicFor(d)
 		defer c.deleteTopic(peerTopic)
 	} else {
+		if d.abortedRecords > 0 {
+			check(retry(func() error { return ourTopic.abortRecords(0, d.abortedRecords) }))
+		}
 		writer := newAttempt(d.filling(), d.writer, ourTopic)
 		writer.run(background)
 		if writer.err != nil {
 			s.print(d, failed, "the topic could not be filled", writer)
 			return
+		}
+	}
+	if d.hasQuota {
+		quota := d.quota(int(must(ourTopic.size())) / d.replicas())
+		for _, clientID := range groups {
+			check(retry(func() error { return c.setFetchQuota(clientID, quota) }))
 		}
 	}
 	our := newAttempt(d, ours, ourTopic)
@@ -191,8 +200,11 @@ func judge(our, peer *attempt) (v verdict, reason string) {
 		return failed, ""
 	}
 	var reasons []string
-	if our.err == errUnfinished || our.elapsed > attemptTime {
-		reasons = append(reasons, "more than a minute")
+	if our.err == errUnfinished || our.elapsed > our.timeLimit() {
+		if peer.err == nil && peer.elapsed <= our.timeLimit()/2 {
+			return failed, "out of time, although librdkafka needs at most half of the time limit"
+		}
+		reasons = append(reasons, fmt.Sprint("more than ", our.timeLimit()))
 	}
 	if our.role.sends() && our.ledger.repeated > 0 {
 		reasons = append(reasons, "duplicates within the guarantees")

@@ -48,11 +48,15 @@ func newAdmin(address string) (admin, error) {
 
 // startAtEarliest has a new share group read the records that exist already.
 func (a admin) startAtEarliest(group string) error {
+	return a.configureGroup(group, "share.auto.offset.reset", "earliest")
+}
+
+func (a admin) configureGroup(group, key, value string) error {
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
 		ResourceName: group,
-		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
 	}}
 	response, err := request.RequestWith(background, a)
 	if err != nil {
@@ -160,6 +164,26 @@ func (t topic) fill(values records.Values, options ...kgo.Opt) error {
 	return promise.Err()
 }
 
+// abortRecords writes a transaction to a partition and aborts it, which leaves offsets without a record.
+func (t topic) abortRecords(partition int32, count int) error {
+	client, err := kgo.NewClient(t.seed, kgo.TransactionalID(t.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if err := client.BeginTransaction(); err != nil {
+		return err
+	}
+	aborted := make([]*kgo.Record, count)
+	for i := range aborted {
+		aborted[i] = &kgo.Record{Topic: t.name, Partition: partition}
+	}
+	if err := client.ProduceSync(background, aborted...).FirstErr(); err != nil {
+		return err
+	}
+	return client.EndTransaction(background, kgo.TryAbort)
+}
+
 // verify checks that exactly the records from 0 to count follow the offsets `from`, in order within each partition.
 func (t topic) verify(ctx context.Context, from []int64, values records.Values, count int) error {
 	arrivals := values.Expect(count, t.valueLen)
@@ -199,7 +223,7 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 		remaining += int(end - from[partition])
 		offsets[int32(partition)] = kgo.NewOffset().At(from[partition])
 	}
-	client, err := kgo.NewClient(t.seed, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.name: offsets}))
+	client, err := kgo.NewClient(t.seed, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.name: offsets}), kgo.KeepControlRecords())
 	if err != nil {
 		return err
 	}
@@ -210,8 +234,11 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 			return fmt.Errorf("cannot read the topic back: %w", err)
 		}
 		for record := range fetches.RecordsAll() {
-			if err := visit(record); err != nil {
-				return err
+			// Only abortRecords writes transactions.
+			if !record.Attrs.IsTransactional() {
+				if err := visit(record); err != nil {
+					return err
+				}
 			}
 			// A killed sender's last requests can still add records.
 			if record.Offset < ends[record.Partition] {

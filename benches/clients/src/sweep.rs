@@ -47,7 +47,8 @@ fn run() -> Result<()> {
         "zstd" => Some(Compression::ZSTD),
         _ => return Err(format!("unknown codec {codec}").into()),
     };
-    let client = Client::new(brokers).configure_producer(move |config| config.compression = compression);
+    let client =
+        Client::new(brokers).client_id(&group).configure_producer(move |config| config.compression = compression);
     let task = Task {
         client,
         topic,
@@ -63,6 +64,7 @@ fn run() -> Result<()> {
         "consumer" => task.consume(),
         "group" => task.group(),
         "group-serve" => task.serve_group(),
+        "share" => task.share(),
         "share-serve" => task.serve_share(),
         _ => Err(format!("unknown role {role}").into()),
     }
@@ -119,6 +121,20 @@ impl Task {
         }
     }
 
+    fn share(&self) -> Result<()> {
+        let mut consumer = self.client.share_consumer(&self.group, &[&self.topic])?;
+        loop {
+            match consumer.recv() {
+                Ok(record) => {
+                    let receipt = record.receipt;
+                    let result = self.job(record.key, record.value, record.partition, record.offset).run_blocking();
+                    consumer.acknowledge(receipt, acknowledge_type(&result))?;
+                }
+                Err(error) => fail_if_unreadable(error)?,
+            }
+        }
+    }
+
     #[tokio::main(flavor = "current_thread")]
     async fn serve_group(&self) -> Result<()> {
         let mut consumer = self.client.clone().tokio().group_consumer(&self.group, &[&self.topic]).await?;
@@ -136,7 +152,7 @@ impl Task {
         loop {
             let serving = consumer.serve(CONCURRENT_JOBS, pending::<()>(), |record| {
                 let job = self.job(record.key, record.value, record.partition, record.offset);
-                async { if job.run().await.is_ok() { AcknowledgeType::ACCEPT } else { AcknowledgeType::RELEASE } }
+                async { acknowledge_type(&job.run().await) }
             });
             serving.await.or_else(fail_if_unreadable)?;
         }
@@ -181,6 +197,10 @@ impl Job {
         println!("received {} {} {}", self.number, self.partition, self.offset);
         Ok(())
     }
+}
+
+fn acknowledge_type(job_result: &io::Result<()>) -> AcknowledgeType {
+    if job_result.is_ok() { AcknowledgeType::ACCEPT } else { AcknowledgeType::RELEASE }
 }
 
 struct InputRecord {
