@@ -10,11 +10,12 @@ use std::time::Duration;
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [broker, group, topic] = args.as_slice() else { return Err("usage: share_jobs BROKER GROUP TOPIC".into()) };
-    // This leaves waiting jobs to other members. Kafka 4.1 still hands out whole batches.
-    let client = Client::new(broker).configure_share(|config| config.max_records = 1);
-    let mut worker = client.tokio().share_consumer(group, &[topic]).await?;
+    let mut worker = Client::new(broker).tokio().share_consumer(group, &[topic]).await?;
     worker.serve(8, tokio::signal::ctrl_c(), |job| run(job.offset, job.value.unwrap_or_default().to_vec())).await?;
-    Ok(worker.close().await?)
+    if let Err(error) = worker.close().await {
+        eprintln!("some jobs may run again: {error}");
+    }
+    Ok(())
 }
 
 async fn run(offset: i64, value: Vec<u8>) -> AcknowledgeType {

@@ -13,7 +13,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     loop {
         let job = tokio::select! {
             job = worker.recv() => job?,
-            _ = &mut interrupt => return Ok(worker.close().await?),
+            _ = &mut interrupt => break,
         };
         let receipt = job.receipt;
         if let Ok(text) = std::str::from_utf8(job.value.unwrap_or_default()) {
@@ -23,4 +23,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             worker.reject(receipt).await?;
         }
     }
+    if let Err(error) = worker.close().await {
+        eprintln!("some jobs may run again: {error}");
+    }
+    Ok(())
 }
