@@ -14,7 +14,9 @@ mod acks;
 mod acquisition;
 mod application;
 mod collector;
+mod concurrent_jobs;
 mod config;
+mod feedback;
 mod heartbeat;
 mod idle_poll;
 #[cfg(feature = "tokio")]
@@ -27,6 +29,7 @@ mod next_request;
 mod partition;
 mod partitions;
 mod pieces;
+mod quota;
 mod ranges;
 mod receipt;
 mod request;
@@ -37,6 +40,7 @@ mod sessions;
 mod share_fetch_reader;
 mod slow_response;
 mod state;
+mod window;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
 pub use collector::Acquired;

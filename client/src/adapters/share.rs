@@ -163,8 +163,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     }
 
     /// Queues an acknowledgement, and waits only while the queue is full. The next `recv` sends the acknowledgement before it
-    /// returns a record, unless recent jobs took under a millisecond. So if the next job may be much slower than that, call
-    /// [`flush`](Self::flush) first.
+    /// returns a record, unless recent jobs took under a millisecond or under two round trips. So if the next job may be much
+    /// slower than that, call [`flush`](Self::flush) first.
     ///
     /// It is queued if and only if this returns `Ok`, so a canceled call can be repeated.
     ///

@@ -67,6 +67,10 @@ impl PartitionAcks {
         self.has_queued_renewal
     }
 
+    pub fn has_sent_renewal(&self) -> bool {
+        self.sent.iter().any(|(_, kind)| kind == AcknowledgeType::RENEW)
+    }
+
     /// Whether acknowledgements are in flight, or have a result that the application has not received.
     pub fn has_unreported_sent_acks(&self) -> bool {
         !matches!(self.sent_state, SentAcksState::Empty)

@@ -2,13 +2,15 @@
 //!
 //! The jobs for all acquired records should take at most half the lock duration. There are two ways to ask for records:
 //!
-//! - **Slow start** uses a strict record limit. The limit starts at 1 and grows with each job, like TCP's congestion window.
+//! - **A strict record limit** follows the broker's [`AcquisitionWindow`], up to the jobs that fit into the window's horizon.
 //! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
 //!   few of its records, so a strict limit transfers a large batch many times. Without a strict limit, the broker acquires the
 //!   rest of the batch in which it reaches the requested number.
 
+use super::concurrent_jobs::ConcurrentJobs;
 use super::config::HOST_RECORD_LIMIT;
 use super::job_time::{JobHistory, JobTimeEstimator, TICK_US};
+use super::window::AcquisitionWindow;
 use crate::fetched::{RecordStore, saturating_i32};
 use kafka_view::messages::share_fetch::ShareAcquireMode;
 
@@ -25,11 +27,13 @@ const PARTITIONS_PER_ACK_REQUEST: u64 = 128;
 const MIN_SAMPLE_JOBS: u32 = 32;
 /// The number of requests that are limited to the size of the record buffer after whole batches have overflowed it.
 const REQUESTS_LIMITED_AFTER_OVERFLOW: u8 = 64;
+/// Records are overdue once they have waited this many times as long as their jobs were expected to take.
+const OVERDUE_FACTOR: u32 = 4;
 
 /// Chooses the limits of each ShareFetch that acquires records.
 pub(super) struct AcquisitionSizer {
-    /// The number of records to acquire from a broker in slow start.
-    slow_start_limit: u32,
+    /// How long the jobs for the latest request were expected to take, or its horizon if that is longer.
+    planned_ms: u32,
     /// Whether the latest request was for whole batches.
     requested_whole_batches: bool,
     /// How many more requests are limited to the size of the record buffer. An overflow has shown that the sizes of recent
@@ -42,6 +46,8 @@ pub(super) struct AcquisitionSizer {
 pub(super) struct AcquisitionBudget {
     /// The duration of a lock.
     pub lock_ms: u32,
+    /// The time for which the responses of all sessions should supply work. It does not apply to whole batches.
+    pub horizon_ms: u32,
     /// The number of open sessions, whose records share the application's time.
     pub open_sessions: u32,
     /// The configured limit, which does not apply to whole batches.
@@ -71,10 +77,11 @@ impl AcquisitionLimits {
 
 impl AcquisitionSizer {
     pub const NEW: Self =
-        AcquisitionSizer { slow_start_limit: 1, requested_whole_batches: false, buffer_limited_requests: 0 };
+        AcquisitionSizer { planned_ms: 0, requested_whole_batches: false, buffer_limited_requests: 0 };
 
-    pub fn on_job_started(&mut self) {
-        self.slow_start_limit = self.slow_start_limit.saturating_add(1);
+    /// How long acquired records may wait before it is clear that too many were acquired.
+    pub fn overdue_after_ms(&self) -> u32 {
+        self.planned_ms.saturating_mul(OVERDUE_FACTOR)
     }
 
     /// Notes that acquired records did not fit into the record buffer, and have to be fetched again.
@@ -85,37 +92,35 @@ impl AcquisitionSizer {
     }
 
     /// Returns the limits of the next request.
-    pub fn next_limits(&mut self, job_time: &mut JobTimeEstimator, budget: &AcquisitionBudget) -> AcquisitionLimits {
-        let whole_batches = self.next_whole_batch_limits(job_time, budget);
-        self.cap_slow_start_limit(job_time.job_ms(), budget);
+    pub fn next_limits(
+        &mut self,
+        window: &mut AcquisitionWindow,
+        job_time: &mut JobTimeEstimator,
+        budget: &AcquisitionBudget,
+    ) -> AcquisitionLimits {
+        self.planned_ms = budget.horizon_ms;
+        let records = strict_record_limit(window, job_time, budget);
+        window.on_request(records);
+        let whole_batches = self.next_whole_batch_limits(records, job_time, budget);
         let max_bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
-        whole_batches.unwrap_or(AcquisitionLimits::with_strict_record_limit(self.slow_start_limit, max_bytes))
-    }
-
-    /// Lowers the slow start limit so that the jobs for the records of all sessions take at most half the lock duration. The
-    /// range table and `max_records` also cap the limit, but it is always at least 1.
-    fn cap_slow_start_limit(&mut self, job_ms: u32, budget: &AcquisitionBudget) {
-        let fit_in_time =
-            (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.open_sessions)).unwrap_or(u32::MAX);
-        let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
-        self.slow_start_limit = self.slow_start_limit.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1);
+        whole_batches.unwrap_or(AcquisitionLimits::with_strict_record_limit(records, max_bytes))
     }
 
     /// Returns the limits of a request for whole batches, if the application is quick enough for them.
     fn next_whole_batch_limits(
         &mut self,
+        strict_limit: u32,
         job_time: &mut JobTimeEstimator,
         budget: &AcquisitionBudget,
     ) -> Option<AcquisitionLimits> {
-        let history = job_time.history()?;
-        if budget.free_range_rows <= MAX_BATCH_RECORDS {
-            return None;
+        let history = history_for_whole_batches(job_time, budget)?;
+        // Slow jobs can have a short job time if many run at once. They get whole batches only during a backlog.
+        let needs_whole_batches = job_time.duration_ms() <= 1 || strict_limit == budget.max_records;
+        let records = whole_batch_record_limit(history, job_time.job_ms(), budget).filter(|_| needs_whole_batches);
+        if let (Some(records), Some(job_us)) = (records, history.average_job_us()) {
+            let expected_ms = u32::try_from(job_us.saturating_mul(records.into()) / TICK_US).unwrap_or(u32::MAX);
+            self.planned_ms = self.planned_ms.max(expected_ms.saturating_mul(budget.open_sessions));
         }
-        if history.has_only_instant_jobs() {
-            // Skip the first requests of the slow start, because each of them would transfer a whole batch.
-            self.slow_start_limit = self.slow_start_limit.max(MIN_SAMPLE_JOBS);
-        }
-        let records = whole_batch_record_limit(history, job_time.job_ms(), budget);
         job_time.decay_history();
         self.requested_whole_batches = records.is_some();
         self.buffer_limited_requests = self.buffer_limited_requests.saturating_sub(1);
@@ -128,6 +133,31 @@ impl AcquisitionSizer {
         };
         Some(AcquisitionLimits { records: records?, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED })
     }
+}
+
+/// The window's limit, or more if that many jobs could start at once. The jobs of all sessions have to fit into the horizon. The
+/// range table and `max_records` also cap the limit, but it is always at least 1.
+fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, budget: &AcquisitionBudget) -> u32 {
+    let sessions = budget.open_sessions.max(1);
+    let free_slots = job_time.concurrent_jobs().map_or(1, ConcurrentJobs::free_slots).div_ceil(sessions).max(1);
+    let mut wanted = window.limit().max(free_slots);
+    if history_for_whole_batches(job_time, budget).is_some_and(JobHistory::has_only_instant_jobs) {
+        // Skip the first doublings, because each of them would transfer a whole batch.
+        wanted = wanted.max(MIN_SAMPLE_JOBS);
+    }
+    let jobs_in_horizon = if job_time.is_measured() {
+        (budget.horizon_ms / sessions).checked_div(job_time.job_ms()).unwrap_or(u32::MAX)
+    } else {
+        0
+    };
+    let fit_in_time = window.offsets_for_jobs(jobs_in_horizon.max(free_slots));
+    let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
+    wanted.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1)
+}
+
+/// The history of the jobs, if they have been measured, and the settings and the range table allow whole batches.
+fn history_for_whole_batches<'a>(job_time: &'a JobTimeEstimator, budget: &AcquisitionBudget) -> Option<&'a JobHistory> {
+    job_time.history().filter(|_| job_time.is_measured() && budget.free_range_rows > MAX_BATCH_RECORDS)
 }
 
 /// The memory for one response. The sessions share three quarters of the memory that the store has without growing.
@@ -177,6 +207,7 @@ mod tests {
 
     const BUDGET: AcquisitionBudget = AcquisitionBudget {
         lock_ms: 30_000,
+        horizon_ms: 15_000,
         open_sessions: 1,
         max_records: 20,
         free_range_rows: 2 * MAX_BATCH_RECORDS,
@@ -188,12 +219,14 @@ mod tests {
     fn slow_start_limits<const N: usize>(job_ms: u64, sessions: u32) -> [u32; N] {
         let mut sizer = AcquisitionSizer::NEW;
         let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
+        let mut window = AcquisitionWindow::NEW;
         let mut now = 0;
         core::array::from_fn(|_| {
-            let limit =
-                sizer.next_limits(&mut job_time, &AcquisitionBudget { open_sessions: sessions, ..BUDGET }).records;
+            let limit = sizer
+                .next_limits(&mut window, &mut job_time, &AcquisitionBudget { open_sessions: sessions, ..BUDGET })
+                .records;
+            window.on_response(limit, 0, BUDGET.horizon_ms);
             for _ in 0..limit {
-                sizer.on_job_started();
                 job_time.on_job_started(now);
                 now += job_ms;
                 job_time.on_step(now, true, || false);
@@ -203,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_doubles_up_to_half_a_lock_or_the_setting() {
+    fn the_limit_doubles_up_to_the_horizon_or_the_setting() {
         assert_eq!(slow_start_limits(0, 1), [1, 2, 4, 8, 16, 20, 20]);
         assert_eq!(slow_start_limits(1000, 1), [1, 2, 4, 8, 12, 12]);
         assert_eq!(slow_start_limits(1000, 3), [1, 2, 4, 4]);

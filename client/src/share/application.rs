@@ -33,12 +33,6 @@ impl ApplicationState {
         self.wants_records = wants_records;
     }
 
-    /// Notes that the application has received a record, or an error in place of one.
-    pub fn on_job_started(&mut self, now: u64) {
-        self.job_time.on_job_started(now);
-        self.acquisition_sizer.on_job_started();
-    }
-
     /// Whether the consumer acquires whole batches once jobs prove to be quick.
     pub fn may_acquire_whole_batches(&self) -> bool {
         self.job_time.history().is_some()

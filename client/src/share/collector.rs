@@ -116,7 +116,7 @@ impl ShareRecordCollector {
             AcquiredOffsetAction::MatchAgain => RecordSearchStep::Continue,
             AcquiredOffsetAction::Wait => RecordSearchStep::Blocked,
             AcquiredOffsetAction::AcknowledgeInternally { last, kind } => {
-                acknowledge_offsets_internally(sessions, slot, last, kind)
+                acknowledge_offsets_internally(sessions, app, slot, last, kind)
             }
             AcquiredOffsetAction::ReportUnreadable { last, cause } => {
                 self.report_unreadable(brokers, sessions, app, slot, last, cause);
@@ -277,6 +277,7 @@ fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSl
 /// Acknowledges a partition's first unread range, up to and including `last`, without showing the offsets to the application.
 fn acknowledge_offsets_internally(
     sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
     slot: PartitionSlot,
     last: i64,
     mut kind: AcknowledgeType,
@@ -290,13 +291,18 @@ fn acknowledge_offsets_internally(
         return RecordSearchStep::Blocked;
     }
     // A gap after every record would fill the queue. Once the queue is half full, gaps are accepted instead. That affects no
-    // record, and lets the accepted ranges around a gap merge.
-    if kind == AcknowledgeType::GAP && queued.len() > MAX_ACK_RANGES / 2 {
+    // record, and lets the accepted ranges around a gap merge. Concurrent jobs need the whole queue for the ranges between them.
+    let is_gap = kind == AcknowledgeType::GAP;
+    let has_running_jobs = app.job_time.are_jobs_concurrent() && partition.has_unacked_receipts();
+    if is_gap && (has_running_jobs || queued.len() > MAX_ACK_RANGES / 2) {
         kind = AcknowledgeType::ACCEPT;
     }
     let Some(skipped) = sessions.ranges.take_offsets_through(&mut partition.unread, last) else {
         return RecordSearchStep::Blocked;
     };
+    if let Some(socket) = partition.socket().filter(|_| is_gap) {
+        sessions.sockets[socket].window.on_gap(skipped.offset_count());
+    }
     if partition.locks.state() == LockState::SessionLost {
         return RecordSearchStep::Continue;
     }
@@ -321,7 +327,7 @@ fn issue_receipt_and_start_job(
         partition.on_receipt_issued();
         sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
     }
-    app.on_job_started(brokers.context.now());
+    app.job_time.on_job_started(brokers.context.now());
     take_unread_as_receipt(&brokers.topics, sessions, slot, last)
 }
 

@@ -26,7 +26,7 @@ pub struct ShareConfig<'a> {
     pub group: &'a str,
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
-    /// The most records to acquire from each broker at a time. The consumer starts with one, and adapts to how long your jobs
+    /// The most records to acquire from each broker at a time. The consumer starts with few, and adapts to how long your jobs
     /// take. A job is your work on one record. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     pub max_records: u32,

@@ -3,7 +3,7 @@
 //! A broker fails all acknowledgements of a partition in a request together. So renewals never share a request with a partition's
 //! other acknowledgements, and locks whose joint renewal has failed are renewed one by one.
 
-use super::receipt::{Acknowledged, Receipt};
+use super::receipt::{Acknowledged, LOCK_EXPIRED, Receipt};
 use super::state::ShareConsumer;
 use crate::error::Error;
 use crate::time::NEVER;
@@ -22,11 +22,15 @@ const RENEWALS_PER_LOCK: u32 = 3;
 pub(crate) struct JobLocks {
     running: Vec<JobLock>,
     finished: Vec<(Receipt, AcknowledgeType)>,
+    /// The error that has been logged since the latest successful renewal.
+    logged_error: Option<Error>,
 }
 
 struct JobLock {
     receipt: Receipt,
     renew_at: u64,
+    /// When the latest renewal was queued.
+    renewed_at: u64,
     mode: RenewalMode,
     /// While a renewal is under way, the topic by which its result is recognized.
     renewing_topic: Option<String>,
@@ -41,8 +45,9 @@ enum RenewalMode {
 
 impl JobLocks {
     pub fn on_job_started(&mut self, consumer: &mut ShareConsumer<'_>, receipt: Receipt) {
-        let renew_at = time_after_part_of_lock(consumer, FIRST_RENEWAL_DIVISOR);
-        self.running.push(JobLock { receipt, renew_at, mode: RenewalMode::Joint, renewing_topic: None });
+        let lock_ms = consumer.sessions().lock_ms();
+        let renew_at = consumer.context().time_after_ms(lock_ms / FIRST_RENEWAL_DIVISOR);
+        self.running.push(JobLock { receipt, renew_at, renewed_at: 0, mode: RenewalMode::Joint, renewing_topic: None });
     }
 
     pub fn on_job_ended(&mut self, receipt: Receipt, kind: AcknowledgeType) {
@@ -59,18 +64,25 @@ impl JobLocks {
         self.running.iter().map(|lock| lock.renew_at).filter(|renew_at| *renew_at > now).min().unwrap_or(NEVER)
     }
 
-    pub fn on_renewal_result(&mut self, renewal: &Acknowledged<'_>) {
+    /// Schedules the next renewals. `lock_ms` is the lock duration that the renewal's response has stated.
+    pub fn on_renewal_result(&mut self, renewal: &Acknowledged<'_>, lock_ms: u32) {
         for lock in self.running.iter_mut().filter(|lock| lock.is_renewed_by(renewal)) {
             lock.renewing_topic = None;
             match (renewal.result, lock.mode) {
-                (Ok(()), _) => lock.mode = RenewalMode::Joint,
+                (Ok(()), _) => {
+                    lock.mode = RenewalMode::Joint;
+                    lock.renew_at = lock.renewed_at + u64::from(lock_ms / RENEWALS_PER_LOCK);
+                    self.logged_error = None;
+                }
                 (Err(_), RenewalMode::Joint) => {
                     lock.mode = RenewalMode::Alone;
                     lock.renew_at = 0;
                 }
                 (Err(error), RenewalMode::Alone) => {
-                    warn!("the lock of a running job cannot be renewed: {}", error);
-                    lock.renew_at = NEVER;
+                    if self.logged_error != Some(error) {
+                        warn_of_failed_renewal(error);
+                    }
+                    self.logged_error = Some(error);
                 }
             }
         }
@@ -113,7 +125,8 @@ impl JobLocks {
             match consumer.acknowledge(lock.receipt, AcknowledgeType::RENEW) {
                 Ok(()) => {
                     lock.renewing_topic = Some(lock.receipt.topic(consumer.topics()).into());
-                    lock.renew_at = time_after_part_of_lock(consumer, RENEWALS_PER_LOCK);
+                    lock.renewed_at = now;
+                    lock.renew_at = NEVER; // the result schedules the next renewal
                     joinable.extend((is_first && is_joint).then_some(slot));
                     has_queued = true;
                 }
@@ -133,7 +146,13 @@ impl JobLock {
     }
 }
 
-fn time_after_part_of_lock(consumer: &mut ShareConsumer<'_>, divisor: u32) -> u64 {
-    let lock_ms = consumer.sessions().lock_ms();
-    consumer.context().time_after_ms(lock_ms / divisor)
+fn warn_of_failed_renewal(error: Error) {
+    // Kafka has one error code for both causes.
+    if error == LOCK_EXPIRED {
+        warn!(
+            "long jobs may run twice: the group's share.renew.acknowledge.enable is false, or a lock has expired before its renewal"
+        );
+    } else {
+        warn!("the lock of a running job cannot be renewed: {}", error);
+    }
 }

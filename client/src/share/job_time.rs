@@ -3,7 +3,10 @@
 //! The consumer reads the clock only at the start of a step. It therefore divides the time between two steps by the number of
 //! jobs that started in between. That estimate follows changes at once, but cannot resolve jobs of under a millisecond. A
 //! consumer that may acquire whole batches needs to measure such quick jobs too, so its estimator also keeps a [`JobHistory`].
+//!
+//! If jobs run concurrently, the *job time* is a job's duration divided by the number of jobs that can run at a time.
 
+use super::concurrent_jobs::ConcurrentJobs;
 use crate::platform::HostOnly;
 use crate::slot::PartitionSlot;
 use kafka_view::records::Record;
@@ -17,12 +20,17 @@ const HISTORY_RECORDS: u64 = 1024;
 /// The approximate bytes of a record besides its key, value and headers.
 const RECORD_OVERHEAD: usize = 10;
 
+/// A job is short for its link if it takes less than this many round trips.
+const SHORT_JOB_ROUND_TRIPS: u32 = 2;
+
 /// Measures the application's jobs.
 pub(super) struct JobTimeEstimator {
     /// The average time of the latest jobs, plus a margin of a quarter. It is 0 for jobs of under a millisecond.
     job_ms: u32,
     activity: ApplicationActivity,
     history: HostOnly<JobHistory>,
+    /// This is `None` if the application runs one job at a time, between its calls.
+    concurrent: HostOnly<ConcurrentJobs>,
 }
 
 /// What the application is doing, as far as the steps of the consumer can tell.
@@ -35,8 +43,12 @@ enum ApplicationActivity {
 }
 
 impl JobTimeEstimator {
-    pub const WITHOUT_HISTORY: Self =
-        JobTimeEstimator { job_ms: 0, activity: ApplicationActivity::Waiting { since: 0 }, history: HostOnly::NONE };
+    pub const WITHOUT_HISTORY: Self = JobTimeEstimator {
+        job_ms: 0,
+        activity: ApplicationActivity::Waiting { since: 0 },
+        history: HostOnly::NONE,
+        concurrent: HostOnly::NONE,
+    };
 
     /// An estimator that also keeps a history, unless it runs on a microcontroller.
     pub fn with_history() -> Self {
@@ -45,6 +57,9 @@ impl JobTimeEstimator {
 
     /// Updates the estimates at the start of a step. `has_records` returns whether records are ready for the application.
     pub fn on_step(&mut self, now: u64, is_waiting: bool, has_records: impl FnOnce() -> bool) {
+        if self.are_jobs_concurrent() {
+            return self.measure_concurrent_jobs(now);
+        }
         if let ApplicationActivity::Busy { since, jobs } = self.activity {
             let elapsed_ms = u32::try_from(now.saturating_sub(since)).unwrap_or(u32::MAX);
             let average_ms = elapsed_ms.checked_div(jobs).unwrap_or(elapsed_ms);
@@ -58,8 +73,46 @@ impl JobTimeEstimator {
         }
     }
 
+    fn measure_concurrent_jobs(&mut self, now: u64) {
+        let Some(jobs) = self.concurrent.get_mut() else { return };
+        let busy_us = jobs.measure_until(now);
+        let duration_ms = jobs.duration_ms();
+        self.job_ms = duration_ms.saturating_add(duration_ms / 4).checked_div(jobs.limit()).unwrap_or(0);
+        if let Some(history) = self.history.get_mut() {
+            history.add_busy_time(busy_us, now);
+        }
+    }
+
+    /// Sets how many jobs can run concurrently, or `None` for jobs that run between the application's calls.
+    #[cfg(feature = "tokio")]
+    pub fn set_concurrency(&mut self, limit: Option<u32>, now: u64) {
+        self.concurrent = HostOnly::from_option(|| limit.map(ConcurrentJobs::new));
+        self.activity = ApplicationActivity::Waiting { since: now };
+        self.measure_concurrent_jobs(now);
+    }
+
+    #[cfg(feature = "tokio")]
+    pub fn on_concurrent_job_ended(&mut self, now: u64) {
+        self.measure_concurrent_jobs(now);
+        if let Some(jobs) = self.concurrent.get_mut() {
+            jobs.on_job_ended();
+        }
+    }
+
+    pub fn concurrent_jobs(&self) -> Option<&ConcurrentJobs> {
+        self.concurrent.get()
+    }
+
+    /// Whether the consumer keeps running during jobs.
+    pub fn are_jobs_concurrent(&self) -> bool {
+        self.concurrent_jobs().is_some()
+    }
+
     /// Counts a job. `now` is the time of the latest step.
     pub fn on_job_started(&mut self, now: u64) {
+        if let Some(jobs) = self.concurrent.get_mut() {
+            return jobs.on_job_started();
+        }
         let earlier_jobs = match self.activity {
             ApplicationActivity::Busy { since, jobs } if since == now => jobs,
             _ => 0,
@@ -90,12 +143,27 @@ impl JobTimeEstimator {
         self.job_ms
     }
 
-    /// Whether jobs take a millisecond or more, which is long enough to send their acknowledgements one by one.
-    pub fn are_jobs_slow(&self) -> bool {
-        self.job_ms > 0
+    /// How long one job takes from its start to its end.
+    pub fn duration_ms(&self) -> u32 {
+        self.concurrent_jobs().map_or(self.job_ms, ConcurrentJobs::duration_ms)
     }
 
-    /// Whether the application has done nothing but wait for a record since `time`.
+    /// Whether the estimates rest on finished jobs. An application with one job at a time asks for more only after a job.
+    pub fn is_measured(&self) -> bool {
+        self.concurrent_jobs().is_none_or(ConcurrentJobs::has_finished_round)
+    }
+
+    /// Whether jobs take a millisecond or more, which is long enough to send their acknowledgements one by one.
+    pub fn are_jobs_slow(&self) -> bool {
+        self.duration_ms() > 0
+    }
+
+    /// Whether a round trip for each job would slow the application down.
+    pub fn are_jobs_short_for_link(&self, round_trip_ms: u32) -> bool {
+        self.duration_ms() < round_trip_ms.saturating_mul(SHORT_JOB_ROUND_TRIPS)
+    }
+
+    /// Whether the application has done nothing but wait for the consumer since `time`. Concurrent jobs do not count.
     pub fn is_app_waiting_since(&self, time: u64) -> bool {
         matches!(self.activity, ApplicationActivity::Waiting { since } if since <= time)
     }
@@ -108,6 +176,8 @@ impl JobTimeEstimator {
     /// The time that must remain of a lock when the next job starts. The lock lasts `lock_ms`, and ends at `locked_until`.
     pub fn required_lock_time_ms(&self, locked_until: u64, lock_ms: u32) -> u32 {
         match self.activity {
+            // The lock of a concurrent job only has to last until its first renewal.
+            _ if self.are_jobs_concurrent() => lock_ms / 16,
             // A record that was acquired after the latest job is always handed over, since the application can renew its lock.
             ApplicationActivity::Waiting { since } if locked_until >= since + u64::from(lock_ms) => 0,
             // The lock may have started early in a long poll, and the acknowledgement takes time too.
@@ -138,10 +208,13 @@ pub(super) struct JobHistory {
 
 impl JobHistory {
     fn on_step(&mut self, now: u64, has_records: bool) {
-        if self.has_taken_record_since_step || has_records {
-            let elapsed_ms = now.saturating_sub(self.latest_step_at);
-            self.busy_us = self.busy_us.saturating_add(elapsed_ms.saturating_mul(TICK_US));
-        }
+        let was_busy = self.has_taken_record_since_step || has_records;
+        let busy_ms = if was_busy { now.saturating_sub(self.latest_step_at) } else { 0 };
+        self.add_busy_time(busy_ms.saturating_mul(TICK_US), now);
+    }
+
+    fn add_busy_time(&mut self, busy_us: u64, now: u64) {
+        self.busy_us = self.busy_us.saturating_add(busy_us);
         self.latest_step_at = now;
         self.has_taken_record_since_step = false;
     }

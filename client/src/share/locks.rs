@@ -43,6 +43,10 @@ impl AcquisitionLocks {
         self.expires_at
     }
 
+    pub fn set_expiry(&mut self, expires_at: u64) {
+        self.expires_at = expires_at;
+    }
+
     /// Whether the consumer has yet to choose between sending a renewal and letting the locks expire.
     pub fn should_check_expiry(&self) -> bool {
         matches!(self.state, LockState::Held | LockState::RenewalDue)

@@ -6,7 +6,7 @@ use super::application::ApplicationState;
 use super::locks::LockState;
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, Context};
+use crate::cluster::Brokers;
 use crate::slot::SocketSlot;
 
 /// The acknowledgements of quick jobs wait for a ShareFetch to carry them, until this long after the session's previous request.
@@ -27,7 +27,7 @@ pub(super) fn choose_request_kind(
         Some(ShareRequestKind::Close)
     } else if rules.should_acquire(brokers) {
         Some(ShareRequestKind::Acquire)
-    } else if rules.should_acknowledge_without_fetch(&mut brokers.context) {
+    } else if rules.should_acknowledge_without_fetch(brokers) {
         Some(ShareRequestKind::Acknowledge)
     } else if rules.should_close_to_free_moved_partition() {
         Some(ShareRequestKind::Close)
@@ -110,12 +110,13 @@ impl NextRequestRules<'_, '_> {
     }
 
     /// Records are acquired only when the application has run out of them, because acquiring them starts their locks.
-    fn should_acquire(&self, brokers: &Brokers<'_>) -> bool {
+    fn should_acquire(&self, brokers: &mut Brokers<'_>) -> bool {
         self.is_out_of_records()
             && self.facts.has_partitions_to_fetch
             && !self.should_yield_socket(brokers.context.now())
             && !self.should_wait_for_other_session(brokers)
             && self.has_free_range_rows()
+            && brokers.context.poll_timer(self.sessions.sockets[self.socket].next_fetch_at()).is_ready()
     }
 
     /// If another broker is waiting for the socket, the session acquires no more records while it has locked ones. The socket
@@ -134,15 +135,22 @@ impl NextRequestRules<'_, '_> {
         !self.sessions.free_range_rows(self.socket).is_empty()
     }
 
-    /// Acknowledgements get a request of their own if the ShareFetch that should carry them cannot be sent, if a slow job is
-    /// about to start, or once they have lingered for long enough.
-    fn should_acknowledge_without_fetch(&self, context: &mut Context<'_>) -> bool {
+    /// Acknowledgements get a request of their own if the ShareFetch that should carry them cannot be sent, after a slow job,
+    /// or once they have lingered for long enough.
+    fn should_acknowledge_without_fetch(&self, brokers: &mut Brokers<'_>) -> bool {
         if !self.facts.has_queued_acks {
             return false;
         }
-        let is_between_slow_jobs = self.app.wants_records() && self.app.job_time.are_jobs_slow();
+        let job_time = &self.app.job_time;
+        let is_worth_request = if job_time.are_jobs_concurrent() {
+            // The linger can end during a concurrent job, and a request in flight would hold up the next ShareFetch.
+            !job_time.are_jobs_short_for_link(brokers.sockets[self.socket].connection.round_trip_ms())
+        } else {
+            self.app.wants_records()
+        };
+        let is_after_slow_job = job_time.are_jobs_slow() && is_worth_request;
         let linger_until = self.sessions.sockets[self.socket].sent_at() + ACK_LINGER_MS;
-        self.is_out_of_records() || is_between_slow_jobs || context.poll_timer(linger_until).is_ready()
+        self.is_out_of_records() || is_after_slow_job || brokers.context.poll_timer(linger_until).is_ready()
     }
 
     /// Only a ShareFetch can remove a partition from a session, and a ShareFetch needs free rows in the range table. Without

@@ -57,6 +57,10 @@ impl AcquiredRange {
         self.delivery_count > 1
     }
 
+    pub fn offset_count(&self) -> u32 {
+        u32::try_from(self.last.saturating_sub(self.first).saturating_add(1)).unwrap_or(u32::MAX)
+    }
+
     fn can_merge_with(&self, next: &AcquiredRange) -> bool {
         self.last + 1 == next.first && self.delivery_count == next.delivery_count
     }

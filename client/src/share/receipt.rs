@@ -15,6 +15,9 @@ pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorC
 /// The broker's error for a record whose lock has expired.
 pub(super) const LOCK_EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
 
+/// The result of an acknowledgement whose response a quota has emptied. The broker has probably applied the acknowledgement.
+pub(super) const THROTTLED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+
 /// The error for an invalid response, such as one that leaves out the result of an acknowledgement.
 pub(super) const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(ApiKey::SHARE_FETCH));
 
@@ -94,7 +97,8 @@ impl Receipt {
 ///
 /// The consumer adds acknowledgements of its own. It reports gaps for offsets without a record. It releases records on their
 /// first delivery if their partition has moved to another broker, or if their locks would expire before the application gets to
-/// them. If such a lock has expired already, the release has an error as its result.
+/// them. `serve` also releases them if its jobs have become much slower. If such a lock has expired already,
+/// the release has an error as its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]

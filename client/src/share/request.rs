@@ -10,6 +10,7 @@ use super::application::ApplicationState;
 use super::idle_poll::{self, NO_RECORDS};
 use super::locks::LockState;
 use super::next_request;
+use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
@@ -148,7 +149,7 @@ impl ShareRequestSender<'_, '_> {
 
     /// The byte limit of a response that should fit into the record buffer.
     fn max_buffered_bytes(&self) -> u32 {
-        max_buffered_bytes(self.sessions.max_response_bytes(), self.sessions.fetcher.store.buffer_len())
+        max_buffered_bytes(self.sessions.max_response_bytes(self.socket), self.sessions.fetcher.store.buffer_len())
     }
 
     /// Decides how much the next ShareFetch acquires.
@@ -164,13 +165,20 @@ impl ShareRequestSender<'_, '_> {
         let round_trip_ms = self.brokers.sockets[self.socket].connection.round_trip_ms();
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
+            horizon_ms: self.sessions.horizon_ms(self.socket),
             open_sessions,
             max_records: self.sessions.config().strict_record_limit(),
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
-            max_response_bytes: self.sessions.max_response_bytes(),
+            max_response_bytes: self.sessions.max_response_bytes(self.socket),
         };
-        let mut limits = self.app.acquisition_sizer.next_limits(&mut self.app.job_time, &budget);
+        let session = &mut self.sessions.sockets[self.socket];
+        let mut limits = self.app.acquisition_sizer.next_limits(&mut session.window, &mut self.app.job_time, &budget);
+        if let Some(pacer) = session.pacer.get_mut() {
+            let record_len = session.latest_shape.get().and_then(ResponseShape::record_len).unwrap_or(u32::MAX);
+            let max_len = max_buffered_bytes(limits.bytes, budget.buffer_len);
+            pacer.on_request(record_len.saturating_mul(limits.records).min(max_len).max(store.latest_batch_len()));
+        }
         if let Some(shape) = self.sessions.sockets[self.socket].latest_shape.get() {
             let partitions = self.sessions.partition_count(self.socket);
             shape.widen_limits(&mut limits, store.latest_batch_len(), partitions, self.sessions.config().max_bytes);
@@ -246,6 +254,7 @@ impl ShareRequestSender<'_, '_> {
         let config = self.sessions.config();
         // Do not wait if partitions were left out of this request, because the long poll would delay them.
         let max_wait_ms = if selection.is_partial() { 0 } else { config.max_wait_ms };
+        self.sessions.sockets[self.socket].is_long_poll = !is_idle_poll && max_wait_ms > 0;
         let request = ShareFetchRequest {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),

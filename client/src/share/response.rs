@@ -4,8 +4,9 @@
 //! response is read by the same code as in a partition consumer.
 
 use super::application::ApplicationState;
+use super::feedback;
 use super::idle_poll;
-use super::receipt::{MALFORMED, SESSION_LOST, error_code_to_result};
+use super::receipt::{MALFORMED, SESSION_LOST, THROTTLED, error_code_to_result};
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
 use super::share_fetch_reader::{RESPONSES_PER_LOCK_DURATION, ShareFetchReader};
@@ -48,6 +49,11 @@ pub(super) fn receive_session_response(
         let acquired_len = response_len.filter(|_| kind == ShareRequestKind::Acquire);
         adapt_response_size_limit(brokers, sessions, socket, outcome, acquired_len);
     }
+    let is_share_fetch = is_idle_poll || kind == ShareRequestKind::Acquire;
+    if is_share_fetch && matches!(outcome, Ok(ErrorCode::NONE)) {
+        feedback::on_share_fetch_response(brokers, sessions, app, socket, reader.supply(), response_len.unwrap_or(0));
+    }
+    let missing_result = if is_share_fetch && reader.supply().is_dropped() { THROTTLED } else { MALFORMED };
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
         BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);
         brokers.request_metadata_refresh(); // a topic may have been deleted
@@ -62,7 +68,7 @@ pub(super) fn receive_session_response(
     match outcome.and_then(error_code_to_result) {
         Err(error) => sessions.end_session(&mut brokers.context, socket, error),
         Ok(()) if kind == ShareRequestKind::Close => sessions.end_session(&mut brokers.context, socket, SESSION_LOST),
-        Ok(()) => finish_request(brokers, sessions, socket),
+        Ok(()) => finish_request(brokers, sessions, socket, missing_result),
     }
 }
 
@@ -114,6 +120,7 @@ fn poll_share_acknowledge(
     request: SentRequest,
 ) -> Poll<Result<ErrorCode, Error>> {
     request.poll_whole_response::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, metadata| {
+        sessions.set_lock_ms(response.acquisition_lock_timeout_ms);
         for topic in response.responses {
             for partition in topic.partitions {
                 let slot = sessions.find_partition(
@@ -123,6 +130,7 @@ fn poll_share_acknowledge(
                     partition.partition_index,
                 );
                 if let Some(slot) = slot {
+                    sessions.update_renewed_locks(request.socket(), slot);
                     sessions.on_ack_result(slot, error_code_to_result(partition.error_code));
                 }
             }
@@ -151,8 +159,14 @@ fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, 
     }
 }
 
-/// Ends a request after which the session continues, and logs the acknowledgements that have failed.
-fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) {
+/// Ends a request after which the session continues, and logs the acknowledgements that have failed. Acknowledgements that
+/// the response has left out fail with `missing_result`.
+fn finish_request(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    socket: SocketSlot,
+    missing_result: Error,
+) {
     let session = &mut sessions.sockets[socket];
     // Keep the socket until all partitions have been added. If another broker took it now, each new session would start with the
     // same partitions, and the others would never be fetched.
@@ -166,10 +180,11 @@ fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, s
         if !partition.is_attached_to(socket) {
             continue;
         }
-        partition.on_ack_result(Err(MALFORMED)); // has an effect only if the response has left out the partition's result
+        partition.on_ack_result(Err(missing_result));
         if let Some(Err(error)) = partition.acks.unreported_result() {
+            // `renew` and `serve` report a failed renewal themselves.
             warn_if!(
-                brokers.admit_broker_warning(socket, error),
+                !partition.acks.has_sent_renewal() && brokers.admit_broker_warning(socket, error),
                 "{}: acknowledgements for {}: {}",
                 brokers.peer_name(socket),
                 brokers.topics.partition_name(slot),

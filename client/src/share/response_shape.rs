@@ -26,9 +26,13 @@ impl ResponseShape {
         self.max_partition_len = self.max_partition_len.max(len);
     }
 
-    pub fn add_acquired_range(&mut self, first: i64, last: i64) {
-        let count = u32::try_from(last.saturating_sub(first).saturating_add(1)).unwrap_or(u32::MAX);
+    pub fn add_acquired_offsets(&mut self, count: u32) {
         self.acquired_count = self.acquired_count.saturating_add(count);
+    }
+
+    /// The bytes per acquired record. A record costs its whole batch, however few of that batch's records are acquired.
+    pub fn record_len(&self) -> Option<u32> {
+        self.records_len.checked_div(self.acquired_count)
     }
 
     /// Raises the byte limit of the next request, up to `max_bytes`. The response should still fit into the original limit.
@@ -39,8 +43,7 @@ impl ResponseShape {
         if bytes <= limits.bytes || !has_room_for_second_batch {
             return;
         }
-        // A record costs its whole batch, however few of that batch's records are acquired.
-        let Some(record_len) = self.records_len.checked_div(self.acquired_count) else { return };
+        let Some(record_len) = self.record_len() else { return };
         let Some(fitting_records) = limits.bytes.checked_div(record_len) else { return };
         limits.records = limits.records.min(fitting_records.max(1));
         limits.bytes = bytes;
@@ -52,10 +55,10 @@ mod tests {
     use super::*;
 
     /// The limits after a response with one batch, of which `acquired` records were acquired.
-    fn limits_after(batch_len: u32, acquired: i64, partitions: u32) -> (u32, u32) {
+    fn limits_after(batch_len: u32, acquired: u32, partitions: u32) -> (u32, u32) {
         let mut shape = ResponseShape::default();
         shape.add_records(batch_len as usize);
-        shape.add_acquired_range(1, acquired);
+        shape.add_acquired_offsets(acquired);
         let mut limits = AcquisitionLimits::with_strict_record_limit(500, 40_000);
         shape.widen_limits(&mut limits, batch_len, partitions, 5_000_000);
         (limits.records, limits.bytes)

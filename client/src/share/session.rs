@@ -2,7 +2,9 @@
 //!
 //! A session has at most one request in flight, and each request has the next epoch. The session ends with its connection.
 
+use super::quota::QuotaPacer;
 use super::response_shape::ResponseShape;
+use super::window::AcquisitionWindow;
 use crate::cluster::SentRequest;
 use crate::platform::HostOnly;
 
@@ -21,6 +23,8 @@ pub(super) struct ShareSession {
     pub is_awaiting_whole_batches: bool,
     /// Whether the latest ShareFetch added partitions to the session, and had no room for all of them.
     pub has_more_partitions_to_add: bool,
+    /// Whether the latest ShareFetch lets the broker wait for `max_wait_ms`, and acquires records.
+    pub is_long_poll: bool,
     /// The number of the session's partitions that are inactive. The broker's side of the session has all of them.
     inactive_partitions: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
@@ -29,6 +33,8 @@ pub(super) struct ShareSession {
     receipts_expire_at: u64,
     /// The shape of the latest response that has acquired records.
     pub latest_shape: HostOnly<ResponseShape>,
+    pub window: AcquisitionWindow,
+    pub pacer: HostOnly<QuotaPacer>,
 }
 
 /// Identifies the connection of a session among all connections that its socket has had.
@@ -72,10 +78,13 @@ impl ShareSession {
         is_socket_contended: false,
         is_awaiting_whole_batches: false,
         has_more_partitions_to_add: false,
+        is_long_poll: false,
         inactive_partitions: 0,
         sent_at: 0,
         receipts_expire_at: 0,
         latest_shape: HostOnly::NONE,
+        window: AcquisitionWindow::NEW,
+        pacer: HostOnly::NONE,
     };
 
     pub fn connection(&self) -> Option<SessionConnectionId> {
@@ -85,6 +94,19 @@ impl ShareSession {
     /// Starts the session, unless it is open already.
     pub fn open(&mut self, connection: SessionConnectionId) {
         self.connection = Some(connection);
+        if self.pacer.get().is_none() {
+            self.pacer = HostOnly::new(QuotaPacer::default);
+        }
+    }
+
+    /// Ends the session. The window and the pacer stay, because a new connection changes neither the backlog nor the quota.
+    pub fn end(&mut self) {
+        *self = ShareSession { window: self.window, pacer: self.pacer, ..ShareSession::NONE };
+    }
+
+    /// The earliest time at which the broker's quota allows the next ShareFetch.
+    pub fn next_fetch_at(&self) -> u64 {
+        self.pacer.get().map_or(0, QuotaPacer::next_fetch_at)
     }
 
     pub fn is_open(&self) -> bool {

@@ -6,14 +6,16 @@
 use super::acks::MAX_ACK_RANGES;
 use super::application::ApplicationState;
 use super::config::ShareConfig;
+use super::locks::LockState;
 use super::partition::SharePartition;
 use super::partitions::SharePartitions;
+use super::quota::QuotaPacer;
 use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeTableSpan};
 use super::receipt::{Receipt, SESSION_LOST};
 use super::session::{SessionConnectionId, ShareRequestKind, ShareSession};
 use crate::cluster::{Brokers, ConnectionKind, Context, TopicCache};
 use crate::error::{Error, Resource};
-use crate::fetched::{Fetcher, LinkFetchSizer};
+use crate::fetched::{Fetcher, LinkFetchSizer, round_up_to_batches};
 use crate::platform::IS_HOST;
 use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use kafka_view::Uuid;
@@ -66,14 +68,32 @@ impl<'m> ShareSessions<'m> {
         self.lock_ms
     }
 
-    /// Stores the lock duration that a response states. If it states none, the request timeout is used instead.
+    /// Stores the lock duration that a response states. A throttled response states none. Until one does, the request timeout is
+    /// used instead.
     pub fn set_lock_ms(&mut self, lock_ms: i32) {
-        self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { self.config.client.request_timeout_ms };
+        if lock_ms > 0 {
+            self.lock_ms = lock_ms.unsigned_abs();
+        } else if self.lock_ms == 0 {
+            self.lock_ms = self.config.client.request_timeout_ms;
+        }
     }
 
-    /// The most bytes that the settings and the link allow for one response.
-    pub fn max_response_bytes(&self) -> u32 {
-        self.config.max_bytes.min(self.link_sizer.max_bytes(self.fetcher.store.latest_batch_len()))
+    /// The most bytes that the settings, the link and the broker's quota allow for one response on a socket.
+    pub fn max_response_bytes(&self, socket: SocketSlot) -> u32 {
+        let batch_len = self.fetcher.store.latest_batch_len();
+        let quota_bytes = self.sockets[socket].pacer.get().and_then(QuotaPacer::max_bytes);
+        let quota_bytes = quota_bytes.map_or(u32::MAX, |bytes| round_up_to_batches(bytes, batch_len));
+        self.config.max_bytes.min(self.link_sizer.max_bytes(batch_len)).min(quota_bytes)
+    }
+
+    /// The horizon of the session on a socket. It is at most half the lock duration.
+    pub fn horizon_ms(&self, socket: SocketSlot) -> u32 {
+        let session = &self.sockets[socket];
+        let longest_ms = self.lock_ms / 2;
+        if session.is_socket_contended {
+            return longest_ms; // the next fetch has to wait for the other brokers' turns
+        }
+        session.window.horizon_ms(self.fetcher.store.latest_batch_len(), self.open_session_count()).min(longest_ms)
     }
 
     pub fn has_buffered_records(&mut self) -> bool {
@@ -359,6 +379,51 @@ impl ShareSessions<'_> {
         is_working && (range.is_redelivered() || !app.job_time.would_outlast_lock(jobs_before_last, self.lock_ms))
     }
 
+    /// Gives up the locks on overdue records if concurrent jobs have become so slow that the rest would take as long again. Other
+    /// members then get the records. Only first deliveries are released, so a record is passed on at most once.
+    pub fn give_up_overdue_locks(&mut self, context: &mut Context<'_>, app: &ApplicationState) {
+        let Some(jobs) = app.job_time.concurrent_jobs() else { return };
+        let overdue_after_ms = app.acquisition_sizer.overdue_after_ms();
+        let overdue =
+            self.partitions.active().filter(|partition| self.is_overdue(context, partition, overdue_after_ms));
+        let ranges = overdue.flat_map(|partition| self.ranges.iter(&partition.unread));
+        let overdue_count = ranges.map(|range| range.offset_count()).fold(0, u32::saturating_add);
+        // Each session may acquire a record for each slot, however slow the jobs are.
+        let surplus = overdue_count.saturating_sub(jobs.limit().saturating_mul(self.open_session_count()));
+        if surplus.saturating_mul(app.job_time.job_ms()) <= overdue_after_ms {
+            return;
+        }
+        let mut active = self.partitions.active_cursor();
+        while let Some(slot) = active.next(&self.partitions) {
+            if self.is_overdue(context, &self.partitions[slot], overdue_after_ms) {
+                self.partitions[slot].locks.give_up();
+            }
+        }
+    }
+
+    /// Whether a partition's unread records have waited for `overdue_after_ms`, and could all be left to other members.
+    fn is_overdue(&self, context: &mut Context<'_>, partition: &SharePartition, overdue_after_ms: u32) -> bool {
+        // ShareFetch 1, which lacks renewals, would only hand the whole batch to the next member.
+        let has_strict_limit = partition.socket().is_some_and(|socket| self.sockets[socket].can_renew_locks());
+        let locked_at = partition.locks.expires_at().saturating_sub(self.lock_ms.into());
+        has_strict_limit
+            && partition.has_unread_records()
+            && partition.locks.should_check_expiry()
+            && context.poll_timer(locked_at + u64::from(overdue_after_ms)).is_ready()
+            && !self.ranges.iter(&partition.unread).any(|range| range.is_redelivered())
+    }
+
+    /// Applies the lock duration of a ShareAcknowledge response to the locks that its request has renewed in a partition.
+    pub fn update_renewed_locks(&mut self, socket: SocketSlot, slot: PartitionSlot) {
+        let expires_at = self.sockets[socket].sent_at() + u64::from(self.lock_ms);
+        let partition = &mut self.partitions[slot];
+        if partition.locks.state() == LockState::Renewing {
+            partition.locks.set_expiry(expires_at);
+        } else if partition.acks.has_sent_renewal() {
+            self.sockets[socket].on_receipt_renewed(expires_at);
+        }
+    }
+
     /// Stores the result that a response has for a partition's acknowledgements.
     pub fn on_ack_result(&mut self, slot: PartitionSlot, result: Result<(), Error>) {
         self.activate_partition(slot);
@@ -430,7 +495,7 @@ impl ShareSessions<'_> {
     pub fn end_session(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
         debug!("the share session on socket {:?} ends: {}", socket, cause);
         self.activate_all_partitions();
-        self.sockets[socket] = ShareSession::NONE;
+        self.sockets[socket].end();
         for slot in self.partitions.all_slots() {
             let partition = &mut self.partitions[slot];
             if partition.is_attached_to(socket) {
@@ -456,18 +521,27 @@ impl ShareSessions<'_> {
         pooled.set_pinned(has_locked_records);
     }
 
-    /// Whether the next job has to wait for the session on a socket. Nothing is sent during a job, so the job waits until a
-    /// renewal has its result. A slow job also waits until the session's acknowledgements and request have been written.
+    /// Whether the next job has to wait for the session on a socket. Every job waits until a renewal has its result.
+    ///
+    /// Unless jobs are concurrent, nothing is sent during a job. So a slow job also waits until the session's request and
+    /// acknowledgements have been written. If that takes a response first, a job that is short for the link does not wait.
     pub fn should_delay_next_job(&self, brokers: &Brokers<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-        let mut has_unsent =
-            self.sockets[socket].request().is_some() && brokers.sockets[socket].connection.is_writing();
+        let mut has_queued_acks = false;
         for partition in self.active_partitions_on(socket) {
             if partition.locks.is_awaiting_renewal() {
                 return true;
             }
-            has_unsent |= partition.acks.has_queued();
+            has_queued_acks |= partition.acks.has_queued();
         }
-        has_unsent && app.job_time.are_jobs_slow()
+        if app.job_time.are_jobs_concurrent() || !app.job_time.are_jobs_slow() {
+            return false;
+        }
+        if self.sockets[socket].request().is_none() {
+            return has_queued_acks;
+        }
+        let connection = &brokers.sockets[socket].connection;
+        connection.is_writing()
+            || (has_queued_acks && !app.job_time.are_jobs_short_for_link(connection.round_trip_ms()))
     }
 }
 
@@ -486,7 +560,7 @@ fn is_attached_to_leader(
 #[cfg(test)]
 mod tests {
     use super::super::job_time::JobTimeEstimator;
-    use super::super::locks::{AcquisitionLocks, LockState};
+    use super::super::locks::AcquisitionLocks;
     use super::super::memory::Memory;
     use super::*;
     use crate::cluster::PartitionScope;
@@ -525,7 +599,7 @@ mod tests {
         ] {
             with_record(version, |sessions, slot| {
                 let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
-                app.on_job_started(0);
+                app.job_time.on_job_started(0);
                 app.set_wants_records(wants_records);
                 sessions.renew_or_give_up_locks(&mut Context::at(now), &app, slot);
                 assert_eq!(sessions.partitions[slot].locks.state(), state, "at {now}");

@@ -5,6 +5,7 @@
 //! heartbeat responses may follow on the same connection.
 
 use super::application::ApplicationState;
+use super::feedback::FetchSupply;
 use super::idle_poll;
 use super::locks::AcquisitionLocks;
 use super::ranges::{AcquiredRange, RangeTableSpan};
@@ -46,7 +47,7 @@ pub(super) struct ShareFetchReader {
 
 /// What the partitions of a ShareFetch response have shown so far. The reader acts on it at the end of the response.
 struct ShareFetchSummary {
-    has_acquired_records: bool,
+    supply: FetchSupply,
     /// Whether the response has an error for a partition that the session should not have.
     has_error_for_unknown_partition: bool,
     /// The latest error of a partition, with the backoff from that partition's earlier failures.
@@ -56,7 +57,7 @@ struct ShareFetchSummary {
 
 impl ShareFetchSummary {
     const EMPTY: Self = ShareFetchSummary {
-        has_acquired_records: false,
+        supply: FetchSupply::NONE,
         has_error_for_unknown_partition: false,
         partition_error: None,
         shape: HostOnly::NONE,
@@ -80,7 +81,12 @@ impl Default for ShareFetchReader {
 impl ShareFetchReader {
     /// Whether the latest response has acquired records.
     pub fn has_acquired_records(&self) -> bool {
-        self.summary.has_acquired_records
+        self.summary.supply.offset_count > 0
+    }
+
+    /// What the latest response has supplied.
+    pub fn supply(&self) -> &FetchSupply {
+        &self.summary.supply
     }
 
     /// Reads what has arrived of the response to `request`. The result is the response's error code.
@@ -182,6 +188,7 @@ impl ShareFetchReader {
                     let lock_ms = part.acquisition_lock_timeout_ms().unwrap_or(0);
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
                     request.apply_throttle(brokers, throttle_time_ms);
+                    self.summary.supply.throttle_ms = throttle_time_ms.max(0).unsigned_abs();
                     if !code.is_ok() {
                         return Poll::Ready(Ok(code));
                     }
@@ -195,6 +202,7 @@ impl ShareFetchReader {
                     if let (Some(index), Some(code), Some(ack_code)) =
                         (part.partition_index(), part.error_code(), part.acknowledge_error_code())
                     {
+                        self.summary.supply.has_partition_error |= !code.is_ok();
                         match sessions.find_partition(&brokers.topics, socket, &self.topic_id, index) {
                             Some(slot) => {
                                 sessions.on_ack_result(slot, error_code_to_result(ack_code));
@@ -265,9 +273,9 @@ impl ShareFetchReader {
         if !is_valid {
             return Err(MALFORMED);
         }
-        self.summary.has_acquired_records = true;
+        self.summary.supply.add_range(range);
         if let Some(shape) = self.summary.shape.get_mut() {
-            shape.add_acquired_range(range.first, range.last);
+            shape.add_acquired_offsets(range.offset_count());
         }
         let stored = sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.free_rows, range);
         // Only a broker that exceeds `max_records` fills the table. The locks on the excess records are left to expire.
@@ -308,9 +316,9 @@ impl ShareFetchReader {
         socket: SocketSlot,
     ) -> ErrorCode {
         let summary = &self.summary;
-        let has_records = summary.has_acquired_records || idle_poll::may_have_found_records(brokers, sessions, socket);
+        let has_records = self.has_acquired_records() || idle_poll::may_have_found_records(brokers, sessions, socket);
         brokers.sockets[socket].connection.on_long_poll_response(has_records);
-        if summary.has_acquired_records {
+        if self.has_acquired_records() {
             sessions.sockets[socket].latest_shape = summary.shape;
             // More records may follow soon, and an idle poll would delay each of them by a round trip.
             brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
@@ -350,7 +358,8 @@ fn poll_room_for_whole_batches(
     socket: SocketSlot,
 ) -> Poll<()> {
     let has_whole_batches = app.may_acquire_whole_batches() && sessions.sockets[socket].is_awaiting_whole_batches;
-    if !has_whole_batches || app.wants_ack_results() {
+    // Concurrent jobs may need the session for their renewals at any time.
+    if !has_whole_batches || app.wants_ack_results() || app.job_time.are_jobs_concurrent() {
         return Poll::Ready(());
     }
     if !sessions.has_buffered_records() && fits_beside_other_responses(brokers, sessions, socket) {

@@ -168,6 +168,12 @@ impl ShareConsumer<'_> {
         self.member.epoch()
     }
 
+    /// When the latest heartbeat was sent.
+    #[cfg(feature = "std")]
+    pub(crate) fn heartbeat_sent_at(&self) -> u64 {
+        self.member.heartbeat_sent_at()
+    }
+
     /// The assigned topics and partitions. Other members may have the same ones.
     pub fn assignment(&self) -> impl Iterator<Item = (&str, i32)> {
         let assigned = self.topics().partitions().filter(|(slot, _)| self.sessions.partitions[*slot].is_assigned());
@@ -251,6 +257,17 @@ impl ShareConsumer<'_> {
         self.app.set_wants_records(wants_records);
     }
 
+    /// Sets how many jobs can run while the consumer keeps running, or `None` if jobs run between its calls.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn set_concurrency(&mut self, limit: Option<u32>) {
+        self.app.job_time.set_concurrency(limit, self.cluster.brokers.context.now());
+    }
+
+    #[cfg(feature = "tokio")]
+    pub(crate) fn on_concurrent_job_ended(&mut self, now: Time) {
+        self.app.job_time.on_concurrent_job_ended(now.uptime());
+    }
+
     /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject the records, or release them to a member
     /// that can read them.
     /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
@@ -259,7 +276,8 @@ impl ShareConsumer<'_> {
     }
 
     /// Queues an acknowledgement. If your records take a millisecond or more, it is sent before the next record is handed
-    /// over. Otherwise it goes with the next fetch, or within 200 ms if no fetch is in flight.
+    /// over, unless they take less than two round trips and a request is in flight. With quicker records, it goes with the next
+    /// fetch, or within 200 ms if no fetch is in flight.
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result.
@@ -364,6 +382,7 @@ impl<'m> ShareConsumer<'m> {
     }
 
     fn renew_or_give_up_locks(&mut self) {
+        self.sessions.give_up_overdue_locks(&mut self.cluster.brokers.context, &self.app);
         let mut active = self.sessions.partitions.active_cursor();
         while let Some(slot) = active.next(&self.sessions.partitions) {
             self.sessions.renew_or_give_up_locks(&mut self.cluster.brokers.context, &self.app, slot);

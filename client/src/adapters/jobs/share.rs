@@ -18,14 +18,22 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Then
     /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this method aborts the jobs.
     ///
-    /// For long jobs, set [`max_records`](crate::share::ShareConfig::max_records) to 1, so that no records wait here while
-    /// other members are idle.
-    ///
     /// # Errors
     ///
     /// `limit` is 0. The errors of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) are returned after the
     /// running jobs have finished.
     pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future,
+        start: impl FnMut(Acquired<'_>) -> F,
+    ) -> Result<(), ConsumeError> {
+        self.machine.set_concurrency(Some(u32::try_from(limit).unwrap_or(u32::MAX)));
+        let guard = EndConcurrencyOnDrop(self);
+        guard.0.run_jobs(limit, stop, start).await
+    }
+
+    async fn run_jobs<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
         stop: impl Future,
@@ -44,6 +52,9 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 return result;
             }
             let is_stopping = final_result.is_some();
+            if is_stopping {
+                self.machine.flush();
+            }
             let can_start_job = !is_stopping && jobs.has_room();
             let stop = (!is_stopping).then_some(stop.as_mut());
             let result = match jobs.next_event(stop, self.wait_for_work(&mut locks, can_start_job)).await {
@@ -60,6 +71,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 ServeLoopEvent::Consumer(Err(error)) => Err(error.into()),
                 ServeLoopEvent::JobEnded(receipt, result) => {
                     let kind = result.unwrap_or(AcknowledgeType::RELEASE); // the job has panicked
+                    self.machine.on_concurrent_job_ended(self.network.now());
                     locks.on_job_ended(receipt, kind);
                     match locks.queue_acknowledgements(&mut self.machine) {
                         Ok(_) => continue,
@@ -78,18 +90,19 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// Drives the consumer until it has a record or an error for `take_record`, and then returns `true`. Returns `false` earlier if
     /// `locks` has changed, or a renewal has become due.
     async fn wait_for_work(&mut self, locks: &mut JobLocks, wants_record: bool) -> Result<bool, Error> {
-        if !wants_record {
-            self.machine.flush();
-        } else if self.has_record_without_step() {
+        if wants_record && self.has_record_without_step() {
             return Ok(true);
         }
         let ShareConsumer { machine, network, handler, failures } = self;
         machine.set_wants_records(wants_record);
         let deadline = locks.next_renewal_at(machine.context().now());
         let outcome = drive(network, machine, deadline, |machine| {
+            let lock_ms = machine.lock_timeout_ms().unwrap_or(0);
+            let mut has_renewal_result = false;
             while let Some(acknowledged) = machine.acknowledged() {
                 if acknowledged.kind == AcknowledgeType::RENEW {
-                    locks.on_renewal_result(&acknowledged);
+                    locks.on_renewal_result(&acknowledged, lock_ms);
+                    has_renewal_result = true;
                 } else {
                     failures.other = failures.other.or(acknowledged.result.err());
                 }
@@ -98,10 +111,20 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
             match locks.queue_acknowledgements(machine) {
                 Err(error) => Some(Err(error)),
                 Ok(true) => Some(Ok(false)),
+                Ok(false) if has_renewal_result => Some(Ok(false)),
                 Ok(false) if wants_record => machine.poll_ready().is_ready().then_some(Ok(true)),
                 Ok(false) => machine.context().take_error().map(Err),
             }
         });
         outcome.await.unwrap_or(Ok(false))
+    }
+}
+
+/// Returns the consumer to one job at a time, even if `serve` is canceled.
+struct EndConcurrencyOnDrop<'a, 'm, N, H>(&'a mut ShareConsumer<'m, N, H>);
+
+impl<N, H> Drop for EndConcurrencyOnDrop<'_, '_, N, H> {
+    fn drop(&mut self) {
+        self.0.machine.set_concurrency(None);
     }
 }

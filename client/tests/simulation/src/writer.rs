@@ -86,6 +86,16 @@ impl Writer {
         self.append(world, partition, BatchSettings::default(), 0..count);
     }
 
+    /// Appends a batch of `count` offsets, of which compaction has left only the last record.
+    pub fn write_compacted(&mut self, world: &mut World, partition: usize, count: i64) {
+        self.append(
+            world,
+            partition,
+            BatchSettings { last_offset: Some(count - 1), ..Default::default() },
+            [count - 1],
+        );
+    }
+
     /// Appends an uncompressed batch whose values have `len` bytes each.
     pub fn write_sized(&mut self, world: &mut World, partition: usize, count: usize, len: usize) {
         let timestamp = world.cluster.unix_ms();

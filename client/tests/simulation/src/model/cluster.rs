@@ -5,6 +5,7 @@ use super::fault::{Fault, Faults};
 use super::fetch::Fetches;
 use super::log::{Batch, Log};
 use super::profile::{Profile, Quirk};
+use super::quota::FetchQuota;
 use super::request::{Request, require};
 use super::share_group::ShareGroup;
 use super::share_partition::SharePartition;
@@ -44,6 +45,8 @@ pub struct Cluster {
     pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
+    /// One quota for the ShareFetch responses of all members and nodes.
+    pub share_quota: Option<FetchQuota>,
     /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
     pub(crate) has_share_consumers: bool,
     /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
@@ -134,6 +137,7 @@ impl Cluster {
             consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
+            share_quota: None,
             has_share_consumers: false,
             reads_negative_as_unlimited: false,
             requests: Vec::new(),

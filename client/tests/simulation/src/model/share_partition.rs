@@ -3,6 +3,7 @@
 use super::request::require;
 use kafka_view::ErrorCode;
 use kafka_view::messages::share_fetch::AcknowledgeType;
+use std::ops::Range;
 
 /// The shortest lock that Kafka allows by default.
 pub const LOCK_MS: u64 = 15_000;
@@ -25,6 +26,10 @@ pub struct SharePartition {
     pub archived: Vec<i64>,
     /// The group's `share.renew.acknowledge.enable`.
     pub allows_renewal: bool,
+    /// The group's `share.record.lock.duration.ms`. Responses state that of the first partition.
+    pub lock_ms: u64,
+    /// The offsets of an aborted transaction, in a group that reads only committed records.
+    pub aborted: Range<i64>,
 }
 
 #[derive(Clone, PartialEq)]
@@ -46,6 +51,8 @@ impl Default for SharePartition {
             delivery_limit: i16::MAX,
             archived: Vec::new(),
             allows_renewal: true,
+            lock_ms: LOCK_MS,
+            aborted: 0..0,
         }
     }
 }
@@ -68,13 +75,22 @@ impl SharePartition {
     pub fn acquire(&mut self, member: &str, offset: i64, now: u64) -> Option<i16> {
         self.states.resize(self.states.len().max(offset as usize + 1), (State::Available, 0));
         let (state @ State::Available, count) = &mut self.states[offset as usize] else { return None };
-        *state = State::Acquired { member: member.into(), until: now + LOCK_MS };
+        *state = State::Acquired { member: member.into(), until: now + self.lock_ms };
         *count = count.saturating_add(1);
-        self.deadline = self.deadline.min(now + LOCK_MS);
+        self.deadline = self.deadline.min(now + self.lock_ms);
         if member != RIVAL {
             self.acquired.push((offset, *count));
         }
         Some(*count)
+    }
+
+    /// Finishes an acquired offset if it is aborted. Returns whether it is.
+    pub(super) fn skip_if_aborted(&mut self, offset: i64) -> bool {
+        let is_aborted = self.aborted.contains(&offset);
+        if is_aborted {
+            self.states[offset as usize].0 = State::Finished;
+        }
+        is_aborted
     }
 
     /// Applies all acknowledgements or none. Those before the start offset succeed without effect.
@@ -91,7 +107,8 @@ impl SharePartition {
             match *kind {
                 AcknowledgeType::RELEASE => self.end_delivery(offset),
                 AcknowledgeType::RENEW => {
-                    self.states[offset].0 = State::Acquired { member: member.into(), until: now + LOCK_MS }
+                    self.states[offset].0 = State::Acquired { member: member.into(), until: now + self.lock_ms };
+                    self.deadline = self.deadline.min(now + self.lock_ms);
                 }
                 _ => self.states[offset].0 = State::Finished,
             }

@@ -4,7 +4,6 @@ use super::cluster::{Cluster, Partition};
 use super::fault::Fault;
 use super::fetch::transmit;
 use super::request::{Reply, Request, code, each, require};
-use super::share_partition::LOCK_MS;
 use kafka_view::messages::share_acknowledge::{self, ShareAcknowledgeRequestView, ShareAcknowledgeResponse};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::{ErrorCode, Uuid};
@@ -98,11 +97,18 @@ impl Cluster {
                 let Partition { log, share, .. } = &self.partitions[*at];
                 !log.batches_from(share.first_available()).is_empty()
             };
-            let has_news = !reads.is_empty() || view.max_records < 0 && wanted.iter().any(has_records);
+            let has_used_limit = room.records < view.max_records;
+            let has_news =
+                has_used_limit || !reads.is_empty() || view.max_records < 0 && wanted.iter().any(has_records);
             if !has_news && !wanted.is_empty() && self.now < deadline && request.fault != Fault::NoWait {
                 request.note_wait(view.max_wait_ms, self.now);
                 return Reply::Wait(deadline);
             }
+        }
+        let len = reads.values().map(|read: &Read| read.records.len()).sum();
+        if let Some(Err(throttle_time_ms)) = self.share_quota.as_mut().map(|quota| quota.admit(len, self.now)) {
+            // The records stay acquired.
+            return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
         }
         for at in results.keys() {
             reads.entry(*at).or_default();
@@ -129,7 +135,7 @@ impl Cluster {
         });
         request.reply(&ShareFetchResponse {
             throttle_time_ms: request.throttle_ms(),
-            acquisition_lock_timeout_ms: LOCK_MS as i32,
+            acquisition_lock_timeout_ms: self.partitions[0].share.lock_ms as i32,
             responses: (&topics).into(),
             ..Default::default()
         })
@@ -229,7 +235,7 @@ impl Cluster {
         });
         request.reply(&ShareAcknowledgeResponse {
             throttle_time_ms: request.throttle_ms(),
-            acquisition_lock_timeout_ms: LOCK_MS as i32,
+            acquisition_lock_timeout_ms: self.partitions[0].share.lock_ms as i32,
             responses: (&topics).into(),
             ..Default::default()
         })
@@ -285,6 +291,9 @@ impl Cluster {
                 }
                 let Some(delivery_count) = share.acquire(member, offset, self.now) else { continue };
                 room.records -= 1;
+                if share.skip_if_aborted(offset) {
+                    continue;
+                }
                 match ranges.last_mut() {
                     Some(last) if (last.last_offset + 1, last.delivery_count) == (offset, delivery_count) => {
                         last.last_offset = offset

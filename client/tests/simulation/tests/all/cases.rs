@@ -21,6 +21,7 @@ mod retries;
 mod routing;
 mod scale;
 mod share;
+mod share_pace;
 mod split;
 mod streaming;
 mod wake;

@@ -1,6 +1,8 @@
 //! The group consumer's `serve`.
 
 #[cfg(not(kafka_view_small))]
+mod share;
+#[cfg(not(kafka_view_small))]
 mod silence;
 mod stage;
 

@@ -335,7 +335,7 @@ fn fill_the_ranges(case: impl FnOnce(&mut ShareApp<'_, '_>)) {
     world.cause(Incident::MoveLeader { partition: 1, node: 0, lag_ms: 0 });
     ShareApp::with(&mut world, &config, Size { buffer_len: 300, ..ROOMY }, Codec::None, |app| {
         app.writer.write(app.world, 0, 40);
-        app.catch_up(); // the consumer has learned its pace
+        app.run_until("the consumer has learned its pace", |app| app.received.len() == 40);
         app.writer.write(app.world, 0, 32);
         let (now, share) = (app.world.now(), &mut app.world.cluster.partitions[0].share);
         (40..72).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, now), Some(1)));

@@ -1,0 +1,104 @@
+//! Tells a session's window and pacer what a ShareFetch has supplied.
+
+use super::application::ApplicationState;
+use super::ranges::AcquiredRange;
+use super::receipt::THROTTLED;
+use super::sessions::ShareSessions;
+use crate::cluster::Brokers;
+use crate::slot::SocketSlot;
+
+/// What a ShareFetch response has supplied.
+pub(super) struct FetchSupply {
+    /// The number of acquired offsets.
+    pub offset_count: u32,
+    pub throttle_ms: u32,
+    pub has_partition_error: bool,
+    has_redelivery: bool,
+}
+
+impl FetchSupply {
+    pub const NONE: Self =
+        FetchSupply { offset_count: 0, throttle_ms: 0, has_partition_error: false, has_redelivery: false };
+
+    pub fn add_range(&mut self, range: AcquiredRange) {
+        self.offset_count = self.offset_count.saturating_add(range.offset_count());
+        self.has_redelivery |= range.is_redelivered();
+    }
+
+    /// Whether the broker has replaced the response with an empty one, because of a quota.
+    pub fn is_dropped(&self) -> bool {
+        self.throttle_ms > 0 && self.offset_count == 0
+    }
+}
+
+/// Adapts the next fetches on a socket to a complete ShareFetch response of `len` bytes.
+#[inline(never)]
+pub(super) fn on_share_fetch_response(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    socket: SocketSlot,
+    supply: &FetchSupply,
+    len: usize,
+) {
+    let is_idle_poll = sessions.sockets[socket].idle_poll_state().is_some();
+    if supply.is_dropped() && !is_idle_poll {
+        warn_if!(
+            brokers.admit_broker_warning(socket, THROTTLED),
+            "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery",
+            brokers.peer_name(socket)
+        );
+        if let Some(pacer) = sessions.sockets[socket].pacer.get_mut() {
+            pacer.on_throttled(supply.throttle_ms, brokers.context.now());
+        }
+        return;
+    }
+    update_pacer(sessions, socket, supply, len, brokers.context.now());
+    update_window(brokers, sessions, app, socket, supply);
+}
+
+fn update_pacer(sessions: &mut ShareSessions<'_>, socket: SocketSlot, supply: &FetchSupply, len: usize, now: u64) {
+    let len = u32::try_from(len).unwrap_or(u32::MAX);
+    let lock_ms = sessions.lock_ms();
+    let sent_at = sessions.sockets[socket].sent_at();
+    let Some(pacer) = sessions.sockets[socket].pacer.get_mut() else { return };
+    pacer.on_response(len, sent_at, now);
+    if supply.offset_count > 0 {
+        pacer.on_records(len, supply.has_redelivery, lock_ms, now);
+    }
+}
+
+fn update_window(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    socket: SocketSlot,
+    supply: &FetchSupply,
+) {
+    let horizon_ms = sessions.horizon_ms(socket);
+    let max_wait_ms = sessions.config().max_wait_ms;
+    let round_trip_ms = brokers.sockets[socket].connection.round_trip_ms();
+    let session = &mut sessions.sockets[socket];
+    let sent_at = session.sent_at();
+    let ms_until = |time: u64| u32::try_from(time.saturating_sub(sent_at)).unwrap_or(u32::MAX);
+    let elapsed_ms = ms_until(brokers.context.now());
+
+    // Kafka counts aborted records toward the limit, but leaves them out of the response. The only sign of them is a long poll
+    // that ends early without records.
+    let has_ended_early = session.is_long_poll && elapsed_ms.saturating_sub(round_trip_ms) < max_wait_ms / 2;
+    if has_ended_early && supply.offset_count == 0 && !supply.has_partition_error {
+        session.window.on_offsets_skipped();
+        brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
+        return;
+    }
+    let is_full = supply.offset_count >= session.window.limit();
+    session.window.on_response(supply.offset_count, elapsed_ms, horizon_ms);
+    if supply.offset_count > 0 {
+        // Neither the long poll nor a job that has delayed the reading is a cost of the fetch. A full response has rarely waited.
+        let long_poll_ms = if is_full { 0 } else { max_wait_ms };
+        let was_read_at_once = app.job_time.is_app_waiting_since(sent_at);
+        let transfer_ms = if was_read_at_once { elapsed_ms.saturating_sub(long_poll_ms) } else { 0 };
+        let quota_pause_ms = ms_until(session.next_fetch_at());
+        session.window.set_fetch_ms(round_trip_ms.max(transfer_ms).max(quota_pause_ms));
+    }
+}

@@ -1,0 +1,113 @@
+//! The share consumer's `serve`.
+
+use super::stage::Stage;
+use super::{MIB, TOPIC};
+use client_simulation::model::{Fault, SharePartition};
+use client_simulation::trace;
+use embassy_futures::join::{join, join_array};
+use kafka_view::ApiKey;
+use kafka_view_client::adapters::ShareConsumer;
+use kafka_view_client::share::{AcknowledgeType, Memory, ShareConfig};
+use std::cell::RefMut;
+
+#[derive(Debug)]
+struct StartedJob {
+    offset: i64,
+    delivery_count: i16,
+    started_at: u64,
+}
+
+fn share_partition(stage: &Stage) -> RefMut<'_, SharePartition> {
+    RefMut::map(stage.world.borrow_mut(), |world| &mut world.cluster.partitions[0].share)
+}
+
+/// Runs a worker with four jobs at a time, until the group has finished the offsets below `end`.
+async fn work(stage: &Stage, end: i64, job_ms: impl Fn(i64) -> u64) -> Vec<StartedJob> {
+    let config = ShareConfig::new("broker-0", "group", &[TOPIC]);
+    let mut memory = Memory::on_heap(4 * MIB);
+    let mut worker = ShareConsumer::new(stage.network(), &config, &mut memory).unwrap();
+    let mut jobs = Vec::new();
+    let serve = worker.serve(4, stage.until(|| share_partition(stage).start() == end), |job| {
+        jobs.push(StartedJob { offset: job.offset, delivery_count: job.delivery_count, started_at: stage.now() });
+        let timer = stage.timer(job_ms(job.offset));
+        async {
+            timer.await;
+            AcknowledgeType::ACCEPT
+        }
+    });
+    serve.await.unwrap();
+    jobs
+}
+
+/// Has workers take 200 short jobs in bursts, and then 24 long jobs per worker. Returns the highest delivery count.
+async fn divide_long_jobs<const WORKERS: usize>(burst: usize) -> i16 {
+    let stage = Stage::new(1, 0);
+    let long_jobs = 24 * WORKERS;
+    let job_ms = |offset| if offset < 200 { 10 } else { 2000 };
+    let workers = [(); WORKERS].map(|()| Box::pin(work(&stage, 200 + long_jobs as i64, job_ms)));
+    let script = async {
+        for _ in 0..200 / burst {
+            stage.sleep(30).await;
+            stage.write_batch(0, burst, 10);
+        }
+        stage.write_batch(0, long_jobs, 10);
+        stage.until(|| share_partition(&stage).start() >= 200).await;
+        stage.now()
+    };
+    let (jobs, start) = stage.run(join(join_array(workers), script)).await;
+    let shares = jobs.each_ref().map(|jobs| jobs.iter().filter(|job| job.offset >= 200).count());
+    let elapsed_ms = stage.now() - start;
+    assert_eq!(shares.iter().sum::<usize>(), long_jobs);
+    assert!(elapsed_ms <= 12_000 * 3 / 2, "{shares:?} in {elapsed_ms} ms");
+    jobs.iter().flatten().map(|job| job.delivery_count).max().unwrap()
+}
+
+#[tokio::test]
+async fn long_jobs_after_a_trickle_of_short_ones_are_divided_on_their_first_delivery() {
+    assert_eq!(divide_long_jobs::<3>(1).await, 1);
+    assert_eq!(divide_long_jobs::<20>(1).await, 1);
+}
+
+#[tokio::test]
+async fn long_jobs_within_a_backlog_of_short_ones_are_passed_on_at_most_once() {
+    assert!(divide_long_jobs::<3>(200).await <= 2);
+}
+
+#[tokio::test]
+async fn a_job_does_not_wait_for_acknowledgements() {
+    let stage = Stage::new(1, 400);
+    stage.world.borrow_mut().cluster.faults.script(ApiKey::SHARE_ACKNOWLEDGE, [Fault::Delay(250); 400]);
+    let jobs = stage.run(work(&stage, 400, |_| 20)).await;
+    let pauses = jobs.windows(2).filter(|pair| pair[1].started_at - pair[0].started_at > 100).count();
+    assert!(pauses < 10, "{pauses} pauses");
+}
+
+#[tokio::test]
+async fn jobs_of_any_length_run_on_their_first_delivery() {
+    for job_ms in [10, 900, 7000, 40_000] {
+        let stage = Stage::new(1, 20);
+        let jobs = stage.run(work(&stage, 20, |_| job_ms)).await;
+        assert!(jobs.iter().all(|job| job.delivery_count == 1), "{jobs:?}");
+    }
+}
+
+#[tokio::test]
+async fn renewals_follow_a_lock_that_is_shortened_during_a_job() {
+    let stage = Stage::new(1, 4);
+    let script = async {
+        stage.sleep(3000).await;
+        share_partition(&stage).lock_ms = 2000;
+    };
+    stage.run(join(work(&stage, 4, |_| 20_000), script)).await;
+    assert_eq!(share_partition(&stage).expired_locks, 0);
+}
+
+#[tokio::test]
+async fn disabled_renewals_cause_one_warning_that_names_the_setting() {
+    trace::enable();
+    let stage = Stage::new(1, 20);
+    share_partition(&stage).allows_renewal = false;
+    stage.run(work(&stage, 20, |_| 2000)).await;
+    let warnings = trace::take_client_log(log::Level::Warn);
+    assert!(matches!(&warnings[..], [only] if only.contains("share.renew.acknowledge.enable")), "{warnings:?}");
+}

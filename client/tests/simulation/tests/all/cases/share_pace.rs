@@ -1,0 +1,132 @@
+//! How much a share worker acquires, and when.
+
+use super::{requests, world};
+use client_simulation::app::Fleet;
+use client_simulation::model::{Fault, FetchQuota, Profile};
+use client_simulation::writer::Writer;
+use client_simulation::{App, BOOTSTRAP, World};
+use kafka_view::ApiKey;
+use kafka_view::compression::Codec;
+use kafka_view_client::share::ShareConfig;
+
+fn with_workers(count: usize, case: impl FnOnce(&mut Fleet<'_, '_>, &mut Writer)) {
+    let mut world = world(1);
+    world.network.max_chunk = usize::MAX;
+    let config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    Fleet::on_heap(&mut world, &config, count, 4 << 20, |fleet| case(fleet, &mut Writer::new(Codec::None)));
+}
+
+fn fetch_count(world: &World) -> usize {
+    requests(world, ApiKey::SHARE_FETCH).len()
+}
+
+/// Returns how long it takes until `count` more jobs have started.
+fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
+    let start = fleet.world.now();
+    for done in fleet.jobs.len()..fleet.jobs.len() + count {
+        fleet.run_until("a job starts", |fleet| fleet.jobs.len() > done);
+    }
+    fleet.world.now() - start
+}
+
+#[test]
+fn aborted_records_take_few_fetches() {
+    for latency_ms in [2, 600] {
+        with_workers(1, |fleet, writer| {
+            fleet.world.network.latency_ms = latency_ms;
+            writer.write(fleet.world, 0, 601);
+            fleet.world.cluster.partitions[0].share.aborted = 0..600;
+            run_jobs(fleet, 1);
+            assert_eq!(fleet.jobs, [(0, 600, 1)]);
+            let fetches = fetch_count(fleet.world);
+            assert!(fetches <= 16, "{fetches} fetches at {latency_ms} ms");
+        });
+    }
+}
+
+#[test]
+fn compacted_offsets_take_few_fetches_however_slow_the_jobs_are() {
+    for job_ms in [0, 3000] {
+        with_workers(1, |fleet, writer| {
+            fleet.job_ms = vec![job_ms];
+            (0..20).for_each(|_| writer.write_compacted(fleet.world, 0, 50));
+            run_jobs(fleet, 20);
+            let fetches = fetch_count(fleet.world);
+            assert!(fetches <= 30, "{fetches} fetches for jobs of {job_ms} ms");
+            assert!(fleet.jobs.iter().all(|job| job.2 == 1));
+        });
+    }
+}
+
+#[test]
+fn an_idle_topic_lowers_the_limit() {
+    with_workers(1, |fleet, writer| {
+        fleet.job_ms = vec![5];
+        writer.write_sized(fleet.world, 0, 300, 10);
+        run_jobs(fleet, 300);
+        fleet.run_for(60_000);
+        writer.write(fleet.world, 0, 100);
+        run_jobs(fleet, 1);
+        assert_eq!(fleet.world.cluster.partitions[0].share.acquired.len(), 301);
+    });
+}
+
+#[test]
+fn short_jobs_do_not_wait_for_a_round_trip_each() {
+    with_workers(1, |fleet, writer| {
+        fleet.world.network.latency_ms = 40;
+        fleet.job_ms = vec![5];
+        writer.write(fleet.world, 0, 600);
+        let elapsed_ms = run_jobs(fleet, 600);
+        assert!(elapsed_ms < 2 * 600 * 5, "{elapsed_ms} ms");
+    });
+}
+
+#[test]
+fn on_a_lan_each_job_waits_for_the_previous_acknowledgement_even_if_the_broker_is_slow() {
+    with_workers(1, |fleet, writer| {
+        fleet.world.network.latency_ms = 1;
+        fleet.world.cluster.faults.script(ApiKey::SHARE_ACKNOWLEDGE, [Fault::Delay(30); 50]);
+        fleet.job_ms = vec![5];
+        writer.write(fleet.world, 0, 50);
+        for done in 0..50 {
+            run_jobs(fleet, 1);
+            // The latest acknowledgement is still on its way.
+            assert!(fleet.world.cluster.partitions[0].share.start() >= done - 1);
+        }
+    });
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn a_quota_costs_no_job_its_last_deliveries() {
+    for (workers, profile) in [(1, Profile::Current), (1, Profile::EarlyShareGroups), (5, Profile::Current)] {
+        with_workers(workers, |fleet, writer| {
+            fleet.world.cluster.profile = profile;
+            fleet.world.cluster.share_quota = Some(FetchQuota::new(100_000));
+            (0..120).for_each(|_| writer.write_sized(fleet.world, 0, 10, 10_000));
+            let elapsed_ms = run_jobs(fleet, 1200);
+            let deliveries = fleet.jobs.iter().map(|job| job.2).max().unwrap();
+            assert!((2..=3).contains(&deliveries), "{workers} workers, {profile:?}: {deliveries} deliveries");
+            assert!(elapsed_ms < 2 * 120_000, "{workers} workers, {profile:?}: {elapsed_ms} ms");
+        });
+    }
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn a_worker_warns_of_a_quota_and_recovers_when_it_is_lifted() {
+    with_workers(1, |fleet, writer| {
+        client_simulation::trace::enable();
+        fleet.world.cluster.share_quota = Some(FetchQuota::new(20_000));
+        (0..50).for_each(|_| writer.write_sized(fleet.world, 0, 2, 5000));
+        run_jobs(fleet, 100);
+        let warnings = client_simulation::trace::take_client_log(log::Level::Warn);
+        assert!(warnings.iter().any(|line| line.contains("jobs are at risk")), "{warnings:?}");
+        fleet.world.cluster.share_quota = None;
+        (0..450).for_each(|_| writer.write_sized(fleet.world, 0, 2, 5000));
+        // At the quota, these would take 225 s.
+        let elapsed_ms = run_jobs(fleet, 900);
+        assert!(elapsed_ms < 90_000, "{elapsed_ms} ms");
+    });
+}
