@@ -4,6 +4,8 @@ use crate::cluster::Context;
 use std::boxed::Box;
 
 const MIN_INTERVAL_MS: u32 = 100;
+/// An idle client still runs a step this often, so that the callback can tell it from a client that is not called.
+const MAX_INTERVAL_MS: u32 = 10_000;
 
 /// The place for a callback `F`, which gets the client.
 pub(crate) struct Observer<F: ?Sized> {
@@ -23,6 +25,7 @@ impl<F: ?Sized> Observer<F> {
     pub fn take_if_due(&mut self, context: &mut Context<'_>) -> Option<Box<F>> {
         let callback = self.callback.take_if(|_| context.poll_timer(self.next_call_at).is_ready())?;
         self.next_call_at = context.time_after_ms(MIN_INTERVAL_MS);
+        context.wake_at(context.time_after_ms(MAX_INTERVAL_MS));
         Some(callback)
     }
 }

@@ -144,6 +144,12 @@ impl GroupConsumer<'_> {
         self.heartbeats.member().id().to_str().unwrap_or_default()
     }
 
+    /// When the latest heartbeat was sent.
+    #[cfg(feature = "std")]
+    pub(crate) fn heartbeat_sent_at(&self) -> u64 {
+        self.heartbeats.member().heartbeat_sent_at()
+    }
+
     /// The member's epoch, which grows when the group changes. It is 0 while the member is outside the group.
     #[must_use]
     pub fn member_epoch(&self) -> i32 {

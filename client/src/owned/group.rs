@@ -134,15 +134,16 @@ impl GroupConsumer<Tokio> {
 impl<N: HostNetwork> GroupConsumer<N> {
     /// A handle with which other tasks can check the member's health while `serve` or a receive loop runs.
     pub fn monitor(&mut self) -> Monitor {
+        let session_timeout_ms = self.cell.with_config(|config| config.session_timeout_ms);
         let connect = |client: &mut adapters::GroupConsumer<'_, N>| {
-            let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics());
+            let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics(), session_timeout_ms);
             let update = move |member: &crate::group::GroupConsumer<'_>| {
                 let assignment = member.partitions_with_last_known_ends().map(|status| MonitoredPartition {
                     topic: status.topic.into(),
                     partition: status.partition,
                     lag: status.lag(),
                 });
-                feed.update(member, assignment);
+                feed.update(member, member.heartbeat_sent_at(), assignment);
             };
             update(&client.machine);
             client.machine.observer.set(Box::new(update));

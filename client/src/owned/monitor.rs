@@ -1,17 +1,19 @@
 //! A view of a group member for other tasks.
 
-use super::error::ClientError;
+use super::error::{ClientError, ErrorFacts};
 use super::explain::explain;
 use crate::adapters::NetworkDiagnostics;
 use crate::cluster::ClusterClient;
 use crate::error::{Error, Invalid};
 use std::string::String;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 use std::vec::Vec;
 
 /// Reports a group member's health while `serve` or a receive loop borrows the member. It is cheap to clone.
 ///
-/// The member updates it up to ten times per second, during its own calls.
+/// The member updates it up to ten times per second, during its own calls. A member that makes no call for about as long as
+/// its session lasts counts as failed, and as having no partitions.
 ///
 /// ```no_run
 /// let mut orders = kafka_view_client::Client::new("localhost:9092").group_consumer("billing", &["orders"])?;
@@ -29,6 +31,14 @@ pub struct Monitor(Arc<Mutex<MemberSnapshot>>);
 struct MemberSnapshot {
     failure: Option<ClientError>,
     assignment: Vec<MonitoredPartition>,
+    /// When the group removes the member, unless the member runs again.
+    expires_at: Option<Instant>,
+}
+
+impl MemberSnapshot {
+    fn of_failed_member(failure: ClientError) -> Self {
+        MemberSnapshot { failure: Some(failure), assignment: Vec::new(), expires_at: None }
+    }
 }
 
 /// A partition that is assigned to the member.
@@ -46,7 +56,8 @@ pub struct MonitoredPartition {
 
 impl Monitor {
     /// The failure that the member is waiting out, such as an unreachable broker. It is `None` again once the member has
-    /// recovered. After the member has been dropped, it says that the client is closed.
+    /// recovered. After the member has been dropped, it says that the client is closed. It is [`Error::TimedOut`] if the
+    /// member has not been called for so long that its session has probably expired.
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
         self.snapshot().failure.clone()
@@ -68,7 +79,12 @@ impl Monitor {
     }
 
     fn snapshot(&self) -> MutexGuard<'_, MemberSnapshot> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut snapshot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if snapshot.expires_at.is_some_and(|expires_at| expires_at <= Instant::now()) {
+            let facts = ErrorFacts { is_member_blocked: true, ..ErrorFacts::default() };
+            *snapshot = MemberSnapshot::of_failed_member(ClientError::new(Error::TimedOut.into(), facts));
+        }
+        snapshot
     }
 }
 
@@ -76,24 +92,39 @@ impl Monitor {
 pub(super) struct MonitorFeed {
     monitor: Monitor,
     has_tls: bool,
+    session_timeout_ms: u64,
 }
 
 impl MonitorFeed {
-    pub fn new(network: &NetworkDiagnostics<'_>) -> (Self, Monitor) {
+    pub fn new(network: &NetworkDiagnostics<'_>, session_timeout_ms: u32) -> (Self, Monitor) {
         let monitor = Monitor(Arc::default());
-        (MonitorFeed { monitor: monitor.clone(), has_tls: network.has_tls }, monitor)
+        let feed = MonitorFeed {
+            monitor: monitor.clone(),
+            has_tls: network.has_tls,
+            session_timeout_ms: session_timeout_ms.into(),
+        };
+        (feed, monitor)
     }
 
-    pub fn update<'m>(&self, member: &impl ClusterClient<'m>, assignment: impl Iterator<Item = MonitoredPartition>) {
+    pub fn update<'m>(
+        &self,
+        member: &impl ClusterClient<'m>,
+        heartbeat_sent_at: u64,
+        assignment: impl Iterator<Item = MonitoredPartition>,
+    ) {
         let network = NetworkDiagnostics::without_socket_errors(self.has_tls);
         let failure = member.as_brokers().context.current_error().map(|error| explain(error.into(), member, &network));
-        *self.monitor.snapshot() = MemberSnapshot { failure, assignment: assignment.collect() };
+        // The session counts from the latest heartbeat. A running member whose heartbeat is much older is still joining, has a
+        // failure of its own, or has a longer session.
+        let heartbeat_age_ms = member.as_brokers().context.now().saturating_sub(heartbeat_sent_at);
+        let remaining_ms = self.session_timeout_ms - heartbeat_age_ms.min(self.session_timeout_ms / 3);
+        let expires_at = Instant::now().checked_add(Duration::from_millis(remaining_ms));
+        *self.monitor.snapshot() = MemberSnapshot { failure, assignment: assignment.collect(), expires_at };
     }
 }
 
 impl Drop for MonitorFeed {
     fn drop(&mut self) {
-        let failure = Some(Error::from(Invalid::Closed).into());
-        *self.monitor.snapshot() = MemberSnapshot { failure, assignment: Vec::new() };
+        *self.monitor.snapshot() = MemberSnapshot::of_failed_member(Error::from(Invalid::Closed).into());
     }
 }

@@ -99,7 +99,9 @@ where
     /// # async fn example() -> Result<(), kafka_view_client::ClientError> {
     /// let mut worker = Client::new("localhost:9092").tokio().share_consumer("resizers", &["images"]).await?;
     /// worker.serve(8, tokio::signal::ctrl_c(), |image| resize(image.value.unwrap_or_default().to_vec())).await?;
-    /// worker.close().await?;
+    /// if let Err(error) = worker.close().await {
+    ///     eprintln!("some jobs may run again: {error}");
+    /// }
     /// # Ok(()) }
     /// ```
     ///
@@ -125,15 +127,17 @@ where
 impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
     /// A handle with which other tasks can check the member's health while `serve` or a receive loop runs.
     pub fn monitor(&mut self) -> Monitor {
+        /// The default of `share.session.timeout.ms`, which brokers do not report.
+        const SESSION_TIMEOUT_MS: u32 = 45_000;
         let connect = |client: &mut adapters::ShareConsumer<'_, N, H>| {
-            let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics());
+            let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics(), SESSION_TIMEOUT_MS);
             let update = move |member: &crate::share::ShareConsumer<'_>| {
                 let assignment = member.assignment().map(|(topic, partition)| MonitoredPartition {
                     topic: topic.into(),
                     partition,
                     lag: None,
                 });
-                feed.update(member, assignment);
+                feed.update(member, member.heartbeat_sent_at(), assignment);
             };
             update(&client.machine);
             client.machine.observer.set(Box::new(update));

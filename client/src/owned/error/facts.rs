@@ -25,6 +25,10 @@ pub(in crate::owned) struct ErrorFacts {
     pub topic: Option<String>,
     /// Whether the topic exists. If its metadata still has an error, the error is about one partition.
     pub topic_exists: bool,
+    /// Whether the client knows more than one broker.
+    pub has_several_brokers: bool,
+    /// Whether the application has stopped calling a member of a group.
+    pub is_member_blocked: bool,
     pub has_tls: bool,
     /// Whether `source` explains a failure of TLS, with its own remedy.
     pub is_tls_failure: bool,
@@ -57,6 +61,7 @@ impl ErrorFacts {
         let brokers = client.as_brokers();
         let topic = destination.map(|(topic, _)| topic).or_else(|| topic_at_fault(kind, client));
         let mut facts = ErrorFacts { topic: topic.map(String::from), has_tls: network.has_tls, ..Self::default() };
+        facts.has_several_brokers = brokers.known_broker_count() > 1;
         let Some(reason) = kind.reason() else { return facts };
         let slot = topic.and_then(|topic| brokers.topics.find_by_name(topic.as_bytes()));
         facts.topic_exists =

@@ -105,6 +105,9 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
         return write!(f, "TLS with {peer} failed: {explanation}");
     }
     match cause {
+        Error::TimedOut if facts.is_member_blocked => {
+            f.write_str("the member has not been called for so long that its session has probably expired")
+        }
         Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
         Error::Network(NetworkError::Refused) => write!(f, "{peer} refused the connection"),
         Error::Network(NetworkError::Closed) => match facts.hint {
@@ -202,7 +205,8 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
 }
 
 fn remedy_for_unreadable(cause: Unreadable) -> &'static str {
-    const RAISE_MEMORY: &str = "set `Client::memory` to at least twice that size, or skip or reject the records";
+    const RAISE_MEMORY: &str =
+        "set `memory_limit` in `Client::configure` to at least twice that size, or skip or reject the records";
     const FREE_MEMORY: &str = "give the process more memory, or skip or reject the records";
     const GIVE_UP: &str = "the records stay unread until you skip or reject them";
     match cause {
@@ -226,6 +230,7 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
     Some(match cause {
         // The explanation of a failed handshake has its own remedy.
         _ if facts.is_tls_failure => return None,
+        Error::TimedOut if facts.is_member_blocked => "check what blocks its loop, and wait with `run_for`",
         Error::Network(NetworkError::Tls) => return None,
         Error::Network(NetworkError::Closed) => match facts.hint {
             Some(LoginFailure::MayExpectSasl) => {
@@ -309,6 +314,10 @@ fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> 
             "a lock has probably expired, so its records are delivered again; \
              raise the group's share.record.lock.duration.ms, or on Kafka 4.1 produce smaller batches"
         }
+        // During a failover, a cluster of three lists only two brokers.
+        ErrorCode::COORDINATOR_NOT_AVAILABLE if facts.has_several_brokers => {
+            "wait for the coordinator to move; if this lasts, check that all brokers run, and that __consumer_offsets exists"
+        }
         ErrorCode::COORDINATOR_NOT_AVAILABLE => {
             "if the cluster has fewer than three brokers, lower offsets.topic.replication.factor"
         }
@@ -318,4 +327,18 @@ fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> 
         }
         _ => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_single_broker_gets_the_advice_to_lower_the_replication_factor() {
+        for has_several_brokers in [false, true] {
+            let facts = ErrorFacts { has_several_brokers, ..ErrorFacts::default() };
+            let remedy = remedy_for_code(ErrorCode::COORDINATOR_NOT_AVAILABLE, &facts).unwrap();
+            assert_eq!(remedy.contains("replication.factor"), !has_several_brokers);
+        }
+    }
 }

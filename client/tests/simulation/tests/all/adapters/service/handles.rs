@@ -1,6 +1,6 @@
 //! What other tasks can have of a consumer: owned records, and a monitor.
 
-use super::deadline::until;
+use super::deadline::{Deadline, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker};
 use crate::adapters::TOPIC;
 use kafka_view::records::RecordHeader;
@@ -9,6 +9,7 @@ use kafka_view_client::share::AcknowledgeType;
 use kafka_view_client::{Client, OwnedRecord};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 #[test]
 fn an_owned_record_equals_one_that_a_test_constructs() {
@@ -70,4 +71,19 @@ async fn a_monitor_shows_an_outage_until_it_ends() {
         until(|| monitor.last_failure().is_none() && monitor.assignment().len() == 3).await;
     };
     worker.serve(8, script, |_| async { AcknowledgeType::ACCEPT }).await.unwrap();
+}
+
+#[test]
+fn a_monitor_reports_a_member_that_is_not_called_until_it_runs_again() {
+    let broker = TcpBroker::start();
+    let client = broker.client().configure_group(|config| config.session_timeout_ms = 2000);
+    let mut member = client.group_consumer("billing", &[TOPIC]).unwrap();
+    let monitor = member.monitor();
+    wait_until(|| monitor.last_failure().is_some_and(|failure| failure.to_string().contains("has not been called")));
+    assert_eq!(monitor.assignment(), []);
+    let deadline = Deadline::start();
+    while monitor.last_failure().is_some() || monitor.assignment().is_empty() {
+        deadline.check();
+        member.recv_timeout(Duration::from_millis(100)).unwrap();
+    }
 }
