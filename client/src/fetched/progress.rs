@@ -44,6 +44,13 @@ impl FetchProgress {
         self.error = Some(PartitionError::Unreadable(cause, last_offset));
     }
 
+    /// Changes why records are unreadable, but not which records.
+    pub fn replace_unreadable_cause(&mut self, new_cause: Unreadable) {
+        if let Some(PartitionError::Unreadable(cause, _)) = &mut self.error {
+            *cause = new_cause;
+        }
+    }
+
     /// Why the records at the offset are unreadable, and the last offset that is affected.
     pub fn unreadable_error(&self) -> Option<(Unreadable, i64)> {
         match self.error {

@@ -10,6 +10,7 @@ use super::provisional::RecordsDigest;
 use super::store::{BatchPlace, RecordStore};
 use super::unreadable::Unreadable;
 use super::when_full::WhenBufferFull;
+use crate::platform::HostOnly;
 use crate::slot::PartitionSlot;
 use kafka_view::Window;
 use kafka_view::compression::Codec;
@@ -42,6 +43,8 @@ pub(super) struct IncomingBatch {
     is_last_offset_confirmed: bool,
     /// The buffer entry that collects the records. It is `None` if no record is wanted, or the batch queue gets them.
     pub entry: Result<Option<PendingBufferEntry>, Unreadable>,
+    /// The error from allocating the whole batch, if the batch passes through the record buffer for that reason.
+    allocation_error: HostOnly<Unreadable>,
 }
 
 /// The state that a [`RecordsReader`] keeps for [streaming](super::streaming).
@@ -203,7 +206,7 @@ impl RecordsReader {
         let codec = if header.size() == HEADER_LEN { Codec::None } else { header.codec() };
         let RecordsDestination { lane, slot, when_full, .. } = *destination;
         let store = &mut *destination.store;
-        let Some(place) = store.find_place(lane, slot, header.size(), codec, when_full) else {
+        let Some(mut place) = store.find_place(lane, slot, header.size(), codec, when_full) else {
             return self.wait_or_skip(when_full);
         };
         if place == BatchPlace::Buffer && destination.is_buffer_taken {
@@ -213,21 +216,34 @@ impl RecordsReader {
         let fetch_offset = destination.progress.offset;
         let first_wanted_delta = fetch_offset.max(base_offset) - base_offset;
         let is_wanted = !header.is_control() && last_offset >= fetch_offset;
-        let entry = match ((destination.on_batch)(&header), place) {
-            (FetchedBatchAction::Refetch, _) => return Ok(self.leave_rest_to_next_fetch()),
-            (FetchedBatchAction::Keep, BatchPlace::Buffer) if is_wanted => {
-                let Some(entry) = store.buffer.start_entry(bytes, first_wanted_delta) else {
-                    return Ok(self.leave_rest_to_next_fetch());
-                };
-                Ok(Some(entry))
-            }
-            (FetchedBatchAction::Keep, BatchPlace::Queue) if is_wanted => {
-                let started = store.start_download(lane, slot, header.size(), first_wanted_delta);
-                store.extend_download(lane, bytes);
-                started.map(|()| None)
-            }
-            (FetchedBatchAction::Keep | FetchedBatchAction::Discard, _) => Ok(None),
+        let is_kept = match (destination.on_batch)(&header) {
+            FetchedBatchAction::Refetch => return Ok(self.leave_rest_to_next_fetch()),
+            FetchedBatchAction::Keep => is_wanted,
+            FetchedBatchAction::Discard => false,
         };
+        let mut allocation_error = HostOnly::NONE;
+        if is_kept && place == BatchPlace::Queue {
+            allocation_error =
+                HostOnly::from_option(|| store.start_download(lane, slot, header.size(), first_wanted_delta).err());
+            store.extend_download(lane, bytes);
+        }
+        // Without memory for the whole batch, the record buffer can still take its smaller records.
+        if allocation_error.get().is_some() {
+            let Some(buffer) = store.find_place_in_buffer(slot, header.size(), codec, when_full) else {
+                return self.wait_or_skip(when_full);
+            };
+            if destination.is_buffer_taken {
+                return Err(RecordsReadInterruption::BufferFull);
+            }
+            place = buffer;
+        }
+        let mut entry = None;
+        if is_kept && place == BatchPlace::Buffer {
+            entry = store.buffer.start_entry(bytes, first_wanted_delta);
+            if entry.is_none() {
+                return Ok(self.leave_rest_to_next_fetch());
+            }
+        }
         self.batch = Some(IncomingBatch {
             payload: ChunkedPayload::new(&header),
             base_offset,
@@ -235,7 +251,8 @@ impl RecordsReader {
             leader_epoch: header.partition_leader_epoch(),
             codec,
             is_last_offset_confirmed: header.records_count() == header.last_offset_delta().checked_add(1),
-            entry,
+            entry: Ok(entry),
+            allocation_error,
         });
         self.remaining_len -= header.size();
         self.previous_last_offset = last_offset;
@@ -285,6 +302,9 @@ impl RecordsReader {
             Ok(rest) => rest,
             Err(cause) => {
                 destination.progress.set_unreadable(cause, batch.last_offset);
+                if let Some(allocation_error) = batch.allocation_error.get().filter(|_| cause.is_configuration()) {
+                    destination.progress.replace_unreadable_cause(*allocation_error);
+                }
                 RestOfRecordsField::Skip
             }
         };

@@ -200,6 +200,17 @@ impl RecordStore<'_> {
                 return queue.admit(lane, len, when_full).then_some(BatchPlace::Queue);
             }
         }
+        self.find_place_in_buffer(slot, len, codec, when_full)
+    }
+
+    /// Like [`find_place`](Self::find_place), for a batch that the batch queue cannot hold.
+    pub(super) fn find_place_in_buffer(
+        &mut self,
+        slot: PartitionSlot,
+        len: usize,
+        codec: Codec,
+        when_full: WhenBufferFull,
+    ) -> Option<BatchPlace> {
         let max_stored_len = if codec == Codec::None { len } else { usize::MAX };
         let should_drain = when_full == WhenBufferFull::Wait && self.buffer.should_drain_before_batch(max_stored_len);
         (!should_drain && !self.has_queued_batches(slot)).then_some(BatchPlace::Buffer)

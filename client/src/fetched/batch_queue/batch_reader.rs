@@ -146,7 +146,12 @@ impl BatchReader {
             let cause = Unreadable::TooLarge { needed: size.saturating_add(ENTRY_OVERHEAD) };
             return Ok(AfterRun::Error(cause, self.base_offset + delta));
         }
-        self.run = 0..whole_records_len(self.decompressor.fill(payload, size)?);
+        let records = match self.decompressor.fill(payload, size) {
+            // Skipping the record needs no memory, so the later records stay readable.
+            Err(cause @ Unreadable::OutOfMemory { .. }) => return Ok(AfterRun::Error(cause, self.base_offset + delta)),
+            result => result?,
+        };
+        self.run = 0..whole_records_len(records);
         if self.run.is_empty() { Err(Unreadable::Inconsistent) } else { Ok(AfterRun::CompressedRecords) }
     }
 }

@@ -1,7 +1,11 @@
 //! Records and batches that exceed the memory with which a `Client` starts.
 
+use super::allocator::with_max_allocation;
+use super::deadline::PATIENCE;
 use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
+use client_simulation::model::Entry;
+use client_simulation::writer;
 use kafka_view::compression::Codec;
 use kafka_view::records::{HEADER_LEN, crc32c};
 use kafka_view_client::Client;
@@ -70,7 +74,7 @@ fn an_explicit_memory_is_a_hard_limit_and_the_remedy_works() {
 
         let mut reader = consumer(&limited);
         let message = skip_error(&mut reader);
-        assert!(message.contains("set `Client::memory` to at least twice that size"), "{message}");
+        assert!(message.contains("set `memory_limit` in `Client::configure` to at least twice that size"), "{message}");
         assert_eq!(reader.recv().unwrap().offset, 1);
 
         let mut worker = limited.share_consumer("workers", &[TOPIC]).unwrap();
@@ -79,7 +83,36 @@ fn an_explicit_memory_is_a_hard_limit_and_the_remedy_works() {
         worker.reject(receipt).unwrap();
         assert_eq!(worker.recv().unwrap().offset, 1);
 
+        let raised = limited.clone().configure(|config| config.memory_limit = 11 * MIB);
+        assert_eq!(consumer(&raised).recv().unwrap().offset, 0);
         assert_eq!(consumer(&limited.memory(11 * MIB)).recv().unwrap().offset, 0);
+    }
+}
+
+#[test]
+fn a_record_without_memory_does_not_cost_the_rest_of_its_batch() {
+    for codec in [Codec::None, Codec::Lz4] {
+        let entry = |(offset, len)| Entry { offset, value: value(len), ..Default::default() };
+        let mut batch = writer::batch(Default::default(), &[(0, 10), (1, 6 * MIB), (2, 10)].map(entry));
+        batch.bytes = batch.view().compress(codec, &mut vec![0; 8 * MIB]).unwrap().as_bytes().to_vec();
+        let broker = TcpBroker::start();
+        broker.cluster().partitions[0].log.append(batch);
+        broker.cluster().partitions[0].log.replicate();
+        let mut reader = consumer(&broker.client());
+        let mut worker = broker.client().share_consumer("workers", &[TOPIC]).unwrap();
+        with_max_allocation(5 * MIB, || {
+            assert_eq!(reader.recv().unwrap().offset, 0);
+            let message = skip_error(&mut reader);
+            assert!(message.contains("give the process more memory"), "{codec}: {message}");
+            assert_eq!(reader.recv_timeout(PATIENCE).unwrap().unwrap().offset, 2);
+
+            let receipt = worker.recv().unwrap().receipt;
+            worker.accept(receipt).unwrap();
+            assert_eq!(worker.recv().unwrap_err().to_string(), message);
+            let receipt = worker.unreadable().unwrap();
+            worker.reject(receipt).unwrap();
+            assert_eq!(worker.recv_timeout(PATIENCE).unwrap().unwrap().offset, 2);
+        });
     }
 }
 
@@ -116,7 +149,7 @@ fn decompression_bombs_under_a_memory_cap_are_named_and_memory_is_given_back() {
     const VARIABLE: &str = "KAFKA_VIEW_CAPPED_BROKER";
     if let Ok(address) = std::env::var(VARIABLE) {
         let mut reader = consumer(&Client::new(address));
-        assert!(skip_error(&mut reader).contains("set `Client::memory`"));
+        assert!(skip_error(&mut reader).contains("set `memory_limit`"));
         assert!(skip_error(&mut reader).contains("give the process more memory"));
         let before = resident_anonymous_len();
         let lens = [(); 3].map(|()| reader.recv().unwrap().value.unwrap().len());
