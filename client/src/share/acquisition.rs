@@ -2,7 +2,7 @@
 //!
 //! The jobs for all acquired records should take at most half the lock duration. There are two ways to ask for records:
 //!
-//! - **A strict record limit** follows the broker's [`AcquisitionWindow`], up to the jobs that fit into the window's horizon.
+//! - **A strict record limit** follows the broker's [`AcquisitionWindow`], and for concurrent jobs also its horizon.
 //! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
 //!   few of its records, so a strict limit transfers a large batch many times. Without a strict limit, the broker acquires the
 //!   rest of the batch in which it reaches the requested number.
@@ -46,7 +46,7 @@ pub(super) struct AcquisitionSizer {
 pub(super) struct AcquisitionBudget {
     /// The duration of a lock.
     pub lock_ms: u32,
-    /// The time for which the responses of all sessions should supply work. It does not apply to whole batches.
+    /// The time for which the responses of all sessions should supply concurrent jobs. It does not apply to whole batches.
     pub horizon_ms: u32,
     /// The number of open sessions, whose records share the application's time.
     pub open_sessions: u32,
@@ -135,7 +135,7 @@ impl AcquisitionSizer {
     }
 }
 
-/// The window's limit, or more if that many jobs could start at once. The jobs of all sessions have to fit into the horizon. The
+/// The window's limit, or more if that many jobs could start at once. The jobs of all sessions have to finish in time. The
 /// range table and `max_records` also cap the limit, but it is always at least 1.
 fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, budget: &AcquisitionBudget) -> u32 {
     let sessions = budget.open_sessions.max(1);
@@ -145,12 +145,14 @@ fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, 
         // Skip the first doublings, because each of them would transfer a whole batch.
         wanted = wanted.max(MIN_SAMPLE_JOBS);
     }
-    let jobs_in_horizon = if job_time.is_measured() {
-        (budget.horizon_ms / sessions).checked_div(job_time.job_ms()).unwrap_or(u32::MAX)
+    // One job at a time gets through too few records within the horizon to be worth downloading a batch.
+    let time_ms = if job_time.are_jobs_concurrent() { budget.horizon_ms } else { budget.lock_ms / 2 };
+    let jobs_in_time = if job_time.is_measured() {
+        (time_ms / sessions).checked_div(job_time.job_ms()).unwrap_or(u32::MAX)
     } else {
         0
     };
-    let fit_in_time = window.offsets_for_jobs(jobs_in_horizon.max(free_slots));
+    let fit_in_time = window.offsets_for_jobs(jobs_in_time.max(free_slots));
     let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
     wanted.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1)
 }
@@ -207,7 +209,7 @@ mod tests {
 
     const BUDGET: AcquisitionBudget = AcquisitionBudget {
         lock_ms: 30_000,
-        horizon_ms: 15_000,
+        horizon_ms: 1000,
         open_sessions: 1,
         max_records: 20,
         free_range_rows: 2 * MAX_BATCH_RECORDS,
@@ -225,7 +227,7 @@ mod tests {
             let limit = sizer
                 .next_limits(&mut window, &mut job_time, &AcquisitionBudget { open_sessions: sessions, ..BUDGET })
                 .records;
-            window.on_response(limit, 0, BUDGET.horizon_ms);
+            window.on_response(limit, 0, BUDGET.horizon_ms, 0);
             for _ in 0..limit {
                 job_time.on_job_started(now);
                 now += job_ms;
@@ -236,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_doubles_up_to_the_horizon_or_the_setting() {
+    fn the_limit_doubles_up_to_half_a_lock_or_the_setting() {
         assert_eq!(slow_start_limits(0, 1), [1, 2, 4, 8, 16, 20, 20]);
         assert_eq!(slow_start_limits(1000, 1), [1, 2, 4, 8, 12, 12]);
         assert_eq!(slow_start_limits(1000, 3), [1, 2, 4, 4]);

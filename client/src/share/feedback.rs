@@ -91,11 +91,11 @@ fn update_window(
         brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
         return;
     }
-    let is_full = supply.offset_count >= session.window.limit();
-    session.window.on_response(supply.offset_count, elapsed_ms, horizon_ms);
+    let had_backlog = session.window.was_full();
+    session.window.on_response(supply.offset_count, elapsed_ms, horizon_ms, sessions.fetcher.store.latest_batch_len());
     if supply.offset_count > 0 {
-        // Neither the long poll nor a job that has delayed the reading is a cost of the fetch. A full response has rarely waited.
-        let long_poll_ms = if is_full { 0 } else { max_wait_ms };
+        // Neither the long poll nor a job that has delayed the reading is a cost of the fetch. A backlog needs no long poll.
+        let long_poll_ms = if had_backlog && session.window.was_full() { 0 } else { max_wait_ms };
         let was_read_at_once = app.job_time.is_app_waiting_since(sent_at);
         let transfer_ms = if was_read_at_once { elapsed_ms.saturating_sub(long_poll_ms) } else { 0 };
         let quota_pause_ms = ms_until(session.next_fetch_at());

@@ -1,7 +1,9 @@
 //! Tracks how many offsets to acquire from one broker, like TCP's congestion window.
 //!
 //! The window is twice what the broker has recently supplied. It thus doubles during a backlog, and fades while the topic is idle.
-//! It never exceeds what the application gets through within the *horizon*, so that the rest stays available to other members.
+//! With large batches, it grows faster and fades more slowly, because each fetch may download a whole batch again.
+//!
+//! The *horizon* is the time for which a fetch should supply concurrent jobs. Further records stay available to other members.
 
 /// The horizon if fetches are cheap.
 const MIN_HORIZON_MS: u32 = 1000;
@@ -9,6 +11,8 @@ const MIN_HORIZON_MS: u32 = 1000;
 const FETCHES_PER_HORIZON: u32 = 10;
 /// Each fetch may download a whole batch again, so the horizon has a millisecond for this many bytes of a batch.
 const BATCH_BYTES_PER_HORIZON_MS: u32 = 16;
+/// A full response doubles the window, and adds its size once more for this many bytes of a batch.
+const BATCH_BYTES_PER_GROWTH: u32 = 16 << 10;
 
 /// The record limit for one broker. Like the broker, it counts offsets, whether or not they have a record.
 #[derive(Clone, Copy)]
@@ -20,13 +24,19 @@ pub(super) struct AcquisitionWindow {
     gap_count: u32,
     /// How long the latest measured fetch took.
     fetch_ms: u32,
+    /// Whether the latest response has reached the limit.
+    was_full: bool,
 }
 
 impl AcquisitionWindow {
-    pub const NEW: Self = AcquisitionWindow { limit: 1, offset_count: 0, gap_count: 0, fetch_ms: 0 };
+    pub const NEW: Self = AcquisitionWindow { limit: 1, offset_count: 0, gap_count: 0, fetch_ms: 0, was_full: false };
 
     pub fn limit(&self) -> u32 {
         self.limit
+    }
+
+    pub fn was_full(&self) -> bool {
+        self.was_full
     }
 
     /// The time for which one fetch from each session should supply work. It grows with the cost of a fetch.
@@ -53,9 +63,11 @@ impl AcquisitionWindow {
     }
 
     /// Notes a response that has acquired `offset_count` offsets after `elapsed_ms`.
-    pub fn on_response(&mut self, offset_count: u32, elapsed_ms: u32, horizon_ms: u32) {
+    pub fn on_response(&mut self, offset_count: u32, elapsed_ms: u32, horizon_ms: u32, batch_len: u32) {
+        self.was_full = offset_count >= self.limit;
+        let growth = if self.was_full { 2 + batch_len / BATCH_BYTES_PER_GROWTH } else { 2 };
         let faded = self.limit.saturating_mul(horizon_ms).checked_div(horizon_ms.saturating_add(elapsed_ms));
-        self.limit = faded.unwrap_or(0).max(offset_count.saturating_mul(2));
+        self.limit = faded.unwrap_or(0).max(offset_count.saturating_mul(growth));
         self.offset_count = offset_count;
     }
 
@@ -86,7 +98,7 @@ mod tests {
             let mut window = AcquisitionWindow::NEW;
             window.on_request(500);
             for _ in 0..20 {
-                window.on_response(1, 400, window.horizon_ms(batch_len, 1));
+                window.on_response(1, 400, window.horizon_ms(batch_len, 1), batch_len);
             }
             window.limit()
         };
@@ -95,10 +107,20 @@ mod tests {
     }
 
     #[test]
+    fn large_batches_speed_up_the_growth() {
+        for (batch_len, limit) in [(1000, 16), (200_000, 112)] {
+            let mut window = AcquisitionWindow::NEW;
+            window.on_request(8);
+            window.on_response(8, 0, MIN_HORIZON_MS, batch_len);
+            assert_eq!(window.limit(), limit);
+        }
+    }
+
+    #[test]
     fn gaps_take_no_time() {
         for (gap_count, offsets) in [(0, 3), (50, 6), (99, 300), (100, u32::MAX)] {
             let mut window = AcquisitionWindow::NEW;
-            window.on_response(100, 0, MIN_HORIZON_MS);
+            window.on_response(100, 0, MIN_HORIZON_MS, 0);
             window.on_gap(gap_count);
             assert_eq!(window.offsets_for_jobs(3), offsets);
         }
