@@ -36,7 +36,6 @@ pub(crate) struct RecordStore<'m> {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum BatchPlace {
     Buffer,
-    #[cfg_attr(not(feature = "std"), expect(dead_code))]
     Queue,
 }
 

@@ -174,10 +174,13 @@ impl JobTimeEstimator {
     }
 
     /// The time that must remain of a lock when the next job starts. The lock lasts `lock_ms`, and ends at `locked_until`.
-    pub fn required_lock_time_ms(&self, locked_until: u64, lock_ms: u32) -> u32 {
+    pub fn required_lock_time_ms(&self, locked_until: u64, lock_ms: u32, can_renew: bool) -> u32 {
+        if let Some(jobs) = self.concurrent_jobs() {
+            // A lock that can be renewed only has to last until its first renewal. A fresh lock is always good enough.
+            let unrenewed_ms = if can_renew { 0 } else { jobs.duration_ms().min(lock_ms / 2) };
+            return unrenewed_ms + lock_ms / 16;
+        }
         match self.activity {
-            // The lock of a concurrent job only has to last until its first renewal.
-            _ if self.are_jobs_concurrent() => lock_ms / 16,
             // A record that was acquired after the latest job is always handed over, since the application can renew its lock.
             ApplicationActivity::Waiting { since } if locked_until >= since + u64::from(lock_ms) => 0,
             // The lock may have started early in a long poll, and the acknowledgement takes time too.
@@ -280,8 +283,8 @@ mod tests {
         let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
         job_time.on_job_started(0);
         job_time.on_step(28_000, true, || false);
-        assert!(job_time.required_lock_time_ms(u64::from(LOCK_MS), LOCK_MS) > LOCK_MS);
-        assert_eq!(job_time.required_lock_time_ms(28_000 + u64::from(LOCK_MS), LOCK_MS), 0);
+        assert!(job_time.required_lock_time_ms(u64::from(LOCK_MS), LOCK_MS, true) > LOCK_MS);
+        assert_eq!(job_time.required_lock_time_ms(28_000 + u64::from(LOCK_MS), LOCK_MS, true), 0);
     }
 
     #[test]

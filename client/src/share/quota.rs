@@ -13,6 +13,8 @@ const QUOTA_WINDOW_MS: u32 = QUOTA_WINDOW_SECONDS * 1000;
 const GROWTH_DIVISOR: u32 = 16;
 /// One response counts as at most this many seconds of use.
 const MAX_GROWTH_SECONDS: u32 = 4;
+/// The lowest estimate after a first throttle, in bytes per second. Other clients may have used up a quiet member's quota.
+const MIN_FIRST_ESTIMATE: u32 = 4096;
 /// Pacing ends once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
 
@@ -87,6 +89,8 @@ impl QuotaPacer {
             if was_steady {
                 pause_ms /= 4;
             }
+        } else {
+            quota = quota.max(MIN_FIRST_ESTIMATE);
         }
         let throttled_until = now + u64::from(throttle_ms);
         self.pace = Some(Pace {

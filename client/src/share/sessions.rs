@@ -354,7 +354,7 @@ impl ShareSessions<'_> {
         }
         let expires_at = partition.locks.expires_at();
         let margin_ms = if app.wants_records() {
-            app.job_time.required_lock_time_ms(expires_at, self.lock_ms)
+            app.job_time.required_lock_time_ms(expires_at, self.lock_ms, self.sockets[socket].can_renew_locks())
         } else {
             self.lock_ms / 8
         };

@@ -2,7 +2,7 @@
 
 use super::stage::Stage;
 use super::{MIB, TOPIC};
-use client_simulation::model::{Fault, SharePartition};
+use client_simulation::model::{Fault, Profile, SharePartition};
 use client_simulation::trace;
 use embassy_futures::join::{join, join_array};
 use kafka_view::ApiKey;
@@ -89,6 +89,15 @@ async fn jobs_of_any_length_run_on_their_first_delivery() {
         let jobs = stage.run(work(&stage, 20, |_| job_ms)).await;
         assert!(jobs.iter().all(|job| job.delivery_count == 1), "{jobs:?}");
     }
+}
+
+#[tokio::test]
+async fn without_renewals_no_job_starts_on_a_lock_that_is_too_short() {
+    let stage = Stage::new(1, 16);
+    stage.world.borrow_mut().cluster.profile = Profile::EarlyShareGroups;
+    let jobs = stage.run(work(&stage, 16, |_| 4000)).await;
+    assert_eq!(jobs.len(), 16);
+    assert_eq!(share_partition(&stage).expired_locks, 0);
 }
 
 #[tokio::test]
