@@ -13,6 +13,7 @@ use super::next_request;
 use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
+use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
@@ -179,9 +180,14 @@ impl ShareRequestSender<'_, '_> {
             let max_len = max_buffered_bytes(limits.bytes, budget.buffer_len);
             pacer.on_request(record_len.saturating_mul(limits.records).min(max_len).max(store.latest_batch_len()));
         }
-        if let Some(shape) = self.sessions.sockets[self.socket].latest_shape.get() {
+        // If a strict limit has ended within a large batch, the cost per record is overstated, and would hold back the window.
+        let batch_len = store.latest_batch_len();
+        let is_growing = limits.mode == ShareAcquireMode::RECORD_LIMIT && session.window.was_full();
+        let is_misleading =
+            |shape: &ResponseShape| is_growing && shape.is_single_batch(batch_len) && batch_len > LARGE_BATCH_LEN;
+        if let Some(shape) = session.latest_shape.get().copied().filter(|shape| !is_misleading(shape)) {
             let partitions = self.sessions.partition_count(self.socket);
-            shape.widen_limits(&mut limits, store.latest_batch_len(), partitions, self.sessions.config().max_bytes);
+            shape.widen_limits(&mut limits, batch_len, partitions, self.sessions.config().max_bytes);
         }
         limits
     }

@@ -35,6 +35,11 @@ impl ResponseShape {
         self.records_len.checked_div(self.acquired_count)
     }
 
+    /// Whether the response had only one batch, of `batch_len` bytes.
+    pub fn is_single_batch(&self, batch_len: u32) -> bool {
+        self.records_len == batch_len
+    }
+
     /// Raises the byte limit of the next request, up to `max_bytes`. The response should still fit into the original limit.
     pub fn widen_limits(&self, limits: &mut AcquisitionLimits, batch_len: u32, partitions: u32, max_bytes: u32) {
         let share = self.max_partition_len.saturating_mul(SHARE_GROWTH_FACTOR).min(limits.bytes);

@@ -12,7 +12,7 @@ const FETCHES_PER_HORIZON: u32 = 10;
 /// Each fetch may download a whole batch again, so the horizon has a millisecond for this many bytes of a batch.
 const BATCH_BYTES_PER_HORIZON_MS: u32 = 16;
 /// A full response doubles the window, and adds its size once more for this many bytes of a batch.
-const BATCH_BYTES_PER_GROWTH: u32 = 16 << 10;
+pub(super) const LARGE_BATCH_LEN: u32 = 16 << 10;
 
 /// The record limit for one broker. Like the broker, it counts offsets, whether or not they have a record.
 #[derive(Clone, Copy)]
@@ -65,7 +65,7 @@ impl AcquisitionWindow {
     /// Notes a response that has acquired `offset_count` offsets after `elapsed_ms`.
     pub fn on_response(&mut self, offset_count: u32, elapsed_ms: u32, horizon_ms: u32, batch_len: u32) {
         self.was_full = offset_count >= self.limit;
-        let growth = if self.was_full { 2 + batch_len / BATCH_BYTES_PER_GROWTH } else { 2 };
+        let growth = if self.was_full { 2 + batch_len / LARGE_BATCH_LEN } else { 2 };
         let faded = self.limit.saturating_mul(horizon_ms).checked_div(horizon_ms.saturating_add(elapsed_ms));
         self.limit = faded.unwrap_or(0).max(offset_count.saturating_mul(growth));
         self.offset_count = offset_count;

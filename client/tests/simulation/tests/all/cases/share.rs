@@ -519,3 +519,20 @@ fn released_records_in_many_large_batches_do_not_overrun_a_slow_link() {
         assert!(app.received.iter().all(|(_, _, delivery_count)| *delivery_count == 2), "{:?}", app.received);
     });
 }
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn a_new_worker_downloads_large_batches_only_a_few_times() {
+    let mut world = World::new(0, 1);
+    world.cluster.create(Topic::new("t", 4));
+    world.network.max_chunk = usize::MAX;
+    world.network.latency_ms = 2000;
+    let mut writer = Writer::new(Codec::None);
+    (0..4).for_each(|partition| writer.write_sized(&mut world, partition, 400, 500));
+    Fleet::on_heap(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 1, 4 << 20, |fleet| {
+        fleet.job_ms = vec![5];
+        fleet.run_until("a batch is finished", |fleet| fleet.jobs.len() >= 400);
+        let fetches = requests(fleet.world, ApiKey::SHARE_FETCH).len();
+        assert!(fetches <= 5, "{fetches} fetches");
+    });
+}
