@@ -31,7 +31,9 @@ fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
 
 #[test]
 fn aborted_records_take_few_fetches() {
-    for latency_ms in [2, 600] {
+    // A microcontroller does not measure the round trip, so it cannot tell a very slow link from a long poll.
+    let far_ms = if cfg!(kafka_view_small) { 200 } else { 600 };
+    for latency_ms in [2, far_ms] {
         with_workers(1, |fleet, writer| {
             fleet.world.network.latency_ms = latency_ms;
             writer.write(fleet.world, 0, 601);
@@ -72,6 +74,7 @@ fn an_idle_topic_lowers_the_limit() {
 }
 
 #[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn short_jobs_do_not_wait_for_a_round_trip_each() {
     with_workers(1, |fleet, writer| {
         fleet.world.network.latency_ms = 40;
