@@ -1,5 +1,6 @@
 //! What a service on a host uses: the builder, owned and shared clients, TLS and properties.
 
+#[cfg(not(kafka_view_small))]
 mod allocator;
 mod builder;
 mod busy_select;
