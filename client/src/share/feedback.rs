@@ -85,7 +85,7 @@ fn update_window(
 
     // Kafka counts aborted records toward the limit, but leaves them out of the response. The only sign of them is a long poll
     // that ends early without records.
-    let has_ended_early = session.is_long_poll && elapsed_ms.saturating_sub(round_trip_ms) < max_wait_ms / 2;
+    let has_ended_early = session.is_long_poll && is_early(elapsed_ms, round_trip_ms, max_wait_ms);
     if has_ended_early && supply.offset_count == 0 && !supply.has_partition_error {
         session.window.on_offsets_skipped();
         brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
@@ -100,5 +100,25 @@ fn update_window(
         let transfer_ms = if was_read_at_once { elapsed_ms.saturating_sub(long_poll_ms) } else { 0 };
         let quota_pause_ms = ms_until(session.next_fetch_at());
         session.window.set_fetch_ms(round_trip_ms.max(transfer_ms).max(quota_pause_ms));
+    }
+}
+
+/// Whether a response after `elapsed_ms` shows that the broker has not waited for `max_wait_ms`.
+fn is_early(elapsed_ms: u32, round_trip_ms: u32, max_wait_ms: u32) -> bool {
+    // A job that delays the reading inflates the round trip. The cap keeps a full wait from counting, even with coarse clocks.
+    let transit_ms = round_trip_ms.min(max_wait_ms / 5 * 2);
+    elapsed_ms.saturating_sub(transit_ms) < max_wait_ms / 2
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_wait_is_never_early() {
+        for round_trip_ms in [0, 300, 500, u32::MAX] {
+            assert!(!is_early(499, round_trip_ms, 500));
+        }
+        assert!(is_early(410, 400, 500));
     }
 }

@@ -31,8 +31,8 @@ fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
 
 #[test]
 fn aborted_records_take_few_fetches() {
-    // A microcontroller does not measure the round trip, so it cannot tell a very slow link from a long poll.
-    let far_ms = if cfg!(kafka_view_small) { 200 } else { 600 };
+    // A round trip near `max_wait_ms` looks like a long poll. So does half of that on a microcontroller, which does not measure it.
+    let far_ms = if cfg!(kafka_view_small) { 200 } else { 400 };
     for latency_ms in [2, far_ms] {
         with_workers(1, |fleet, writer| {
             fleet.world.network.latency_ms = latency_ms;
