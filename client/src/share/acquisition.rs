@@ -29,6 +29,8 @@ const MIN_SAMPLE_JOBS: u32 = 32;
 const REQUESTS_LIMITED_AFTER_OVERFLOW: u8 = 64;
 /// Records are overdue once they have waited this many times as long as their jobs were expected to take.
 const OVERDUE_FACTOR: u32 = 4;
+/// The most offsets to acquire for one slow job. Gaps can end anywhere, and each further offset is then a job.
+const MAX_OFFSETS_PER_SLOW_JOB: u32 = 64;
 
 /// Chooses the limits of each ShareFetch that acquires records.
 pub(super) struct AcquisitionSizer {
@@ -152,7 +154,9 @@ fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, 
     } else {
         0
     };
-    let fit_in_time = window.offsets_for_jobs(jobs_in_time.max(free_slots));
+    let jobs = jobs_in_time.max(free_slots);
+    let max_offsets = if job_time.are_jobs_slow() { jobs.saturating_mul(MAX_OFFSETS_PER_SLOW_JOB) } else { u32::MAX };
+    let fit_in_time = window.offsets_for_jobs(jobs).min(max_offsets);
     let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
     wanted.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1)
 }
@@ -266,5 +270,18 @@ mod tests {
         assert_eq!(records_after(1 << 16, 1), Some(16));
         assert_eq!(records_after(128, 100), Some(1280));
         assert_eq!(records_after(128, 1000), Some(500));
+    }
+
+    #[test]
+    fn gaps_raise_the_limit_less_once_jobs_are_known_to_be_slow() {
+        let budget = AcquisitionBudget { max_records: 500, ..BUDGET };
+        let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
+        let mut window = AcquisitionWindow::NEW;
+        window.on_request(256);
+        window.on_offsets_skipped();
+        assert_eq!(strict_record_limit(&window, &job_time, &budget), 500);
+        job_time.on_job_started(0);
+        job_time.on_step(10_000, true, || false);
+        assert_eq!(strict_record_limit(&window, &job_time, &budget), 64);
     }
 }
