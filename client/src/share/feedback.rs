@@ -62,8 +62,9 @@ fn update_pacer(sessions: &mut ShareSessions<'_>, socket: SocketSlot, supply: &F
     let lock_ms = sessions.lock_ms();
     let sent_at = sessions.sockets[socket].sent_at();
     let Some(pacer) = sessions.sockets[socket].pacer.get_mut() else { return };
-    pacer.on_response(len, sent_at, now);
+    pacer.on_response(len, now);
     if supply.offset_count > 0 {
+        pacer.schedule_next_fetch(len, sent_at, now);
         pacer.on_records(len, supply.has_redelivery, lock_ms, now);
     }
 }

@@ -15,6 +15,10 @@ const GROWTH_DIVISOR: u32 = 16;
 const MAX_GROWTH_SECONDS: u32 = 4;
 /// The lowest estimate after a first throttle, in bytes per second. Other clients may have used up a quiet member's quota.
 const MIN_FIRST_ESTIMATE: u32 = 4096;
+/// One throttle divides the rate by at most this. Halving would cost another delivery if several members share the quota.
+const MAX_SLOWDOWN: u32 = 4;
+/// The lowest rate after any number of throttles.
+const MIN_BYTES_PER_SECOND: u32 = 512;
 /// Pacing ends once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
 
@@ -51,10 +55,14 @@ impl QuotaPacer {
         self.expected_len = expected_len;
     }
 
-    /// Notes a response of `len` bytes, and schedules the next fetch.
-    pub fn on_response(&mut self, len: u32, sent_at: u64, now: u64) {
+    /// Notes a response of `len` bytes, with or without records.
+    pub fn on_response(&mut self, len: u32, now: u64) {
         self.received.add(len, now);
         self.pace.take_if(|pace| now > pace.ends_at);
+    }
+
+    /// Schedules the fetch that follows a response with records.
+    pub fn schedule_next_fetch(&mut self, len: u32, sent_at: u64, now: u64) {
         let Some(pace) = &mut self.pace else { return };
         if len >= pace.bytes_per_second / 2 {
             pace.ends_at = now + PACING_LASTS_MS;
@@ -92,9 +100,11 @@ impl QuotaPacer {
         } else {
             quota = quota.max(MIN_FIRST_ESTIMATE);
         }
+        // The estimate is far too low after a pause, or if the cause is a request quota or another client.
+        let min_rate = self.pace.map_or(0, |pace| pace.bytes_per_second / MAX_SLOWDOWN).max(MIN_BYTES_PER_SECOND);
         let throttled_until = now + u64::from(throttle_ms);
         self.pace = Some(Pace {
-            bytes_per_second: quota - quota / 5,
+            bytes_per_second: (quota - quota / 5).max(min_rate),
             throttled_until,
             dropped_len,
             ends_at: throttled_until + PACING_LASTS_MS,
@@ -145,19 +155,34 @@ mod tests {
     #[test]
     fn the_rate_stays_below_the_quota_until_the_dropped_records_are_back() {
         let mut pacer = QuotaPacer::default();
-        pacer.on_response(9_000_000, 0, 0);
-        pacer.on_response(1_100_000, 20_000, 20_000);
+        pacer.on_response(9_000_000, 0);
+        pacer.on_response(1_100_000, 20_000);
         pacer.on_request(80_000);
         pacer.on_throttled(1000, 20_000);
         assert_eq!(pacer.next_fetch_at(), 31_000);
-        pacer.on_response(40_000, 31_000, 31_010);
+        pacer.schedule_next_fetch(40_000, 31_000, 31_010);
         assert_eq!(pacer.next_fetch_at(), 31_500);
         pacer.on_records(80_000, false, 30_000, 49_000);
         pacer.on_records(80_000, true, 30_000, 51_000);
         assert_eq!(pacer.max_bytes(), Some(80_000));
         pacer.on_records(80_000, true, 30_000, 52_000);
         assert_eq!(pacer.max_bytes(), Some(85_000));
-        pacer.on_response(20, 340_000, 340_000);
+        pacer.on_response(20, 340_000);
+        assert_eq!(pacer.max_bytes(), None);
+    }
+
+    #[test]
+    fn repeated_throttles_lower_the_rate_in_steps_to_a_floor_and_empty_responses_do_not_pace() {
+        let mut pacer = QuotaPacer::default();
+        pacer.on_response(54_900, 0);
+        pacer.on_request(200);
+        for (now, rate) in [(0, 4000), (12_000, 1000), (24_000, 512), (36_000, 512), (48_000, 512)] {
+            pacer.on_throttled(100, now);
+            assert_eq!(pacer.max_bytes(), Some(rate));
+        }
+        pacer.on_response(400, 300_000);
+        assert_eq!(pacer.next_fetch_at(), 59_000);
+        pacer.on_response(400, 350_000);
         assert_eq!(pacer.max_bytes(), None);
     }
 }
