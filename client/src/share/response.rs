@@ -130,8 +130,9 @@ fn poll_share_acknowledge(
                     partition.partition_index,
                 );
                 if let Some(slot) = slot {
-                    sessions.update_renewed_locks(request.socket(), slot);
-                    sessions.on_ack_result(slot, error_code_to_result(partition.error_code));
+                    let result = error_code_to_result(partition.error_code);
+                    sessions.update_renewed_locks(request.socket(), slot, result);
+                    sessions.on_ack_result(slot, result);
                 }
             }
         }

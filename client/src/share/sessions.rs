@@ -11,7 +11,7 @@ use super::partition::SharePartition;
 use super::partitions::SharePartitions;
 use super::quota::QuotaPacer;
 use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeTableSpan};
-use super::receipt::{Receipt, SESSION_LOST};
+use super::receipt::{LOCK_EXPIRED, Receipt, SESSION_LOST};
 use super::session::{SessionConnectionId, ShareRequestKind, ShareSession};
 use crate::cluster::{Brokers, ConnectionKind, Context, TopicCache};
 use crate::error::{Error, Resource};
@@ -32,6 +32,8 @@ pub(super) struct ShareSessions<'m> {
     lock_ms: u32,
     /// Whether a broker has acquired records for an idle poll, or has refused an idle poll.
     are_idle_polls_disabled: bool,
+    /// Whether a broker has refused a renewal since the latest successful one. The group may have disabled renewals.
+    are_renewals_refused: bool,
     /// The index of the socket that may acquire records first. It is the socket after the one that acquired last, so that brokers
     /// take turns.
     pub first_socket_to_acquire: usize,
@@ -54,6 +56,7 @@ impl<'m> ShareSessions<'m> {
             ranges,
             lock_ms: 0,
             are_idle_polls_disabled: false,
+            are_renewals_refused: false,
             first_socket_to_acquire: 0,
             link_sizer: LinkFetchSizer::NEW,
             fetcher,
@@ -354,7 +357,8 @@ impl ShareSessions<'_> {
         }
         let expires_at = partition.locks.expires_at();
         let margin_ms = if app.wants_records() {
-            app.job_time.required_lock_time_ms(expires_at, self.lock_ms, self.sockets[socket].can_renew_locks())
+            let expects_renewal = self.sockets[socket].can_renew_locks() && !self.are_renewals_refused;
+            app.job_time.required_lock_time_ms(expires_at, self.lock_ms, expects_renewal)
         } else {
             self.lock_ms / 8
         };
@@ -413,10 +417,14 @@ impl ShareSessions<'_> {
             && !self.ranges.iter(&partition.unread).any(|range| range.is_redelivered())
     }
 
-    /// Applies the lock duration of a ShareAcknowledge response to the locks that its request has renewed in a partition.
-    pub fn update_renewed_locks(&mut self, socket: SocketSlot, slot: PartitionSlot) {
+    /// Applies the result and the lock duration of a ShareAcknowledge response to the locks that its request has renewed in a partition.
+    pub fn update_renewed_locks(&mut self, socket: SocketSlot, slot: PartitionSlot, result: Result<(), Error>) {
         let expires_at = self.sockets[socket].sent_at() + u64::from(self.lock_ms);
         let partition = &mut self.partitions[slot];
+        // Only concurrent jobs rely on renewals, and only a host measures them.
+        if IS_HOST && partition.acks.has_sent_renewal() && (result.is_ok() || result == Err(LOCK_EXPIRED)) {
+            self.are_renewals_refused = result.is_err();
+        }
         if partition.locks.state() == LockState::Renewing {
             partition.locks.set_expiry(expires_at);
         } else if partition.acks.has_sent_renewal() {
@@ -620,5 +628,29 @@ mod tests {
             assert!(!sessions.has_locked_records(SOCKET, 0));
             assert!(sessions.first_unread_range(slot).is_some());
         });
+    }
+
+    #[test]
+    #[cfg(all(feature = "tokio", not(kafka_view_small)))]
+    fn no_concurrent_job_starts_on_a_short_lock_while_renewals_are_refused() {
+        for (results, state) in
+            [([Ok(()), Err(LOCK_EXPIRED)], LockState::RenewalDue), ([Err(LOCK_EXPIRED), Ok(())], LockState::Held)]
+        {
+            with_record(2, |sessions, slot| {
+                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
+                app.set_wants_records(true);
+                app.job_time.set_concurrency(Some(4), 400);
+                app.job_time.on_job_started(400);
+                app.job_time.on_concurrent_job_ended(800);
+                let acks = &mut sessions.partitions[slot].acks;
+                acks.queue(4..=4, AcknowledgeType::RENEW).unwrap();
+                acks.mark_queue_as_sent();
+                for result in results {
+                    sessions.update_renewed_locks(SOCKET, slot, result);
+                }
+                sessions.renew_or_give_up_locks(&mut Context::at(800), &app, slot);
+                assert_eq!(sessions.partitions[slot].locks.state(), state);
+            });
+        }
     }
 }
