@@ -35,6 +35,7 @@ pub(super) struct ShareSession {
     pub latest_shape: HostOnly<ResponseShape>,
     pub window: AcquisitionWindow,
     pub pacer: HostOnly<QuotaPacer>,
+    previous_node: HostOnly<i32>,
 }
 
 /// Identifies the connection of a session among all connections that its socket has had.
@@ -85,14 +86,24 @@ impl ShareSession {
         latest_shape: HostOnly::NONE,
         window: AcquisitionWindow::NEW,
         pacer: HostOnly::NONE,
+        previous_node: HostOnly::NONE,
     };
 
     pub fn connection(&self) -> Option<SessionConnectionId> {
         self.connection
     }
 
-    /// Starts the session, unless it is open already.
+    /// The broker that the window and the pacer of an ended session belong to.
+    pub fn previous_node(&self) -> Option<i32> {
+        self.previous_node.get().copied()
+    }
+
+    /// Starts the session, unless it is open already. Another broker's window and pacer are discarded.
     pub fn open(&mut self, connection: SessionConnectionId) {
+        if self.previous_node().is_some_and(|node| node != connection.node) {
+            *self = ShareSession::NONE;
+        }
+        self.previous_node = HostOnly::NONE;
         self.connection = Some(connection);
         if self.pacer.get().is_none() {
             self.pacer = HostOnly::new(QuotaPacer::default);
@@ -100,8 +111,12 @@ impl ShareSession {
     }
 
     /// Ends the session. The window and the pacer stay, because a new connection changes neither the backlog nor the quota.
+    ///
+    /// Brokers that take turns on a socket share them, as all do on a microcontroller. Otherwise each turn would start over.
     pub fn end(&mut self) {
-        *self = ShareSession { window: self.window, pacer: self.pacer, ..ShareSession::NONE };
+        let node = self.connection.filter(|_| !self.is_socket_contended).map(|connection| connection.node);
+        let previous_node = HostOnly::from_option(|| node);
+        *self = ShareSession { window: self.window, pacer: self.pacer, previous_node, ..ShareSession::NONE };
     }
 
     /// The earliest time at which the broker's quota allows the next ShareFetch.

@@ -321,7 +321,7 @@ impl ShareSessions<'_> {
         let metadata = brokers.topics[slot];
         let Some(socket) = brokers.socket_to(metadata.leader, ConnectionKind::Data) else { return };
         let generation = brokers.sockets[socket].connection.generation();
-        self.sockets[socket].open(SessionConnectionId { node: metadata.leader, generation });
+        self.open_session(socket, SessionConnectionId { node: metadata.leader, generation });
         self.partitions[slot].attach_to_session(socket, brokers.topics.id(metadata.topic));
     }
 }
@@ -447,6 +447,20 @@ impl ShareSessions<'_> {
 
 /// The sessions themselves.
 impl ShareSessions<'_> {
+    /// Starts a session, unless it is open already. It takes over the window and the pacer that its broker has left on any socket.
+    fn open_session(&mut self, socket: SocketSlot, connection: SessionConnectionId) {
+        if IS_HOST && !self.sockets[socket].is_open() {
+            let previous =
+                self.sockets.slots().find(|other| self.sockets[*other].previous_node() == Some(connection.node));
+            if let Some(previous) = previous {
+                let displaced = self.sockets[socket];
+                self.sockets[socket] = self.sockets[previous];
+                self.sockets[previous] = displaced;
+            }
+        }
+        self.sockets[socket].open(connection);
+    }
+
     #[inline(never)]
     pub fn open_session_count(&self) -> u32 {
         self.sockets.iter().map(|session| u32::from(session.is_open())).sum()
@@ -650,6 +664,26 @@ mod tests {
                 }
                 sessions.renew_or_give_up_locks(&mut Context::at(800), &app, slot);
                 assert_eq!(sessions.partitions[slot].locks.state(), state);
+            });
+        }
+    }
+
+    #[test]
+    #[cfg_attr(kafka_view_small, ignore = "for hosts")]
+    fn the_window_and_the_pacer_follow_their_broker_unless_brokers_take_turns() {
+        for (node, socket_index, is_contended, is_kept) in
+            [(1, 0, false, true), (1, 1, false, true), (2, 0, false, false), (2, 0, true, true)]
+        {
+            with_record(2, |sessions, _| {
+                let session = &mut sessions.sockets[SOCKET];
+                session.window.on_request(100);
+                session.pacer.get_mut().unwrap().on_throttled(100, 0);
+                session.is_socket_contended = is_contended;
+                session.end();
+                let socket = sessions.sockets.slots().nth(socket_index).unwrap();
+                sessions.open_session(socket, SessionConnectionId { node, generation: 2 });
+                assert_eq!(sessions.sockets[socket].window.limit() == 100, is_kept);
+                assert_eq!(sessions.sockets[socket].next_fetch_at() > 0, is_kept);
             });
         }
     }
