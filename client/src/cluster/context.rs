@@ -69,7 +69,7 @@ impl<'m> Context<'m> {
     }
 
     /// When the next step is due.
-    pub(super) fn next_step_at(&self) -> u64 {
+    pub fn next_step_at(&self) -> u64 {
         self.wake_at.max(self.now)
     }
 

@@ -137,6 +137,7 @@ impl<N: HostNetwork> GroupConsumer<N> {
         let session_timeout_ms = self.cell.with_config(|config| config.session_timeout_ms);
         let connect = |client: &mut adapters::GroupConsumer<'_, N>| {
             let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics(), session_timeout_ms);
+            client.machine.observer.set_idle_interval_ms(feed.update_interval_ms());
             let update = move |member: &crate::group::GroupConsumer<'_>| {
                 let assignment = member.partitions_with_last_known_ends().map(|status| MonitoredPartition {
                     topic: status.topic.into(),

@@ -106,6 +106,11 @@ impl MonitorFeed {
         (feed, monitor)
     }
 
+    /// How often an idle member has to update the snapshot, which lasts for at least two thirds of a session.
+    pub fn update_interval_ms(&self) -> u32 {
+        u32::try_from(self.session_timeout_ms / 3).unwrap_or(u32::MAX)
+    }
+
     pub fn update<'m>(
         &self,
         member: &impl ClusterClient<'m>,

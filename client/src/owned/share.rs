@@ -131,6 +131,7 @@ impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
         const SESSION_TIMEOUT_MS: u32 = 45_000;
         let connect = |client: &mut adapters::ShareConsumer<'_, N, H>| {
             let (feed, monitor) = MonitorFeed::new(&client.network.diagnostics(), SESSION_TIMEOUT_MS);
+            client.machine.observer.set_idle_interval_ms(feed.update_interval_ms());
             let update = move |member: &crate::share::ShareConsumer<'_>| {
                 let assignment = member.assignment().map(|(topic, partition)| MonitoredPartition {
                     topic: topic.into(),

@@ -87,3 +87,22 @@ fn a_monitor_reports_a_member_that_is_not_called_until_it_runs_again() {
         member.recv_timeout(Duration::from_millis(100)).unwrap();
     }
 }
+
+#[test]
+fn a_monitor_does_not_report_an_idle_member() {
+    let broker = TcpBroker::start();
+    let client = broker.client().configure_group(|config| config.session_timeout_ms = 3000);
+    let mut member = client.group_consumer("billing", &[TOPIC]).unwrap();
+    let monitor = member.monitor();
+    let watcher = std::thread::spawn(move || {
+        (0..70).find_map(|_| {
+            std::thread::sleep(Duration::from_millis(50));
+            monitor.last_failure()
+        })
+    });
+    while !watcher.is_finished() {
+        assert!(member.recv_timeout(Duration::from_secs(4)).unwrap().is_none());
+    }
+    let failure = watcher.join().unwrap();
+    assert!(failure.is_none(), "{failure:?}");
+}
