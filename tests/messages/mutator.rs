@@ -1,6 +1,8 @@
 //! The mutator keeps every message valid, and reaches every kind of field.
 
+use crate::records::share::batch;
 use crate::support::cases::one_of;
+use crate::support::content::CODECS;
 use crate::support::rng::Rng;
 use crate::support::vectors::{bytes_of, rows};
 use kafka_view::messages::Message;
@@ -178,31 +180,33 @@ fn damaged_input_and_any_size_limit_give_a_valid_message() {
     }
 }
 
-#[test]
-fn seeds_with_any_batch_stay_valid_and_keep_their_codecs() {
+/// The checked fields of one mutant of a Fetch response with this log.
+fn fields_of_mutated_log(log: &[u8], seed: u32) -> Vec<(&'static str, String)> {
     let input = Input::Response(ApiKey::FETCH, 4);
-    let mut seeds = 0..;
-    let mut codecs = BTreeSet::new();
-    for log in rows("records/batches.jsonl").iter().map(bytes_of).filter(|log| log.len() < 2000) {
-        let partitions = [PartitionData { records: Some(log[..].into()), ..Default::default() }];
-        let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
-        let mut content = vec![0; 4]; // the correlation ID
-        FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(4, &mut content).unwrap();
-        let mut values = BTreeMap::new();
-        for seed in seeds.by_ref().take(12) {
-            let fields = checked_fields(split(input, &mutated(input, &content, 4000, seed)));
-            let records = |fields: &[(&'static str, String)]| {
-                Vec::from_iter(fields.iter().filter(|field| field.0 == "value").cloned())
-            };
-            let batches = Vec::from_iter(fields.iter().filter(|field| field.0 == "codec"));
-            // Two mutants of one batch with different values show that the batch was compressed again.
-            if let [(_, codec)] = batches[..] {
-                let earlier = values.insert(codec.clone(), records(&fields));
-                codecs.extend(earlier.filter(|earlier| *earlier != records(&fields)).map(|_| codec.clone()));
-            }
-        }
+    let partitions = [PartitionData { records: Some(log.into()), ..Default::default() }];
+    let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let mut content = vec![0; 4]; // the correlation ID
+    FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(4, &mut content).unwrap();
+    checked_fields(split(input, &mutated(input, &content, 4000, seed)))
+}
+
+#[test]
+fn seeds_with_any_batch_become_valid() {
+    let logs = Vec::from_iter(rows("records/batches.jsonl").iter().map(bytes_of).filter(|log| log.len() < 2000));
+    let fields = logs.iter().cycle().zip(0..1000).flat_map(|(log, seed)| fields_of_mutated_log(log, seed));
+    let codecs = BTreeSet::from_iter(fields.filter(|field| field.0 == "codec").map(|field| field.1));
+    assert_eq!(Vec::from_iter(codecs), ["gzip", "lz4", "none", "snappy", "zstd"]);
+}
+
+#[test]
+fn a_changed_batch_is_compressed_again() {
+    for codec in CODECS {
+        // Its records have no keys.
+        let log = batch(&[0, 1, 2, 3], codec);
+        let has_key = |fields: &Vec<(&str, String)>| fields.iter().any(|field| field.0 == "key" && field.1 != "None");
+        let fields = (0..1000).map(|seed| fields_of_mutated_log(&log, seed)).find(has_key).unwrap();
+        assert!(fields.contains(&("codec", codec.to_string())), "{codec}");
     }
-    assert!(["gzip", "lz4", "snappy", "zstd"].iter().all(|codec| codecs.contains(*codec)), "{codecs:?}");
 }
 
 #[test]
