@@ -110,7 +110,9 @@ fn rewrite(name: &str, bytes: &[u8], len: usize, change: impl Fn(&mut MetadataRe
         let mut response = MetadataResponse::decode(&mut counted.clone(), 12).unwrap();
         change(&mut response);
         response.encode(buf, 12).unwrap();
-        buf.len() as u64
+        let written = buf.len();
+        buf.resize(len, 0);
+        written as u64
     })
 }
 
