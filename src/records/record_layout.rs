@@ -20,10 +20,15 @@ pub(crate) struct RecordLayout {
 
 impl RecordLayout {
     /// Reads the record at the front of `bytes`, if it is complete, is valid and has short numbers.
+    ///
+    /// If `takes` refuses its offset, the work is constant, however many headers the record has.
     #[inline(always)]
-    pub(super) fn read(bytes: &[u8], base: &Base) -> Option<Self> {
+    pub(super) fn read(bytes: &[u8], base: &Base, takes: impl FnOnce(i64) -> bool) -> Option<Self> {
         let mut r = Short { bytes, at: 0 };
         let numbers = RecordDeltas::read_short(&mut r)?.resolve(base);
+        if !takes(numbers.offset) {
+            return None;
+        }
         let key = r.sized()?.map(|key| ending_at(r.at, key));
         let value = r.sized()?.map(|value| ending_at(r.at, value));
         let headers = RecordHeaders::read_short(&r)?;

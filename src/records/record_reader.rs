@@ -115,7 +115,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     /// The errors of [`RecordIter`](super::RecordIter) and [`Decompressor::fill`], after all records before the fault.
     #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn next_record(&mut self) -> Result<Option<Record<'_>>, ReadError> {
-        if let Some(layout) = self.peek_layout() {
+        if let Some(layout) = self.peek_layout(|_| true) {
             return Ok(Some(self.take(layout)));
         }
         // Rebuilding the result field by field keeps the record above in registers.
@@ -123,14 +123,15 @@ impl<'a, 'w> RecordReader<'a, 'w> {
         Ok(Some(Record { ..record }))
     }
 
-    /// Returns the layout of the next record, if it is already decompressed, is valid and has short numbers.
+    /// Returns the layout of the next record, if it is already decompressed, is valid and has short numbers, and if `takes`
+    /// accepts its offset.
     #[inline(always)]
-    pub(crate) fn peek_layout(&self) -> Option<RecordLayout> {
+    pub(crate) fn peek_layout(&self, takes: impl FnOnce(i64) -> bool) -> Option<RecordLayout> {
         // A microcontroller has no flash to spare for a second copy of the parser.
         if SMALL || self.has_failed || self.records.left == 0 {
             return None;
         }
-        RecordLayout::read(self.decompressor.unread(), &self.records.base)
+        RecordLayout::read(self.decompressor.unread(), &self.records.base, takes)
     }
 
     /// Takes the record that [`peek_layout`](Self::peek_layout) found.

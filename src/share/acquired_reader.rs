@@ -186,7 +186,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     #[inline(always)]
     pub(super) fn peek_decompressed(&self) -> Option<RecordLayout> {
         let wanted = self.wanted_offset()?;
-        self.records.peek_decompressed().filter(|layout| layout.offset() == wanted)
+        self.records.peek_decompressed(wanted)
     }
 
     /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.

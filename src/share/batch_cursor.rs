@@ -82,11 +82,11 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
         Some(records)
     }
 
-    /// Returns the layout of the next record, if it is already decompressed and has short numbers.
+    /// Returns the layout of the next record, if it is already decompressed, has short numbers, and has this offset.
     #[inline(always)]
-    pub(super) fn peek_decompressed(&self) -> Option<RecordLayout> {
+    pub(super) fn peek_decompressed(&self, wanted: i64) -> Option<RecordLayout> {
         let Source::Compressed = self.source else { return None };
-        self.reader.peek_layout()
+        self.reader.peek_layout(|offset| offset == wanted)
     }
 
     /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
