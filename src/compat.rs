@@ -46,6 +46,7 @@ pub mod root {
 }
 
 pub mod compression {
+    #[doc(hidden)]
     pub use crate::codec::Codec as Compression;
 
     #[deprecated = "use `Decompressor`"]
@@ -53,6 +54,7 @@ pub mod compression {
 }
 
 pub mod frame {
+    #[doc(hidden)]
     pub use crate::frame::response_preamble as response_front;
 
     #[deprecated = "use `ResponsePreamble`"]
@@ -67,12 +69,15 @@ pub mod header {
 #[cfg(any(feature = "embedded-io", feature = "embedded-io-async"))]
 pub mod io {
     #[cfg(feature = "embedded-io")]
+    #[doc(hidden)]
     pub use crate::io::read_response_preamble as read_response_front;
     #[cfg(feature = "embedded-io-async")]
+    #[doc(hidden)]
     pub use crate::io::read_response_preamble_async as read_response_front_async;
 }
 
 pub mod records {
+    #[doc(hidden)]
     pub use super::record_stream::RecordStream;
     pub use crate::read_error::ReadError;
 
