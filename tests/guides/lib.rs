@@ -124,5 +124,8 @@ mod tls {}
 #[doc = include_str!("../../docs/wire-format.md")]
 mod wire_format {}
 
+#[doc = include_str!("../../docs/without-a-heap.md")]
+mod without_a_heap {}
+
 #[doc = include_str!("../../docs/writing.md")]
 mod writing {}
