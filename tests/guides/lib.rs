@@ -61,6 +61,9 @@ mod gateway_overview {}
 #[doc = include_str!("../../docs/gateway/spool.md")]
 mod gateway_spool {}
 
+#[doc = include_str!("../../docs/gateway/spool-operations.md")]
+mod gateway_spool_operations {}
+
 #[doc = include_str!("../../docs/json.md")]
 mod json {}
 
@@ -114,6 +117,9 @@ mod groups {}
 
 #[doc = include_str!("../../docs/services.md")]
 mod services {}
+
+#[doc = include_str!("../../docs/spool-format.md")]
+mod spool_format {}
 
 #[doc = include_str!("../../docs/testing.md")]
 mod testing {}
