@@ -1,5 +1,5 @@
 //! Decodes recorded conversations of Kafka's own client and of librdkafka with a real broker. Every message must match
-//! what Kafka's own classes read: see `docs/testing.md`.
+//! what Kafka's own classes read: see `tests/data/README.md`.
 
 use crate::support::by_view;
 use crate::support::codecs::decompressed;

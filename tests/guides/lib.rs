@@ -100,9 +100,6 @@ mod performance_sizes {}
 #[doc = include_str!("../../docs/performance/spool.md")]
 mod performance_spool {}
 
-#[doc = include_str!("../../docs/performance/sweep.md")]
-mod performance_sweep {}
-
 #[doc = include_str!("../../docs/proxies.md")]
 mod proxies {}
 

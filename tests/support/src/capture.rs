@@ -4,7 +4,7 @@ use etherparse::{IpNumber, PacketBuilder};
 use serde_json::Value;
 use std::path::Path;
 
-/// A connection as `docs/testing.md` describes it.
+/// A connection as `tests/data/README.md` describes it.
 pub struct Recording {
     /// The time at which it began, in microseconds since the Unix epoch.
     pub start: u64,

@@ -1,6 +1,6 @@
 //! Pseudo-random numbers from a seed (SplitMix64), for long streams of bytes and for programs without `proptest`.
 //!
-//! The numbers are the same on every machine and must stay the same: `docs/testing.md` has results for a seed.
+//! The numbers are the same on every machine and must stay the same: `tests/oracle/README.md` has results for a seed.
 //! Tests of generated values use `proptest`, which also finds the smallest value that fails.
 
 pub struct Rng(u64);
