@@ -14,15 +14,18 @@ use std::path::{Path, PathBuf};
 fn main() -> Result<()> {
     let mut args = std::env::args_os().skip(1).map(PathBuf::from);
     let results = Results::load(&args.next().context("usage: report RESULTS [REPOSITORY]")?)?;
-    let (all, codecs) = (tables::all(&results)?, tables::codecs(&results)?);
+    let compressed = tables::compressed(&results)?;
+    let details = tables::details(&results);
+    let codecs = tables::codecs(&results)?;
     let documented = tables::documented(&results)?;
-    print!("{documented}\n{all}\n{codecs}");
+    print!("{documented}\n{compressed}\n{details}\n{codecs}");
     if let Some(root) = args.next() {
         let setup = &results.setup;
         fs::write(root.join("docs/performance/peers.svg"), chart::svg(&results)?)?;
         replace(&root.join("docs/performance.md"), "documented", &documented)?;
         replace(&root.join("docs/performance.md"), "codecs", &codecs)?;
-        replace(&root.join("docs/performance/peers.md"), "results", &format!("{setup}\n{all}"))?;
+        replace(&root.join("docs/performance/peers.md"), "results", &format!("{setup}\n{compressed}"))?;
+        replace(&root.join("benches/peers/results.md"), "results", &format!("{setup}\n{details}"))?;
     }
     Ok(())
 }

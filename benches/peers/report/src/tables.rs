@@ -69,17 +69,13 @@ pub fn codecs(results: &Results) -> Result<String> {
     Ok(table)
 }
 
-/// The measurements, in three sections.
-pub fn all(results: &Results) -> Result<String> {
-    Ok(format!(
-        "## Compressed batches, × krabka's time\n\n{}\n## Other times, in µs\n\n{}\n## Instructions (and allocations)\n\n{}",
-        compressed(results)?,
-        times(results),
-        counts(results)
-    ))
+/// The remaining times and the instruction counts, in two sections.
+pub fn details(results: &Results) -> String {
+    format!("## Other times, in µs\n\n{}\n## Instructions (and allocations)\n\n{}", times(results), counts(results))
 }
 
-fn compressed(results: &Results) -> Result<String> {
+/// The section on compressed batches.
+pub fn compressed(results: &Results) -> Result<String> {
     const WAYS: [&str; 7] = ["native", "decompress", "RecordReader", "acquired", "kafka-protocol", "franz-go", "Java"];
     let mut table =
         format!("| read ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
@@ -93,7 +89,7 @@ fn compressed(results: &Results) -> Result<String> {
             table += &format!(" {} |\n", rounded(results.micros(&workload, "krabka")?));
         }
     }
-    Ok(table)
+    Ok(format!("## Compressed batches, × krabka's time\n\n{table}"))
 }
 
 fn times(results: &Results) -> String {
