@@ -1,4 +1,4 @@
-//! The floors: for each workload, the shortest bounds-checked code written by hand, in safe Rust without a library.
+//! The floors: minimal bounds-checked code, each written for one workload, in safe Rust without a library.
 //!
 //! They read every field, even if the workload does not need it, so that missing bytes are noticed. They check that
 //! strings are valid UTF-8, as most decoders do, and that no bytes are left over. Only the CRC comes from the crate, so

@@ -1,6 +1,7 @@
 //! The operations that the benches measure. `docs/performance.md` describes each workload.
 //!
-//! Each module covers one kind of message, read or written with this crate. [`floor`] does the same by hand.
+//! Each module covers one kind of message, read or written with this crate. [`floor`] does the same with code
+//! that is written for one workload.
 #![allow(clippy::len_without_is_empty, clippy::new_without_default, reason = "only the benchmarks use this crate")]
 
 pub mod allocations;

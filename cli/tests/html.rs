@@ -49,7 +49,7 @@ fn data(page: &str) -> Vec<Value> {
 }
 
 #[test]
-fn samples_equal_the_documents() {
+fn samples_equal_the_expected_trees() {
     let expected = include_str!("data/trees.jsonl").lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let mut rows = Vec::new();
     for (api, version) in [("ShareFetch", "0"), ("OffsetFetch", "9")] {

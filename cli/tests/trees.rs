@@ -1,4 +1,4 @@
-//! The object tree: compared with two documents that describe four messages, and checked for gaps in all others.
+//! The object tree: compared with `data/trees.jsonl` for four messages, and checked for gaps in all others.
 
 use crate::common::cases::one_of;
 use crate::common::{VECTORS, assert_tiles, kafka_view, share_fetch_response};
@@ -10,7 +10,7 @@ use kafka_view_cli::sample;
 use serde_json::Value;
 
 #[test]
-fn samples_equal_the_documents() {
+fn samples_equal_the_expected_trees() {
     let expected: Vec<Value> =
         include_str!("data/trees.jsonl").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let mut rows = Vec::new();
@@ -25,7 +25,7 @@ fn samples_equal_the_documents() {
             assert_eq!(row[key], expected[key], "{row}");
         }
         if row["name"] == "crc" {
-            // The documents have a description instead of the number.
+            // The expected row has a description instead of the number.
             assert!(row["about"].as_str().unwrap().starts_with(expected["value"].as_str().unwrap()), "{row}");
             assert_eq!(row["value"], kafka_view::records::crc32c(&sample::EMPTY_BATCH[21..]).to_string());
         } else {
