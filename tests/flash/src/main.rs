@@ -145,7 +145,11 @@ fn readme() {
         AcknowledgeType::ACCEPT
     };
     let report = |topic_id, partition, error| output((topic_id, partition, error));
-    output(example::work(input(), 1, &mut Decompressor::new(&mut [], 0), process, report, |topic| output(topic)));
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    // The optimizer could drop a codec if it saw that the memory is empty.
+    #[cfg(feature = "readme-codecs")]
+    core::hint::black_box(&mut decompressor);
+    output(example::work(input(), 1, &mut decompressor, process, report, |topic| output(topic)));
 }
 
 /// The same records through an `AcquiredReader`, up to the first error.
