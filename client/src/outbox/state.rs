@@ -197,7 +197,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// Limits the next round to about `len` bytes, because other outboxes of the gateway share the link.
     #[doc(hidden)]
     pub fn limit_next_round(&mut self, len: usize) {
-        self.forwarder.producer.shrink_window_to(len);
+        self.forwarder.producer.limit_next_round(len);
     }
 
     /// Whether no round is open, and the stored checkpoint confirms that. Nothing is then sent again after a restart.

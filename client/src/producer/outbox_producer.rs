@@ -22,6 +22,7 @@ use super::sequence_state::{SequenceReset, SequenceState};
 use crate::cluster::{Cluster, ConnectionKind};
 use crate::error::Error;
 use crate::machine::Socket;
+use crate::platform::HostOnly;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
 use invalid_records::InvalidRecords;
@@ -53,6 +54,8 @@ pub(crate) struct OutboxProducer<'m> {
     has_unknown_leaders: bool,
     /// The bytes of the records that have been added since the producer was last empty.
     round_content_len: usize,
+    /// Replaces the send window for the next round, if it is smaller.
+    next_round_limit: HostOnly<usize>,
 }
 
 /// Which limits apply when a record is added to a batch.
@@ -126,6 +129,7 @@ impl<'m> OutboxProducer<'m> {
             invalid_records: InvalidRecords::new(),
             has_unknown_leaders: false,
             round_content_len: 0,
+            next_round_limit: HostOnly::NONE,
         };
         Ok((producer, spare))
     }
@@ -160,8 +164,8 @@ impl<'m> OutboxProducer<'m> {
         }
     }
 
-    pub fn shrink_window_to(&mut self, len: usize) {
-        self.accumulator.window.shrink_to(len);
+    pub fn limit_next_round(&mut self, len: usize) {
+        self.next_round_limit = HostOnly::new(|| len);
     }
 
     pub fn take_warning(&mut self) -> Option<Error> {

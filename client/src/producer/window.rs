@@ -82,11 +82,6 @@ impl SendWindow {
         (self.len as usize).max(MIN_WINDOW_LEN)
     }
 
-    /// Shrinks the window until responses grow it again.
-    pub fn shrink_to(&mut self, len: usize) {
-        self.len = self.len.min(saturate_to_u32(len as u64));
-    }
-
     /// The most bytes in a request, while `other_connections` have requests in flight and share the window.
     pub fn max_request_len(&self, other_connections: usize) -> usize {
         self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_WINDOW_LEN)

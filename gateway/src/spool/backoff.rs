@@ -136,7 +136,7 @@ impl ForwardingBackoff {
     }
 }
 
-pub fn trial_duration(latency: Duration) -> Duration {
+fn trial_duration(latency: Duration) -> Duration {
     MIN_TRIAL_DURATION + latency * 2
 }
 

@@ -1,27 +1,24 @@
 //! Shares the link among all topics, which would otherwise connect and send at once, and time out together.
 //!
-//! A topic needs a granted [`Ticket`] to use the link. The budget is what the link has carried in the last few seconds. While the
-//! link is the limit, that keeps its queue a few seconds long. While the budget is the limit, each round trip multiplies it.
+//! A topic needs a granted [`Ticket`] to use the link. One [`Window`] limits the bytes of the rounds, and another the number of topics
+//! that connect. They are separate because a handshake mostly loads the downlink, which may be much wider than the uplink.
 
+use super::window::Window;
 use crate::sync::lock;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// Forwarded bytes fade from the budget with this time constant. It is well below the timeouts, which a request must meet although
-/// it waits behind the whole budget.
-const QUEUE_TIME: Duration = Duration::from_secs(6);
+/// The budget of an unknown link. A link of 20 kbit/s carries it in eight seconds.
+const MIN_CAPACITY: u64 = 20 << 10;
 
-/// The budget of an idle link. A link of 20 kbit/s carries it in ten seconds.
-const MIN_CAPACITY: u64 = 24 << 10;
+/// This many topics can always send at once, and as many can connect, so that a silent broker does not leave the link idle.
+const MIN_TURNS: u64 = 4;
 
-/// This many topics can always send at once, so that a silent broker does not leave the link idle.
-const MIN_SENDERS: u64 = 4;
-
-/// This fraction of the budget is for rounds that overtake the queue. It is too small for a large round, so topics with few records
+/// Rounds that overtake the queue may add this fraction to the budget. It is too small for a large round, so topics with few records
 /// need not wait for those with many, and cannot starve them.
-const EXPRESS_DIVISOR: u64 = 9;
+const EXPRESS_DIVISOR: u64 = 8;
 
 /// A round is overdue once it has taken this many times as long as the slowest recent one, or as the link's latency. Its broker is
 /// probably silent, so it no longer counts against the budget.
@@ -31,23 +28,21 @@ const MIN_OVERDUE_TIME: Duration = Duration::from_secs(1);
 /// What a round costs besides its records.
 const ROUND_OVERHEAD: u64 = 512;
 
-/// The number of topics that may connect at once grows by one for each `CAPACITY_PER_CONNECT` bytes of the budget.
-const MIN_CONNECTS: u64 = 4;
-const CAPACITY_PER_CONNECT: u64 = 32 << 10;
+/// A first round up to this size counts as a part of the handshake.
+pub const SMALL_ROUND_LEN: u64 = 1 << 10;
 
 /// The budget of one link, and the topics that use it or wait for it.
-#[derive(Default)]
 pub struct LinkBudget(Mutex<State>);
 
-/// What a topic wants to do.
+/// What a topic wants to do, with the bytes of its round.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Need {
-    /// To send a round of up to this many bytes on the connections that it has.
+    /// To send on the connections that it has.
     Send(u64),
     /// To connect, and send a first round.
-    Connect,
-    /// To connect again after a failure. Retries always leave one of the turns for connecting to other topics.
-    Retry,
+    Connect(u64),
+    /// To connect again after a timeout or an outage. Retries never keep all other topics from connecting.
+    Retry(u64),
 }
 
 /// A topic's place in the queue, and then its turn. Dropping it gives up either.
@@ -57,10 +52,9 @@ pub struct Ticket {
     notify: Arc<Notify>,
 }
 
-#[derive(Default)]
 struct State {
-    /// The recently forwarded bytes, and when they were last counted.
-    carried: Option<(f64, Instant)>,
+    rounds: Window,
+    handshakes: Window,
     /// How long it takes to connect, log in and get an answer. It is zero until that is known.
     latency: Duration,
     /// How long the slowest recent round has taken.
@@ -93,10 +87,24 @@ enum Lane {
 #[derive(Default)]
 struct Usage {
     capacity: u64,
+    max_handshakes: u64,
     main_bytes: u64,
     express_bytes: u64,
+    first_round_bytes: u64,
     connects: u64,
     retries: u64,
+}
+
+impl Default for LinkBudget {
+    fn default() -> Self {
+        LinkBudget(Mutex::new(State {
+            rounds: Window::new(MIN_CAPACITY),
+            handshakes: Window::new(MIN_TURNS),
+            latency: Duration::ZERO,
+            round_time: Duration::ZERO,
+            entries: Vec::new(),
+        }))
+    }
 }
 
 impl LinkBudget {
@@ -107,9 +115,21 @@ impl LinkBudget {
         Ticket { budget: self.clone(), notify }
     }
 
-    /// Counts bytes that the cluster has acknowledged.
-    pub fn on_forwarded(&self, len: u64) {
-        self.change(|state| state.carried = Some((state.recently_carried() + len as f64, Instant::now())));
+    /// Notes that a new connection has taken `time` until its first response.
+    pub fn on_handshake(&self, time: Duration) {
+        self.change(|state| state.handshakes.on_response(1, state.usage().handshakes(), time));
+    }
+
+    /// Notes that a topic has timed out, perhaps because the link has become narrower.
+    pub fn on_timeout(&self) {
+        lock(&self.0).rounds.reset();
+    }
+
+    /// Notes an outage. The link that returns may be another one.
+    pub fn on_outage(&self) {
+        let mut state = lock(&self.0);
+        state.rounds.reset();
+        state.handshakes.reset();
     }
 
     pub fn set_latency(&self, latency: Duration) {
@@ -139,7 +159,7 @@ impl LinkBudget {
 
 impl Ticket {
     pub fn is_granted(&self) -> bool {
-        lock(&self.budget.0).entries.iter().any(|entry| self.owns(entry) && entry.grant.is_some())
+        lock(&self.budget.0).entry_of(self).grant.is_some()
     }
 
     /// Waits until the ticket is granted. It is cancel-safe.
@@ -151,43 +171,49 @@ impl Ticket {
 
     /// Changes the need, and keeps the place in the queue or the turn.
     pub fn set_need(&self, need: Need) {
+        self.budget.change(|state| state.entry_of(self).need = need);
+    }
+
+    /// Notes that the cluster has acknowledged a round of `len` bytes.
+    pub fn on_round_ended(&self, len: u64) {
         self.budget.change(|state| {
-            for entry in state.entries.iter_mut().filter(|entry| self.owns(entry)) {
-                entry.need = need;
+            let entry = state.entry_of(self);
+            let Some(grant) = &mut entry.grant else { return };
+            let time = grant.round_started_at.elapsed();
+            grant.round_started_at = Instant::now();
+            match entry.need {
+                Need::Send(_) => {
+                    state.add_round_time(time);
+                    state.rounds.on_response(len, state.usage().main_bytes, time);
+                }
+                // The time includes the handshakes, so it says little about the link's rate.
+                Need::Connect(_) => state.add_round_time(time),
+                // It may have lasted for a whole outage.
+                Need::Retry(_) => {}
             }
         });
     }
 
-    /// Notes that a round of the turn has ended.
-    pub fn on_round_ended(&self) {
-        let state = &mut *lock(&self.budget.0);
-        for entry in state.entries.iter_mut().filter(|entry| self.owns(entry)) {
-            let Some(grant) = &mut entry.grant else { continue };
-            let duration = grant.round_started_at.elapsed();
-            grant.round_started_at = Instant::now();
-            // A retry may have lasted for a whole outage.
-            if entry.need != Need::Retry {
-                state.round_time = duration.max((3 * state.round_time + duration) / 4);
-            }
+    /// Whether the turn should end, because other topics wait for it or the budget is overdrawn.
+    pub fn is_contended(&self) -> bool {
+        let mut state = lock(&self.budget.0);
+        let is_waiting_to_send = |entry: &Entry| entry.grant.is_none() && matches!(entry.need, Need::Send(_));
+        match state.entry_of(self).need {
+            Need::Send(_) => state.usage().is_overdrawn() || state.entries.iter().any(is_waiting_to_send),
+            // The budget has not been asked for a second round.
+            Need::Connect(_) | Need::Retry(_) => state.entries.len() > 1,
         }
     }
 
-    /// Whether a turn with this need should end, because other topics wait for it or the budget is overdrawn.
-    pub fn is_contended(&self, need: Need) -> bool {
-        let state = lock(&self.budget.0);
-        let mut waiting = state.entries.iter().filter(|entry| entry.grant.is_none());
-        match need {
-            Need::Send(_) => state.usage().is_overdrawn() || waiting.any(|entry| matches!(entry.need, Need::Send(_))),
-            // It must not go on to send ahead of those who wait for that.
-            Need::Connect | Need::Retry => waiting.next().is_some(),
-        }
-    }
-
-    /// The most bytes for the turn's round, or `None` if no other topic needs the link.
-    pub fn max_round_len(&self) -> Option<u64> {
-        let state = lock(&self.budget.0);
+    /// The most bytes for the turn's next round. There is no limit if no other topic needs the link.
+    pub fn max_round_len(&self) -> u64 {
+        let mut state = lock(&self.budget.0);
         let topics = state.entries.len() as u64;
-        (topics > 1).then(|| share(state.capacity(), topics.min(MIN_SENDERS)))
+        match state.entry_of(self).need {
+            _ if topics == 1 => u64::MAX,
+            Need::Send(_) => state.rounds.size() / topics.min(MIN_TURNS),
+            Need::Connect(_) | Need::Retry(_) => SMALL_ROUND_LEN.max(state.rounds.size() / topics),
+        }
     }
 
     fn owns(&self, entry: &Entry) -> bool {
@@ -202,21 +228,23 @@ impl Drop for Ticket {
 }
 
 impl State {
-    fn recently_carried(&self) -> f64 {
-        self.carried.map_or(0.0, |(len, at)| len * (-at.elapsed().div_duration_f64(QUEUE_TIME)).exp())
+    #[expect(clippy::expect_used, reason = "only dropping a ticket removes its entry")]
+    fn entry_of(&mut self, ticket: &Ticket) -> &mut Entry {
+        self.entries.iter_mut().find(|entry| ticket.owns(entry)).expect("a ticket has an entry")
     }
 
-    fn capacity(&self) -> u64 {
-        (self.recently_carried() as u64).max(MIN_CAPACITY)
+    fn add_round_time(&mut self, time: Duration) {
+        self.round_time = time.max((3 * self.round_time + time) / 4);
     }
 
     fn usage(&self) -> Usage {
-        let mut usage = Usage { capacity: self.capacity(), ..Usage::default() };
+        let mut usage =
+            Usage { capacity: self.rounds.size(), max_handshakes: self.handshakes.size(), ..Usage::default() };
         let overdue_time = (self.latency.max(self.round_time) * OVERDUE_FACTOR).max(MIN_OVERDUE_TIME);
         for entry in &self.entries {
             let Some(grant) = entry.grant else { continue };
             // A slow link may be what has made a topic fail, so retries always count.
-            let can_be_overdue = entry.need != Need::Retry && !self.latency.is_zero();
+            let can_be_overdue = !matches!(entry.need, Need::Retry(_)) && !self.latency.is_zero();
             if !can_be_overdue || grant.round_started_at.elapsed() < overdue_time {
                 usage.add(entry.need, grant.lane);
             }
@@ -227,41 +255,50 @@ impl State {
 
 impl Usage {
     fn add(&mut self, need: Need, lane: Lane) {
+        let cost = self.cost_of(need);
         match (need, lane) {
-            (Need::Send(len), Lane::Main) => self.main_bytes += self.cost_of_round(len),
-            (Need::Send(len), Lane::Express) => self.express_bytes += self.cost_of_round(len),
-            (Need::Connect, _) => self.connects += 1,
-            (Need::Retry, _) => self.retries += 1,
+            (Need::Send(_), Lane::Main) => self.main_bytes += cost,
+            (Need::Send(_), Lane::Express) => self.express_bytes += cost,
+            (Need::Connect(_), _) => {
+                self.connects += 1;
+                self.first_round_bytes += cost;
+            }
+            (Need::Retry(_), _) => {
+                self.retries += 1;
+                self.first_round_bytes += cost;
+            }
         }
     }
 
     fn has_room_for(&self, need: Need, lane: Lane) -> bool {
-        let max_connects = MIN_CONNECTS + self.capacity / CAPACITY_PER_CONNECT;
-        let can_connect = self.connects + self.retries < max_connects;
-        let express_capacity = self.capacity / EXPRESS_DIVISOR;
+        let cost = self.cost_of(need);
+        let can_connect =
+            self.handshakes() < self.max_handshakes && cost <= self.capacity.saturating_sub(self.first_round_bytes);
         match (need, lane) {
-            (Need::Send(len), Lane::Main) => {
-                self.main_bytes + self.cost_of_round(len) <= self.capacity - express_capacity
-            }
-            (Need::Send(len), Lane::Express) => self.express_bytes + self.cost_of_round(len) <= express_capacity,
-            (Need::Connect, _) => can_connect,
-            (Need::Retry, _) => can_connect && self.retries + 1 < max_connects,
+            (Need::Send(_), Lane::Main) => self.main_bytes + cost <= self.capacity,
+            (Need::Send(_), Lane::Express) => self.express_bytes + cost <= self.capacity / EXPRESS_DIVISOR,
+            (Need::Connect(_), _) => can_connect || self.connects == 0,
+            (Need::Retry(_), _) => can_connect,
         }
     }
 
+    fn handshakes(&self) -> u64 {
+        self.connects + self.retries
+    }
+
     fn is_overdrawn(&self) -> bool {
-        self.main_bytes + self.express_bytes > self.capacity
+        self.main_bytes + self.express_bytes > self.capacity + self.capacity / EXPRESS_DIVISOR
     }
 
     /// A round never counts for more than its share. A topic whose broker has fallen silent therefore leaves the rest to the
     /// others, even when the budget has shrunk since its turn began.
-    fn cost_of_round(&self, len: u64) -> u64 {
-        len.saturating_add(ROUND_OVERHEAD).min(share(self.capacity, MIN_SENDERS))
+    fn cost_of(&self, need: Need) -> u64 {
+        let len = match need {
+            Need::Send(len) => len.saturating_add(ROUND_OVERHEAD),
+            Need::Connect(len) | Need::Retry(len) => len.saturating_sub(SMALL_ROUND_LEN),
+        };
+        len.min(self.capacity / MIN_TURNS)
     }
-}
-
-fn share(capacity: u64, senders: u64) -> u64 {
-    (capacity - capacity / EXPRESS_DIVISOR) / senders
 }
 
 #[cfg(test)]
@@ -284,15 +321,15 @@ mod tests {
         let budget = Arc::default();
         let mut tickets = join(&budget, LARGE, 6);
         assert_eq!(granted(&tickets), 4);
-        assert!(tickets.iter().all(|ticket| ticket.is_contended(LARGE)));
+        assert!(tickets.iter().all(Ticket::is_contended));
         assert!(budget.join(Need::Send(200)).is_granted());
 
         let last = tickets.remove(5);
         tickets.remove(0);
-        assert!(granted(&tickets) == 4 && timeout(QUEUE_TIME, last.granted()).await.is_err());
+        assert!(granted(&tickets) == 4 && timeout(MIN_OVERDUE_TIME, last.granted()).await.is_err());
         tickets.remove(0);
         last.granted().await;
-        assert!(!last.is_contended(LARGE));
+        assert!(!last.is_contended());
     }
 
     #[tokio::test(start_paused = true)]
@@ -309,12 +346,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_overdue_round_makes_room_unless_all_rounds_are_slow() {
-        for need in [LARGE, Need::Connect] {
+        for need in [LARGE, Need::Connect(0)] {
             let budget = Arc::<LinkBudget>::default();
             budget.set_latency(Duration::from_millis(10));
-            let outage = budget.join(Need::Retry);
+            let outage = budget.join(Need::Retry(0));
             advance(Duration::from_secs(3600)).await;
-            outage.on_round_ended();
+            outage.on_round_ended(0);
             drop(outage);
             let tickets = join(&budget, need, 20);
             let granted_after = async |seconds| {
@@ -324,36 +361,51 @@ mod tests {
             };
             assert_eq!([granted_after(0).await, granted_after(1).await], [4, 8]);
             advance(Duration::from_secs(9)).await;
-            tickets[0].on_round_ended();
+            tickets[0].on_round_ended(0);
             assert_eq!([granted_after(5).await, granted_after(20).await], [8, 12]);
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_budget_follows_the_rate_of_the_link() {
+    async fn the_budget_grows_with_prompt_rounds_and_stays_until_a_timeout() {
         let budget = Arc::<LinkBudget>::default();
-        let alone = budget.join(LARGE);
-        assert_eq!(alone.max_round_len(), None);
+        let first = budget.join(LARGE);
+        assert_eq!(first.max_round_len(), u64::MAX);
         let others = join(&budget, LARGE, 49);
-        for (bytes_per_second, senders, round_len) in [(8000, 4, 11_000), (20_000_000, 50, 27_000_000), (0, 50, 5500)] {
-            for _ in 0..1000 {
-                advance(Duration::from_millis(100)).await;
-                budget.on_forwarded(bytes_per_second / 10);
-            }
-            assert_eq!(granted(&others) + 1, senders);
-            assert!(alone.max_round_len().is_some_and(|len| len.abs_diff(round_len) < round_len / 20));
+        assert_eq!((granted(&others), first.max_round_len()), (3, 5 << 10));
+        for _ in 0..25 {
+            advance(Duration::from_millis(50)).await;
+            first.on_round_ended(first.max_round_len().min(1 << 20));
         }
-        assert!(alone.is_contended(LARGE));
+        advance(Duration::from_secs(3600)).await;
+        assert_eq!((granted(&others), first.is_contended()), (49, false));
+        budget.on_timeout();
+        assert_eq!((first.max_round_len(), first.is_contended()), (5 << 10, true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn prompt_handshakes_let_more_topics_connect_unless_their_rounds_are_large() {
+        for (round_len, ms_per_handshake, expected) in [(1000, 0, 50), (1000, 1000, 6), (100_000, 0, 4)] {
+            let budget = Arc::<LinkBudget>::default();
+            let tickets = join(&budget, Need::Retry(round_len), 50);
+            let mut answered = 0;
+            for _ in 0..4 {
+                let connecting = granted(&tickets);
+                let time = Duration::from_millis(1800 + ms_per_handshake * connecting as u64);
+                (answered..connecting).for_each(|_| budget.on_handshake(time));
+                answered = connecting;
+            }
+            assert_eq!(granted(&tickets), expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]
     async fn failing_topics_hold_up_neither_a_connected_nor_a_new_one() {
         let budget = Arc::<LinkBudget>::default();
-        budget.on_forwarded(100 << 20);
         let _silent = budget.join(LARGE);
-        advance(QUEUE_TIME * 20).await;
-        let failing = join(&budget, Need::Retry, 20);
-        let (new, connected) = (join(&budget, Need::Connect, 2), join(&budget, LARGE, 4));
-        assert_eq!([granted(&failing), granted(&new), granted(&connected)], [3, 1, 3]);
+        let failing = join(&budget, Need::Retry(1 << 20), 20);
+        let new = join(&budget, Need::Connect(0), 2);
+        let connected = join(&budget, LARGE, 4);
+        assert_eq!([granted(&failing), granted(&new), granted(&connected)], [4, 1, 3]);
     }
 }

@@ -49,11 +49,6 @@ impl StatusReporter {
         cursor(status) > cursor(&self.previous)
     }
 
-    /// Whether there has been a problem since the backlog last moved.
-    pub fn is_stuck(&self) -> bool {
-        !self.problems.is_empty()
-    }
-
     /// Why the backlog does not reach the cluster, if the link or a broker is to blame.
     pub fn outage(&self) -> Option<String> {
         self.problems.last().filter(|problem| problem.is_link_down()).map(ForwardingProblem::to_string)

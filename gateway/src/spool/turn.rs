@@ -1,10 +1,10 @@
 //! When a topic asks the [`LinkBudget`] for a turn, and when it gives the turn back.
 //!
-//! A turn lasts for one round if other topics wait, and otherwise for as long as the topic has something to forward. A failure ends
-//! it too: the topic then queues with the other failing topics, each of which gets a short trial.
+//! A turn lasts for one round if other topics wait, and otherwise for as long as the topic has something to forward. A
+//! [`Setback`] ends it too.
 
 use super::append::MAX_RECORD_LEN;
-use super::link_budget::{LinkBudget, Need, Ticket};
+use super::link_budget::{LinkBudget, Need, SMALL_ROUND_LEN, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -13,79 +13,110 @@ use tokio::time::Instant;
 pub struct TurnTaker {
     budget: Arc<LinkBudget>,
     turn: Option<Turn>,
+    /// The latest setback since the backlog last moved.
+    setback: Option<Setback>,
     /// How long the topic's connections stay open without a request.
     idle_time: Duration,
     /// The bytes of the backlog when it was last observed.
     backlog_len: u64,
+    /// The average size of the backlog's records.
+    record_len: u64,
+    /// The limit with which the open round was built. That of a round from the file is unknown.
+    open_round_limit: u64,
     /// When the backlog last shrank.
     forwarded_at: Option<Instant>,
 }
 
 struct Turn {
     ticket: Ticket,
-    need: Need,
     stage: TurnStage,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum TurnStage {
     Queued,
-    /// The turn began at this time, and no round has ended since.
-    Started(Instant),
+    Started,
     HasForwarded,
 }
 
-/// How forwarding has gone lately.
-#[derive(Clone, Copy)]
-pub enum Health {
-    /// There has been no problem since the backlog last moved.
-    Good,
-    /// There has been a problem, but the topic need not make way for it: the problem has passed, or is the whole link's.
-    Recovering,
-    /// The topic has a problem of its own, and may try for this long while others wait.
-    Failing(Duration),
+/// Why a topic loses its turn.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Setback {
+    /// The link may be overloaded, so the topic queues again.
+    Timeout,
+    /// No topic reaches the cluster. A few keep trying, and the others queue behind them.
+    Outage,
+    /// The link works, but a broker refuses the topic's connections or records. The topic's retries are small and need no turn, so
+    /// only its backoff decides when they happen.
+    Refusal,
 }
 
 /// What the topic may do now.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum TurnDecision {
     Wait,
-    /// The turn begins. Its first round should not exceed this many bytes.
-    Start(Option<u64>),
-    Continue,
+    /// The topic may forward. A new round should not exceed this many bytes.
+    Forward(u64),
     /// The turn ends with the open round.
     FinishRound,
 }
 
 impl TurnTaker {
     pub fn new(budget: Arc<LinkBudget>, idle_time: Duration) -> Self {
-        TurnTaker { budget, turn: None, idle_time, backlog_len: 0, forwarded_at: None }
+        TurnTaker {
+            budget,
+            turn: None,
+            setback: None,
+            idle_time,
+            backlog_len: 0,
+            record_len: 0,
+            open_round_limit: u64::MAX,
+            forwarded_at: None,
+        }
     }
 
     /// Counts the bytes by which the backlog has shrunk as forwarded. Call it between forwarding and appending, and vice versa.
-    pub fn observe_backlog(&mut self, len: u64) {
+    pub fn observe_backlog(&mut self, len: u64, records: u64) {
         if len < self.backlog_len {
-            self.budget.on_forwarded(self.backlog_len - len);
             self.forwarded_at = Some(Instant::now());
+            self.setback = None;
             if let Some(turn) = self.turn.as_mut().filter(|turn| turn.stage != TurnStage::Queued) {
                 turn.stage = TurnStage::HasForwarded;
-                turn.ticket.on_round_ended();
+                turn.ticket.on_round_ended(self.backlog_len - len);
             }
         }
         self.backlog_len = len;
+        self.record_len = len.checked_div(records).unwrap_or(0);
     }
 
     pub fn observe_latency(&self, latency: Duration) {
         self.budget.set_latency(latency);
     }
 
-    /// Gives up the turn or the place in the queue, because the topic has nothing to forward for now.
+    /// Ends the turn, unless the topic has got that turn in order to try during an outage.
+    pub fn on_setback(&mut self, setback: Setback) {
+        match (self.setback, setback) {
+            (Some(Setback::Outage), Setback::Outage) => return,
+            (_, Setback::Outage) => self.budget.on_outage(),
+            // Only the first timeout counts, or a silent broker would keep the budget small.
+            (None, Setback::Timeout) => self.budget.on_timeout(),
+            (_, Setback::Timeout | Setback::Refusal) => {}
+        }
+        self.setback = Some(setback);
+        self.leave();
+    }
+
+    /// Gives up the turn or the place in the queue.
     pub fn leave(&mut self) {
         self.turn = None;
     }
 
     pub fn is_queued(&self) -> bool {
         self.turn.as_ref().is_some_and(|turn| turn.stage == TurnStage::Queued)
+    }
+
+    pub fn setback(&self) -> Option<Setback> {
+        self.setback
     }
 
     /// Waits until [`decide`](Self::decide) would start the turn. It is cancel-safe.
@@ -96,48 +127,50 @@ impl TurnTaker {
     }
 
     /// Decides for a topic that has records to forward.
-    pub fn decide(&mut self, health: Health, has_open_round: bool) -> TurnDecision {
-        let need = self.need(health);
-        self.turn.take_if(|turn| turn.is_over(need, health, has_open_round));
-        let turn =
-            self.turn.get_or_insert_with(|| Turn { ticket: self.budget.join(need), need, stage: TurnStage::Queued });
+    pub fn decide(&mut self, has_open_round: bool) -> TurnDecision {
+        let decision = match self.need(has_open_round) {
+            Some(need) => self.take_turn(need, has_open_round),
+            None if has_open_round => TurnDecision::FinishRound,
+            None => TurnDecision::Forward(SMALL_ROUND_LEN),
+        };
+        if let (TurnDecision::Forward(limit), false) = (decision, has_open_round) {
+            self.open_round_limit = limit;
+        }
+        decision
+    }
+
+    fn take_turn(&mut self, need: Need, has_open_round: bool) -> TurnDecision {
+        self.turn
+            .take_if(|turn| turn.stage == TurnStage::HasForwarded && !has_open_round && turn.ticket.is_contended());
+        let turn = self.turn.get_or_insert_with(|| Turn { ticket: self.budget.join(need), stage: TurnStage::Queued });
         // A round that outlasts the idle time is still sending.
-        let is_still_sending = turn.stage != TurnStage::Queued && need == Need::Connect;
+        let is_still_sending = turn.stage != TurnStage::Queued && matches!(need, Need::Connect(_));
         if !is_still_sending {
-            turn.need = need;
             turn.ticket.set_need(need);
         }
-        match turn.stage {
-            TurnStage::Queued if turn.ticket.is_granted() => {
-                turn.stage = TurnStage::Started(Instant::now());
-                TurnDecision::Start(turn.ticket.max_round_len())
+        if turn.stage == TurnStage::Queued {
+            if !turn.ticket.is_granted() {
+                return TurnDecision::Wait;
             }
-            TurnStage::Queued => TurnDecision::Wait,
-            _ if has_open_round && turn.ticket.is_contended(turn.need) => TurnDecision::FinishRound,
-            _ => TurnDecision::Continue,
+            turn.stage = TurnStage::Started;
         }
+        if has_open_round && turn.ticket.is_contended() {
+            return TurnDecision::FinishRound;
+        }
+        TurnDecision::Forward(turn.ticket.max_round_len())
     }
 
-    fn need(&self, health: Health) -> Need {
+    fn need(&self, has_open_round: bool) -> Option<Need> {
         let is_connected = self.forwarded_at.is_some_and(|at| at.elapsed() < self.idle_time);
-        match health {
-            Health::Good if is_connected => Need::Send(self.backlog_len.min(MAX_RECORD_LEN as u64)),
-            Health::Good => Need::Connect,
-            Health::Recovering | Health::Failing(_) => Need::Retry,
-        }
-    }
-}
-
-impl Turn {
-    fn is_over(&self, need: Need, health: Health, has_open_round: bool) -> bool {
-        match (self.stage, health) {
-            (TurnStage::Queued, _) => false,
-            _ if need == Need::Retry && self.need != Need::Retry => true,
-            (TurnStage::Started(at), Health::Failing(trial)) => {
-                at.elapsed() >= trial && self.ticket.is_contended(self.need)
-            }
-            (TurnStage::Started(_), _) => false,
-            (TurnStage::HasForwarded, _) => !has_open_round && self.ticket.is_contended(self.need),
+        let largest_round_len = self.backlog_len.min(MAX_RECORD_LEN as u64);
+        // Neither an open round nor a record can be made smaller.
+        let open_round_len = if has_open_round { self.open_round_limit.min(largest_round_len) } else { 0 };
+        let first_round_len = open_round_len.max(self.record_len);
+        match self.setback {
+            None if is_connected => Some(Need::Send(largest_round_len)),
+            None => Some(Need::Connect(first_round_len)),
+            Some(Setback::Timeout | Setback::Outage) => Some(Need::Retry(first_round_len)),
+            Some(Setback::Refusal) => None,
         }
     }
 }
@@ -148,26 +181,28 @@ mod tests {
     use super::*;
     use tokio::time::advance;
 
-    const TRIAL: Duration = Duration::from_secs(2);
-
     fn topics<const N: usize>() -> [TurnTaker; N] {
         let budget = Arc::<LinkBudget>::default();
         let mut topics = [(); N].map(|()| TurnTaker::new(budget.clone(), Duration::from_secs(540)));
-        topics.iter_mut().for_each(|topic| topic.observe_backlog(1 << 20));
+        topics.iter_mut().for_each(|topic| topic.observe_backlog(1 << 20, 10_000));
         topics
     }
 
     fn end_round(topic: &mut TurnTaker) {
-        topic.observe_backlog(topic.backlog_len - 100);
+        topic.observe_backlog(topic.backlog_len - 100, 10_000);
+    }
+
+    /// The indexes of the topics that may use the link.
+    fn running(topics: &mut [TurnTaker]) -> Vec<usize> {
+        (0..topics.len()).filter(|index| topics[*index].decide(false) != Wait).collect()
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_single_topic_keeps_its_turn() {
         let [mut topic] = topics();
-        assert_eq!(topic.decide(Health::Good, false), Start(None));
-        for has_open_round in [true, false] {
+        for has_open_round in [false, true, false] {
+            assert_eq!(topic.decide(has_open_round), Forward(u64::MAX));
             end_round(&mut topic);
-            assert_eq!(topic.decide(Health::Good, has_open_round), Continue);
         }
     }
 
@@ -176,29 +211,35 @@ mod tests {
         let mut topics = topics::<20>();
         let mut rounds = [0; 20];
         for _ in 0..100 {
-            topics.iter_mut().for_each(|topic| _ = topic.decide(Health::Good, false));
-            let decisions = topics.each_mut().map(|topic| topic.decide(Health::Good, false));
-            let senders = decisions.iter().filter(|decision| **decision != Wait).count();
-            assert!((4..=8).contains(&senders), "{decisions:?}");
-            for ((topic, rounds), _) in topics.iter_mut().zip(&mut rounds).zip(decisions).filter(|(_, it)| *it != Wait)
-            {
-                topic.decide(Health::Good, true);
-                end_round(topic);
-                *rounds += 1;
-            }
+            running(&mut topics);
+            let senders = running(&mut topics);
+            assert!((4..=8).contains(&senders.len()), "{senders:?}");
             advance(Duration::from_secs(1)).await;
+            for index in senders {
+                topics[index].decide(true);
+                end_round(&mut topics[index]);
+                rounds[index] += 1;
+            }
         }
         assert!(rounds.iter().all(|rounds| (19..=26).contains(rounds)), "{rounds:?}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn failing_topics_take_turns_unless_the_whole_link_is_down() {
-        let mut topics = topics::<4>();
-        let mut running = |health| topics.each_mut().map(|topic| topic.decide(health, true) != Wait);
-        assert_eq!(running(Health::Good), [true; 4]);
-        assert_eq!(running(Health::Failing(TRIAL)), [true, true, true, false]);
-        advance(TRIAL).await;
-        assert_eq!(running(Health::Recovering), [true, true, true, false]);
-        assert!(running(Health::Failing(TRIAL))[3]);
+    async fn refused_topics_neither_hold_a_turn_nor_wait_for_one() {
+        let mut topics = topics::<34>();
+        assert_eq!(running(&mut topics), [0, 1, 2, 3]);
+        topics[..30].iter_mut().for_each(|topic| topic.on_setback(Setback::Refusal));
+        assert_eq!(running(&mut topics).len(), 34);
+        assert_eq!([topics[0].decide(false), topics[0].decide(true)], [Forward(SMALL_ROUND_LEN), FinishRound]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_few_topics_keep_trying_in_an_outage_and_one_that_times_out_makes_way() {
+        let mut topics = topics::<6>();
+        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Outage));
+        assert_eq!(running(&mut topics), [0, 1, 2, 3]);
+        topics[0].on_setback(Setback::Outage);
+        topics[1].on_setback(Setback::Timeout);
+        assert_eq!(running(&mut topics), [0, 2, 3, 4]);
     }
 }

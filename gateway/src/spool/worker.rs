@@ -286,7 +286,10 @@ impl TopicWorker {
         outbox_config.producer.log_append_time = self.has_append_time;
         outbox_config.producer.compression =
             to_producer_compression(config.forwarding.effective_codec(self.producer_codec));
-        let network = Network::new(move || config_updates.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
+        let link_budget = self.link_budget.clone();
+        let newest_upstream = move || config_updates.borrow().upstream.clone();
+        let on_handshake = move |time| link_budget.on_handshake(time);
+        let network = Network::new(newest_upstream, on_handshake).map_err(OutboxError::Storage)?;
         // The largest record may meet the topic's size limit only when compressed, so there must be room for the record and for
         // its compressed copy.
         let round_len =

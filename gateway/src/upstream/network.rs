@@ -1,4 +1,5 @@
-//! The network of a spool's outbox. It remembers which address does not answer, which the outbox's errors do not say.
+//! The network of a spool's outbox. It observes what the outbox's status does not say: which address does not answer, how long
+//! handshakes take, and when an attempt times out.
 
 use super::dialer::{BrokerStream, User, reset_on_close};
 use super::error::Cause;
@@ -8,9 +9,11 @@ use crate::sync::lock;
 use kafka_view_client::adapters::dial::ConnectDeadline;
 use kafka_view_client::adapters::{self, TokioNetwork};
 use kafka_view_client::{NetworkError, Time};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// A single failure may be that of a bootstrap address, or an attempt that has lost a race. Those are not repeated.
 const MIN_FAILURES: u32 = 2;
@@ -18,9 +21,16 @@ const MIN_FAILURES: u32 = 2;
 pub struct Network {
     inner: TokioNetwork<BrokerStream>,
     /// The sockets that have received nothing yet.
-    silent: BTreeMap<usize, Address>,
+    silent: BTreeMap<usize, Handshake>,
     /// The addresses whose latest connections have ended without an answer.
     failures: RefCell<BTreeMap<Address, Failures>>,
+    has_timed_out: Cell<bool>,
+    on_handshake: Box<dyn Fn(Duration)>,
+}
+
+struct Handshake {
+    address: Address,
+    started_at: Instant,
 }
 
 struct Failures {
@@ -37,11 +47,26 @@ pub struct Unanswered {
 }
 
 impl Network {
-    /// A network that connects with the address mapping and the TLS settings of the `newest` configuration.
-    pub fn new(newest: impl Fn() -> Upstream + Send + 'static) -> io::Result<Self> {
+    /// A network that connects with the address mapping and the TLS settings of the `newest` configuration. It calls
+    /// `on_handshake` with the time that each connection takes until its first response.
+    pub fn new(
+        newest: impl Fn() -> Upstream + Send + 'static,
+        on_handshake: impl Fn(Duration) + 'static,
+    ) -> io::Result<Self> {
         let dial = move |host, port, deadline| dial(newest(), Address { host, port }, deadline);
         let inner = TokioNetwork::with_dialer(dial, reset_on_close)?;
-        Ok(Network { inner, silent: BTreeMap::new(), failures: RefCell::default() })
+        Ok(Network {
+            inner,
+            silent: BTreeMap::new(),
+            failures: RefCell::default(),
+            has_timed_out: Cell::new(false),
+            on_handshake: Box::new(on_handshake),
+        })
+    }
+
+    /// Whether a connection has timed out since the last call.
+    pub fn take_timeout(&self) -> bool {
+        self.has_timed_out.take()
     }
 
     /// The address that has failed most often.
@@ -56,7 +81,14 @@ impl Network {
     }
 
     fn failed(&mut self, socket: usize, error: NetworkError) {
-        if let Some(address) = self.silent.remove(&socket) {
+        if error == NetworkError::TimedOut {
+            self.has_timed_out.set(true);
+        }
+        self.count_if_silent(socket, error);
+    }
+
+    fn count_if_silent(&mut self, socket: usize, error: NetworkError) {
+        if let Some(Handshake { address, .. }) = self.silent.remove(&socket) {
             let failures = self.failures.get_mut().entry(address).or_insert(Failures { count: 0, latest: error });
             failures.count = failures.count.saturating_add(1);
             failures.latest = error;
@@ -81,7 +113,8 @@ impl adapters::Network for Network {
         address: kafka_view_client::Address<'_>,
         deadline_ms: u64,
     ) -> Result<(), NetworkError> {
-        self.silent.insert(socket, Address { host: address.host.into(), port: address.port });
+        let target = Address { host: address.host.into(), port: address.port };
+        self.silent.insert(socket, Handshake { address: target, started_at: Instant::now() });
         self.inner.connect(socket, address, deadline_ms).await.inspect_err(|error| self.failed(socket, *error))
     }
 
@@ -102,14 +135,15 @@ impl adapters::Network for Network {
         if len == 0 {
             return Ok(0);
         }
-        if let Some(address) = self.silent.remove(&socket) {
-            self.failures.get_mut().remove(&address);
+        if let Some(handshake) = self.silent.remove(&socket) {
+            self.failures.get_mut().remove(&handshake.address);
+            (self.on_handshake)(handshake.started_at.elapsed());
         }
         Ok(len)
     }
 
     fn close(&mut self, socket: usize) {
-        self.failed(socket, NetworkError::TimedOut);
+        self.count_if_silent(socket, NetworkError::TimedOut);
         self.inner.close(socket);
     }
 

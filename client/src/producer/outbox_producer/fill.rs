@@ -120,7 +120,7 @@ impl OutboxProducer<'_> {
         sizing: BatchSizing,
     ) -> Result<(), Error> {
         let wire_limit = match sizing {
-            BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
+            BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.window_len()),
             BatchSizing::Rebuilt => usize::MAX,
             BatchSizing::Probe => MIN_WINDOW_LEN,
         };
@@ -157,9 +157,14 @@ impl OutboxProducer<'_> {
         Ok(batch)
     }
 
+    fn window_len(&self) -> usize {
+        let limit = self.next_round_limit.get().map_or(usize::MAX, |limit| MIN_WINDOW_LEN.max(*limit));
+        self.accumulator.window.len().min(limit)
+    }
+
     /// The most bytes of records in a new round.
     fn max_round_content_len(&self) -> usize {
-        let window_len = self.accumulator.window.len();
+        let window_len = self.window_len();
         let worthwhile_len = self.accumulator.pool.len() * WORTHWHILE_BATCH_LEN;
         worthwhile_len.min(window_len.saturating_mul(MAX_SEND_WINDOWS_PER_ROUND)).max(window_len)
     }

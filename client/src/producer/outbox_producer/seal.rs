@@ -3,6 +3,7 @@
 //! A new attempt gets an unused epoch. A repeated attempt keeps its epoch, so that the broker can recognize duplicates.
 
 use super::{FirstEpoch, OutboxProducer};
+use crate::platform::HostOnly;
 use crate::producer::accumulator::RecordAccumulator;
 use crate::producer::encoded_batch::ProducerFields;
 use crate::producer::expiry_clock::{FirstAttemptTime, MIN_UNIX_MS, ProducerExpiryClock};
@@ -86,6 +87,7 @@ impl OutboxProducer<'_> {
 
     /// Closes all batches, and makes each start at sequence number 0.
     pub(super) fn close_and_number_batches(&mut self, first_attempt: FirstAttemptTime) {
+        self.next_round_limit = HostOnly::NONE;
         let RecordAccumulator { sequencers, pool, .. } = &mut self.accumulator;
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = sequencers[slot].queue.first() else { continue };

@@ -1,11 +1,11 @@
 //! Decides what an open outbox may do on the link, given its backoff, its linger and its turn.
 
 use crate::spool::append::TopicOutbox;
-use crate::spool::backoff::{BackoffDecision, ForwardingBackoff, RetryPolicy, trial_duration};
+use crate::spool::backoff::{BackoffDecision, ForwardingBackoff, RetryPolicy};
 use crate::spool::linger::LingerTracker;
 use crate::spool::link_budget::LinkBudget;
 use crate::spool::problem::ForwardingProblem;
-use crate::spool::turn::{Health, TurnDecision, TurnTaker};
+use crate::spool::turn::{Setback, TurnDecision, TurnTaker};
 use crate::spool::worker_config::WorkerConfig;
 use kafka_view_client::outbox::{OutboxError, Status};
 use std::io;
@@ -20,7 +20,6 @@ pub(super) struct Forwarding {
     backoff: ForwardingBackoff,
     linger: LingerTracker,
     turns: TurnTaker,
-    health: Health,
 }
 
 /// What the outbox may do in one period of forwarding.
@@ -41,7 +40,6 @@ impl Forwarding {
             backoff: ForwardingBackoff::default(),
             linger: LingerTracker::with_backlog_due(status),
             turns: TurnTaker::new(link_budget, config.upstream.spool_idle_time()),
-            health: Health::Good,
         }
     }
 
@@ -60,35 +58,41 @@ impl Forwarding {
 
     /// Notes the size of the backlog. Call it before each append, so that the append does not hide what has been forwarded.
     pub fn observe_backlog(&mut self, status: &Status) {
-        self.turns.observe_backlog(status.bytes);
+        self.turns.observe_backlog(status.bytes, status.records);
     }
 
-    /// Updates the backoff for the outbox's present `problem`. `is_stuck` says whether it has had any since its backlog last moved.
+    /// Updates the turn and the backoff for the outbox's present `problem`.
     pub async fn on_problem(
         &mut self,
         outbox: &mut TopicOutbox<'_>,
         topic: &str,
         config: &WorkerConfig,
         problem: Option<&ForwardingProblem>,
-        is_stuck: bool,
     ) {
         let upstream = &config.upstream;
         self.turns.observe_latency(upstream.latency());
-        let is_outage = upstream.is_down(None);
-        self.health = match problem {
-            Some(_) if !is_outage => Health::Failing(trial_duration(upstream.latency())),
-            _ if is_stuck => Health::Recovering,
-            _ => Health::Good,
-        };
+        self.observe_backlog(&outbox.status());
+        let has_timed_out = outbox.network().take_timeout();
         if self.turns.is_queued() {
-            // The turn should then start with a new attempt, rather than with the end of an old one and its backoff.
-            if is_outage && is_stuck {
-                outbox.disconnect().await;
-            }
-            return;
+            return self.prepare_retry(outbox).await;
+        }
+        match problem {
+            Some(problem) if problem.is_link_down() && upstream.is_down(None) => self.turns.on_setback(Setback::Outage),
+            Some(problem) if problem.is_refusal() => self.turns.on_setback(Setback::Refusal),
+            _ if has_timed_out && outbox.status().records > 0 => self.turns.on_setback(Setback::Timeout),
+            _ => {}
         }
         let policy = problem.and_then(|problem| RetryPolicy::of(problem, topic, upstream));
         if self.backoff.decide(policy, upstream.latency()) == BackoffDecision::Retry {
+            outbox.network().forget_failures();
+        }
+    }
+
+    /// Makes a turn after a setback start with a new attempt, rather than with the end of an old one and its backoff.
+    async fn prepare_retry(&self, outbox: &mut TopicOutbox<'_>) {
+        let Some(setback) = self.turns.setback() else { return };
+        outbox.disconnect().await;
+        if setback == Setback::Outage {
             outbox.network().forget_failures();
         }
     }
@@ -118,20 +122,15 @@ impl Forwarding {
             self.turns.leave();
             return wanted;
         }
-        let was_queued = self.turns.is_queued();
-        match self.turns.decide(self.health, has_open_round) {
+        if self.turns.is_queued() {
+            self.backoff.restart_trial(config.upstream.latency());
+        }
+        match self.turns.decide(has_open_round) {
             TurnDecision::Wait => ForwardingMode::AwaitTurn,
-            TurnDecision::Start(max_round_len) => {
-                if was_queued {
-                    self.backoff.restart_trial(config.upstream.latency());
-                }
-                // An open round has to be sent as it is. A smaller window would only make the outbox probe first.
-                if let Some(len) = max_round_len.filter(|_| !has_open_round) {
-                    outbox.machine_mut().limit_next_round(len.try_into().unwrap_or(usize::MAX));
-                }
+            TurnDecision::Forward(max_round_len) => {
+                outbox.machine_mut().limit_next_round(max_round_len.try_into().unwrap_or(usize::MAX));
                 wanted
             }
-            TurnDecision::Continue => wanted,
             TurnDecision::FinishRound => ForwardingMode::FinishRound,
         }
     }

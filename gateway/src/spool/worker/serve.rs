@@ -58,7 +58,7 @@ impl TopicWorker {
             let is_full = self.update_fullness(&status);
             reporter.report(&config, status, problem.clone(), !is_full);
             self.publish_state(&config, &facts, is_full, reporter.outage());
-            forwarding.on_problem(outbox, &self.topic_name, &config, problem.as_ref(), reporter.is_stuck()).await;
+            forwarding.on_problem(outbox, &self.topic_name, &config, problem.as_ref()).await;
 
             let settle_timeout = forwarding.settle_timeout(&status);
             let is_outdated = config.forwarding != opened_with.forwarding
