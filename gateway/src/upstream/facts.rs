@@ -79,33 +79,39 @@ pub(super) fn partitions(metadata: &MetadataResponseView<'_>, name: &str) -> Res
     i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)
 }
 
-/// Asks for the settings of a topic with this many partitions.
-pub(super) async fn ask_settings(
-    client: &mut Client<'_>,
-    name: &str,
-    partitions: i32,
-) -> Result<Result<TopicFacts, ErrorCode>, Error> {
-    let mut facts = TopicFacts::assumed(partitions);
+/// Adds the settings to the descriptions of the topics that exist.
+pub(super) async fn ask_settings(client: &mut Client<'_>, descriptions: &mut [Description]) -> Result<(), Error> {
     let keys = KEYS.map(kafka_view::Str::from);
-    let resources = [DescribeConfigsResource {
-        resource_type: TOPIC_RESOURCE,
-        resource_name: name.into(),
-        configuration_keys: Some((&keys).into()),
-        ..Default::default()
-    }];
-    let response =
-        match client.call(&DescribeConfigsRequest { resources: (&resources).into(), ..Default::default() }).await {
-            Err(Error::Unsupported(_)) => return Ok(Ok(facts)),
-            response => response?,
+    let existing = descriptions.iter().filter(|description| description.facts.is_ok());
+    let resources: Vec<_> = existing
+        .map(|description| DescribeConfigsResource {
+            resource_type: TOPIC_RESOURCE,
+            resource_name: description.topic.as_str().into(),
+            configuration_keys: Some((&keys).into()),
+            ..Default::default()
+        })
+        .collect();
+    if resources.is_empty() {
+        return Ok(());
+    }
+    let request = DescribeConfigsRequest { resources: resources.as_slice().into(), ..Default::default() };
+    let response = match client.call(&request).await {
+        Err(Error::Unsupported(_)) => return Ok(()),
+        response => response?,
+    };
+    for Description { topic, facts, .. } in descriptions {
+        let Some(result) = response.results.iter().find(|result| result.resource_name == topic.as_str()) else {
+            continue;
         };
-    for result in response.results {
         // Without the permission to see the settings, the partitions still count.
         if result.error_code.is_retriable() {
-            return Ok(Err(result.error_code));
+            *facts = Err(result.error_code);
         }
-        for config in result.configs {
-            facts.set(config.name.as_bytes(), &config.value.unwrap_or_default().to_string());
+        if let Ok(facts) = facts {
+            for config in result.configs {
+                facts.set(config.name.as_bytes(), &config.value.unwrap_or_default().to_string());
+            }
         }
     }
-    Ok(Ok(facts))
+    Ok(())
 }

@@ -9,9 +9,9 @@ use kafka_view_client::Config;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The bounds of the wait for a description. Within them, the wait is the link's [latency](Upstream::latency).
+/// A client waits for a description until the cluster has been silent for this long, or for the link's
+/// [latency](Upstream::latency) if that is longer.
 const MIN_DESCRIPTION_WAIT: Duration = Duration::from_secs(2);
-const MAX_DESCRIPTION_WAIT: Duration = Duration::from_secs(10);
 
 /// A description that refuses a record is doubted once it is this old, and this many times the link's latency. Constant refusals
 /// then take little of the link, and of the time of a worker that waits for the answers.
@@ -76,7 +76,7 @@ impl Upstream {
     /// Waits briefly for a new description of a topic in use, if the latest one is old and the link is not known to be down.
     pub async fn wait_for_description(&self, topic: &str) {
         if !self.cluster.health.is_down() {
-            self.spooled.wait_for_answer(topic, self.latency().clamp(MIN_DESCRIPTION_WAIT, MAX_DESCRIPTION_WAIT)).await;
+            self.spooled.wait_for_answer(topic, self.latency().max(MIN_DESCRIPTION_WAIT)).await;
         }
     }
 

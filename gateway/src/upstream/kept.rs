@@ -5,16 +5,19 @@ use super::error::{Cause, Error};
 use super::facts::{self, Description, TopicFacts};
 use super::login::{Ready, Round};
 use super::router::Upstream;
+use super::spooled::MAX_TOPICS_PER_QUESTION;
 use crate::config::Address;
-use kafka_view::ErrorCode;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::adapters::dial::ConnectDeadline;
 use memmap2::MmapMut;
 use std::collections::BTreeMap;
 use tokio::time::Instant;
 
-/// The room for the metadata of one topic with 16,384 partitions. Only the used part is resident.
-const RESPONSE_LEN: usize = 2 << 20;
+/// The room for a question about topics with the longest names.
+const REQUEST_LEN: usize = BUFFER_LEN + MAX_TOPICS_PER_QUESTION * 512;
+
+/// The room for the metadata of topics with 16,384 partitions each. Only the used part is resident.
+const RESPONSE_LEN: usize = MAX_TOPICS_PER_QUESTION << 20;
 
 type Nodes = BTreeMap<i32, Address>;
 
@@ -29,17 +32,18 @@ pub async fn keep(
     on_topic: impl Fn(&Description),
 ) -> Result<(), Error> {
     let Upstream { dialer, cluster, spooled, .. } = upstream;
-    let mut memory = MmapMut::map_anon(BUFFER_LEN + RESPONSE_LEN).map_err(|error| Cause::Io(error).at(address))?;
+    let mut memory = MmapMut::map_anon(REQUEST_LEN + RESPONSE_LEN).map_err(|error| Cause::Io(error).at(address))?;
     let mut reauthenticate_at = ready.reauthenticate_at;
-    let config = client::config(dialer.timeout);
+    let mut config = client::config(dialer.timeout);
+    config.request_buffer_len = REQUEST_LEN;
     // The client remembers the broker's versions, which are longer than any other answer.
     let mut client = client::new(ready.connection, &config, &mut memory).map_err(|cause| cause.at(address))?;
     // The new connection may lead to another cluster.
     spooled.request_check();
     loop {
-        let topic = tokio::select! {
+        let topics = tokio::select! {
             biased;
-            topic = spooled.next_question() => topic,
+            topics = spooled.next_question() => topics,
             () = cluster.doubted.notified() => return Ok(()),
         };
         if let Some(login) = dialer.login.as_ref().filter(|_| reauthenticate_at.is_some_and(|at| at <= Instant::now()))
@@ -51,15 +55,16 @@ pub async fn keep(
             reauthenticate_at = ready.reauthenticate_at;
             client = client::new(ready.connection, &config, &mut memory).map_err(|cause| cause.at(address))?;
         }
-        let answer = ask(&mut client, topic).await.map_err(|cause| dialer.blame(address, cause, dialer.timeout))?;
+        let blame = |error: kafka_view_client::Error| dialer.blame(address, error.into(), dialer.timeout);
+        let mut answer = ask_metadata(&mut client, &topics).await.map_err(blame)?;
         cluster.health.confirm();
         on_nodes(answer.nodes);
         spooled.on_cluster_id(answer.cluster_id.as_deref());
-        if let Some((topic, facts)) = answer.topic {
-            let description = Description { topic, cluster_id: answer.cluster_id, facts };
+        facts::ask_settings(&mut client, &mut answer.descriptions).await.map_err(blame)?;
+        for description in &answer.descriptions {
             // The workers get the description before those who wait for it are woken.
-            on_topic(&description);
-            spooled.answered(&description.topic, facts.is_ok());
+            on_topic(description);
+            spooled.answered(&description.topic, description.facts.is_ok());
         }
     }
 }
@@ -67,18 +72,19 @@ pub async fn keep(
 struct Answer {
     nodes: Nodes,
     cluster_id: Option<String>,
-    topic: Option<(String, Result<TopicFacts, ErrorCode>)>,
+    /// They lack the topics' settings.
+    descriptions: Vec<Description>,
 }
 
-async fn ask(client: &mut Client<'_>, topic: Option<String>) -> Result<Answer, Cause> {
-    let asked = topic.as_deref().map(MetadataRequestTopic::by_name);
+async fn ask_metadata(client: &mut Client<'_>, topics: &[String]) -> Result<Answer, kafka_view_client::Error> {
+    let asked: Vec<_> = topics.iter().map(|topic| MetadataRequestTopic::by_name(topic.as_str())).collect();
     let metadata = client.call(&MetadataRequest::new(asked.as_slice())).await?;
-    let nodes = client::nodes_in(&metadata);
     let cluster_id = metadata.cluster_id.map(|id| id.to_string());
-    let Some(topic) = topic else { return Ok(Answer { nodes, cluster_id, topic: None }) };
-    let facts = match facts::partitions(&metadata, &topic) {
-        Ok(partitions) => facts::ask_settings(client, &topic, partitions).await?,
-        Err(code) => Err(code),
+    let describe = |topic: &String| Description {
+        topic: topic.clone(),
+        cluster_id: cluster_id.clone(),
+        facts: facts::partitions(&metadata, topic).map(TopicFacts::assumed),
     };
-    Ok(Answer { nodes, cluster_id, topic: Some((topic, facts)) })
+    let descriptions = topics.iter().map(describe).collect();
+    Ok(Answer { nodes: client::nodes_in(&metadata), cluster_id, descriptions })
 }

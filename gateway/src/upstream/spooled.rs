@@ -1,4 +1,4 @@
-//! Which spooled topic to ask the cluster about, and when. A topic without records costs nothing after its first description.
+//! Which spooled topics to ask the cluster about, and when. A topic without records costs nothing after its first description.
 
 use crate::sync::lock;
 use std::collections::BTreeMap;
@@ -16,6 +16,12 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// The longest pause between two questions while a topic's description keeps refusing records.
 const MAX_DOUBT_PAUSE: Duration = Duration::from_secs(60);
 
+/// The longest that a client waits for a description, even while the cluster keeps answering.
+const MAX_DESCRIPTION_WAIT: Duration = Duration::from_secs(10);
+
+/// The most topics in one question. Their settings take about three seconds to cross a link of 20 kbit/s.
+pub(super) const MAX_TOPICS_PER_QUESTION: usize = 32;
+
 /// The topics of one configuration's spools.
 #[derive(Default)]
 pub struct SpooledTopics {
@@ -31,6 +37,8 @@ struct State {
     is_check_requested: bool,
     /// The ID of the cluster that has answered last.
     cluster_id: Option<String>,
+    /// When the cluster last answered a request.
+    answered_at: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -84,25 +92,27 @@ impl SpooledTopics {
         }
     }
 
-    /// Waits until the question for a topic in use is answered, if that question is due. All callers give up once it has been due
-    /// for `patience`, so a link that is down delays only the first of them.
+    /// Waits until the question for a topic in use is answered, if that question is due. All callers give up once the cluster has
+    /// been silent for `patience` since then, so a link that is down delays only the first of them.
     pub(super) async fn wait_for_answer(&self, name: &str, patience: Duration) {
         loop {
             let has_answer = self.has_answer.notified();
-            let Some(since) = lock(&self.state).topics.get(name).and_then(Topic::outdated_since) else { return };
-            if timeout_at(since + patience, has_answer).await.is_err() {
+            let Some(deadline) = lock(&self.state).answer_deadline(name, patience) else { return };
+            if timeout_at(deadline, has_answer).await.is_err() {
                 return;
             }
         }
     }
 
-    /// Forgets all answers if they came from another cluster.
+    /// Notes the cluster ID of a Metadata response, and forgets all answers if they came from another cluster.
     pub(super) fn on_cluster_id(&self, id: Option<&str>) {
         let state = &mut *lock(&self.state);
         if state.cluster_id.as_deref() != id {
             state.cluster_id = id.map(String::from);
             state.topics.values_mut().for_each(|topic| topic.answer = None);
         }
+        state.answered_at = Some(Instant::now());
+        self.has_answer.notify_waiters();
     }
 
     /// Makes a question due at once, to check the link.
@@ -111,13 +121,13 @@ impl SpooledTopics {
         self.changed.notify_one();
     }
 
-    /// Waits until a question is due, after an answer just now. Returns its topic, or `None` if it only checks the link.
-    pub(super) async fn next_question(&self) -> Option<String> {
+    /// Waits until a question is due, after an answer just now. Returns its topics, or none if it only checks the link.
+    pub(super) async fn next_question(&self) -> Vec<String> {
         let check_at = Instant::now() + REFRESH_INTERVAL;
         loop {
-            let (due_at, topic) = lock(&self.state).next_question(check_at);
+            let due_at = lock(&self.state).next_question_at(check_at);
             if due_at <= Instant::now() {
-                return topic;
+                return lock(&self.state).due_topics();
             }
             tokio::select! {
                 () = self.changed.notified() => {}
@@ -128,7 +138,9 @@ impl SpooledTopics {
 
     /// Notes whether the cluster has shown a topic.
     pub(super) fn answered(&self, name: &str, is_found: bool) {
-        let (topics, at) = (&mut lock(&self.state).topics, Instant::now());
+        let State { topics, answered_at, .. } = &mut *lock(&self.state);
+        let at = Instant::now();
+        *answered_at = Some(at);
         // Unused topics that are missing share one question per interval.
         let missing = topics.values().filter(|topic| topic.is_missing()).count();
         let max_pause = REFRESH_INTERVAL.saturating_mul(missing.try_into().unwrap_or(u32::MAX));
@@ -145,14 +157,26 @@ impl SpooledTopics {
 
 impl State {
     /// Any answer shows that the link works, so a topic that is due by `check_at` replaces the check.
-    fn next_question(&mut self, check_at: Instant) -> (Instant, Option<String>) {
+    fn next_question_at(&mut self, check_at: Instant) -> Instant {
         let now = Instant::now();
         let check_at = if std::mem::take(&mut self.is_check_requested) { now } else { check_at };
-        let earliest = self.topics.iter().filter_map(|(name, topic)| Some((topic.due_at(now)?, name))).min();
-        match earliest {
-            Some((due_at, name)) if due_at <= check_at => (due_at, Some(name.clone())),
-            _ => (check_at, None),
-        }
+        self.topics.values().filter_map(|topic| topic.due_at(now)).fold(check_at, Instant::min)
+    }
+
+    /// The topics for the next question. Those that a client may be waiting for come first.
+    fn due_topics(&self) -> Vec<String> {
+        let now = Instant::now();
+        let mut due: Vec<_> =
+            self.topics.iter().filter(|(_, topic)| topic.due_at(now).is_some_and(|at| at <= now)).collect();
+        due.sort_by_key(|(_, topic)| (topic.outdated_since().is_none(), topic.due_at(now)));
+        due.into_iter().take(MAX_TOPICS_PER_QUESTION).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// When to stop waiting for a topic's description, or `None` if there is no reason to wait.
+    fn answer_deadline(&self, name: &str, patience: Duration) -> Option<Instant> {
+        let outdated_since = self.topics.get(name)?.outdated_since()?;
+        let silent_since = self.answered_at.map_or(outdated_since, |at| at.max(outdated_since));
+        Some((silent_since + patience).min(outdated_since + MAX_DESCRIPTION_WAIT))
     }
 }
 
@@ -199,9 +223,9 @@ mod tests {
         let (start, mut asked) = (Instant::now(), Vec::new());
         let ask = async {
             loop {
-                let name = topics.next_question().await.unwrap_or_default();
-                topics.answered(&name, !name.starts_with("typo"));
-                asked.push((start.elapsed().as_secs(), name));
+                let names = topics.next_question().await;
+                names.iter().for_each(|name| topics.answered(name, !name.starts_with("typo")));
+                asked.push((start.elapsed().as_secs(), names.join(" ")));
             }
         };
         let _ = timeout(Duration::from_secs(seconds), ask).await;
@@ -211,7 +235,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn idle_topics_are_described_once_and_the_link_is_checked_every_five_minutes() {
         let topics = topics("t", 50);
-        assert_eq!(questions(&topics, 1).await.len(), 50);
+        let asked = questions(&topics, 1).await;
+        assert_eq!(Vec::from_iter(asked.iter().map(|(_, names)| names.split(' ').count())), [32, 18]);
         assert_eq!(questions(&topics, 901).await, [300, 600, 900].map(|second| (second, String::new())));
         topics.request_check();
         assert_eq!(questions(&topics, 1).await, [(0, String::new())]);
@@ -227,7 +252,7 @@ mod tests {
             }
         };
         let (asked, ()) = tokio::join!(questions(&topics, 1001), write);
-        let expected = [(0, "t0"), (0, "t1"), (300, "t1"), (600, ""), (900, ""), (1000, "t1")];
+        let expected = [(0, "t0 t1"), (300, "t1"), (600, ""), (900, ""), (1000, "t1")];
         assert_eq!(asked, expected.map(|(second, name)| (second, name.into())));
     }
 
@@ -265,11 +290,41 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_producer_of_many_topics_waits_while_the_cluster_keeps_answering() {
+        const ROUND_TRIP: Duration = Duration::from_millis(600);
+        for (count, expected_ms) in [(12, 1200), (100, 4800), (1000, 10_000)] {
+            let topics = topics("t", count);
+            let names = Vec::from_iter((0..count).map(|number| format!("t{number}")));
+            names.iter().for_each(|name| topics.mark_used(name));
+            let answer = async {
+                loop {
+                    let asked = topics.next_question().await;
+                    sleep(ROUND_TRIP).await;
+                    topics.on_cluster_id(None);
+                    sleep(ROUND_TRIP).await;
+                    asked.iter().for_each(|name| topics.answered(name, true));
+                }
+            };
+            let wait = async {
+                for name in &names {
+                    topics.wait_for_answer(name, Duration::from_secs(1)).await;
+                }
+            };
+            let start = Instant::now();
+            tokio::select! {
+                () = answer => {}
+                () = wait => {}
+            }
+            assert_eq!(start.elapsed().as_millis(), expected_ms);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn another_cluster_is_asked_for_all_topics() {
         let topics = topics("t", 2);
-        for (id, expected) in [("first", 2), ("first", 0), ("second", 2)] {
+        for (id, expected) in [("first", "t0 t1"), ("first", ""), ("second", "t0 t1")] {
             topics.on_cluster_id(Some(id));
-            assert_eq!(questions(&topics, 1).await.len(), expected);
+            assert_eq!(String::from_iter(questions(&topics, 1).await.into_iter().map(|(_, names)| names)), expected);
         }
     }
 

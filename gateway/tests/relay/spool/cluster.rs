@@ -112,8 +112,14 @@ impl State {
                     ..Default::default()
                 };
                 let configs: Vec<_> = self.configs.iter().map(config).collect();
-                let results = [DescribeConfigsResult { configs: configs[..].into(), ..Default::default() }];
-                body_of(&DescribeConfigsResponse { results: (&results).into(), ..Default::default() }, version)
+                let result = |resource_name| DescribeConfigsResult {
+                    resource_name,
+                    configs: configs[..].into(),
+                    ..Default::default()
+                };
+                let asked = DescribeConfigsRequestView::decode(body, version).unwrap().resources;
+                let results: Vec<_> = asked.iter().map(|resource| result(resource.resource_name)).collect();
+                body_of(&DescribeConfigsResponse { results: results[..].into(), ..Default::default() }, version)
             }
             ApiKey::INIT_PRODUCER_ID => {
                 self.producers += 1;
