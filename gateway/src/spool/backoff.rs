@@ -64,8 +64,6 @@ impl RetryPolicy {
     /// Chooses the policy for a problem. Returns `None` if the problem is no reason to pause.
     pub fn of(problem: &ForwardingProblem, topic: &str, upstream: &Upstream) -> Option<Self> {
         match problem {
-            // A refused record could not be set aside. Retrying that causes no network traffic, so it needs no backoff.
-            ForwardingProblem::Obstacle(Obstacle::Handler(_)) => None,
             _ if problem.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
             _ if problem.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
             ForwardingProblem::OtherCluster(_) => Some(RetryPolicy::BackOff(Obstacle::OtherCluster)),

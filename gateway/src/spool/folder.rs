@@ -128,17 +128,14 @@ impl TopicFolder {
         create_dir_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
         remove_if_present(&self.legacy_leftover_path())?;
+        check_room_for(&self.outbox_path(), size)?;
         OutboxFile::open(self.outbox_path(), size)
     }
 
     /// Creates a blank file that is to replace the outbox, with the same owner and mode. The caller holds the outbox's lock.
     pub fn create_resized(&self, size: u64) -> io::Result<FileStorage> {
         self.remove_resized()?;
-        let free = free_bytes(&self.resolved_outbox_path())?;
-        if free < size {
-            let message = format!("the copy needs {}, and {} are free", ByteSize(size), ByteSize(free));
-            return Err(io::Error::new(ErrorKind::StorageFull, message));
-        }
+        check_room_for(&self.resized_path(), size)?;
         create_with_same_permissions(&self.resized_path(), &self.outbox_path().metadata()?)?;
         FileStorage::open(self.resized_path(), size)
     }
@@ -159,6 +156,24 @@ impl TopicFolder {
     pub fn sync_outbox_dir(&self) -> io::Result<()> {
         File::open(self.resolved_outbox_path().parent().unwrap_or(&self.0))?.sync_all()
     }
+}
+
+/// Fails if a file has yet to be created, and its disk lacks `size` bytes. An attempt would fill the disk before it failed.
+pub fn check_room_for(path: &Path, size: u64) -> io::Result<()> {
+    if FileStorage::is_created(path) {
+        return Ok(());
+    }
+    let free = match path.metadata() {
+        Ok(unfinished) => free_bytes(path)?.saturating_add(unfinished.blocks() * 512),
+        // The link may lead to another disk.
+        Err(_) if path.is_symlink() => return Ok(()),
+        Err(_) => free_bytes(path.parent().unwrap_or(path))?,
+    };
+    if free < size {
+        let message = format!("{} needs {}, and the disk has less free space", path.display(), ByteSize(size));
+        return Err(io::Error::new(ErrorKind::StorageFull, message));
+    }
+    Ok(())
 }
 
 fn remove_if_present(path: &Path) -> io::Result<()> {
@@ -257,6 +272,17 @@ fn free_bytes(folder: &Path) -> io::Result<u64> {
 mod tests {
     use super::*;
     use std::os::unix::fs::{PermissionsExt, chown, symlink};
+
+    #[test]
+    fn a_file_that_cannot_fit_is_not_begun() {
+        let dir = std::env::temp_dir().join(format!("kafka-view-huge-spool-{}", std::process::id()));
+        let folder = TopicFolder::new(&dir, "readings");
+        let error = folder.open_or_create_outbox(u64::MAX).err().unwrap();
+        assert_eq!((error.kind(), folder.outbox_path().exists()), (ErrorKind::StorageFull, false));
+        folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
+        assert_eq!(folder.open_or_create_outbox(u64::MAX).unwrap().size(), FileStorage::MIN_LEN);
+        fs::remove_dir_all(dir).unwrap();
+    }
 
     #[test]
     fn a_new_size_keeps_the_link_the_owner_and_the_mode() {

@@ -1,5 +1,6 @@
 //! The file for records that the cluster refuses permanently. It has the format of an outbox, but is never forwarded.
 
+use super::folder::check_room_for;
 use kafka_view::records::RecordHeader;
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{FileStorage, block_on};
@@ -67,6 +68,7 @@ pub fn new_appender<'b>(
     size: u64,
     buffer: &'b mut Vec<u8>,
 ) -> Result<Appender<'b, FileStorage>, OutboxError<io::Error>> {
+    check_room_for(path, size).map_err(OutboxError::Storage)?;
     let storage = FileStorage::open(path, size).map_err(OutboxError::Storage)?;
     let entropy = ring::rand::generate(&SystemRandom::new());
     let entropy = entropy.map_err(|_| OutboxError::Storage(io::Error::other("the system has no entropy")))?;
