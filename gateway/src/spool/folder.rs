@@ -4,7 +4,7 @@ use super::outbox_file::OutboxFile;
 use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
 use kafka_view_client::adapters::{FileStorage, block_on};
-use kafka_view_client::outbox::Contents;
+use kafka_view_client::outbox::{Contents, Status};
 use rustix::fs::{Access, access, statvfs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -12,6 +12,9 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 use tracing::warn;
+
+/// What [`Contents`] needs for any file.
+pub const CONTENTS_BUFFER_LEN: usize = FileStorage::SECTOR_LEN as usize + 4;
 
 /// The folder of a topic. It is named after the topic's name in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,9 +106,20 @@ impl TopicFolder {
     /// backlog would duplicate its records.
     pub fn holds_other_topics_records(&self, topic: &str) -> bool {
         let Ok(storage) = FileStorage::open(self.outbox_path(), SpoolTopic::MIN_SIZE) else { return false };
-        let mut buffer = vec![0; FileStorage::SECTOR_LEN as usize];
+        let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
         let Ok(mut contents) = block_on(Contents::open(storage, &mut buffer)) else { return false };
         block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
+    }
+
+    /// The status of the outbox's file, unless the file is open, incomplete or unreadable.
+    pub async fn read_status(&self) -> Option<Status> {
+        if !self.has_outbox() {
+            return None;
+        }
+        // The size 0 keeps a file that has just vanished from being created.
+        let storage = FileStorage::open(self.outbox_path(), 0).ok()?;
+        let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
+        Some(Box::pin(Contents::open(storage, &mut buffer)).await.ok()?.status())
     }
 
     /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that

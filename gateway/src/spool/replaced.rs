@@ -5,14 +5,13 @@
 //! fit is saved in a file of its own.
 
 use super::append::TopicOutbox;
-use super::folder::TopicFolder;
+use super::folder::{CONTENTS_BUFFER_LEN, TopicFolder};
 use super::notes::{TopicNotes, UNSEQUENCED_NOTE, codec_note};
 use super::outbox_file::OutboxFile;
 use super::refused::{new_appender, record_to_resend};
 use super::sequences::ProducerStates;
 use crate::config::SpoolTopic;
 use kafka_view::compression::Codec;
-use kafka_view_client::adapters::FileStorage;
 use kafka_view_client::outbox::{Contents, Handler, OutboxError, Status};
 use kafka_view_client::producer::Record;
 use std::io;
@@ -20,9 +19,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
-
-/// What [`Contents`] needs for any file.
-const BUFFER_LEN: usize = FileStorage::SECTOR_LEN as usize + 4;
 
 /// How long to wait after a backlog could not be set aside.
 const RETRY_BACKOFF: Duration = Duration::from_secs(10);
@@ -133,8 +129,8 @@ struct ReplacedOutbox {
 impl ReplacedOutbox {
     /// Skips the first records if they also wait in `other`, with the same numbers and times of arrival.
     async fn skip_records_in(&mut self, other: &mut OutboxFile) -> Result<()> {
-        let mut own_buffer = vec![0; BUFFER_LEN];
-        let mut other_buffer = vec![0; BUFFER_LEN];
+        let mut own_buffer = vec![0; CONTENTS_BUFFER_LEN];
+        let mut other_buffer = vec![0; CONTENTS_BUFFER_LEN];
         let mut own = Contents::open(&mut self.file, &mut own_buffer).await?;
         let mut other = Contents::open(other, &mut other_buffer).await?;
         while let Some(record) = own.next_record().await? {
@@ -152,7 +148,7 @@ impl ReplacedOutbox {
 
     /// Appends the remaining records to `outbox`, and returns their number. After an error, some may have been moved.
     async fn move_into(&mut self, outbox: &mut TopicOutbox<'_>) -> Result<u64> {
-        let mut buffer = vec![0; BUFFER_LEN];
+        let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
         let mut contents = Contents::open(&mut self.file, &mut buffer).await?;
         if let Some(ClosedOutbox { status, producers, codec, .. }) = self.closed.take() {
             // After a failed write, the producers' state could count a batch that the file lacks, and its retry would be lost.
@@ -170,7 +166,7 @@ impl ReplacedOutbox {
     /// Appends the remaining records to a file in the format of an outbox, and returns their number. It creates no file for none.
     async fn save(&mut self, path: &Path) -> Result<u64> {
         let max_size = self.file.size();
-        let mut read_buffer = vec![0; BUFFER_LEN];
+        let mut read_buffer = vec![0; CONTENTS_BUFFER_LEN];
         let mut contents = Contents::open(&mut self.file, &mut read_buffer).await?;
         let Status { accepted, records, bytes, .. } = contents.status();
         if records == 0 || self.rescued_end >= accepted {

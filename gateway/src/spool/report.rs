@@ -33,6 +33,7 @@ impl StatusReporter {
                 records, "the spool discards its last records: their sync did not end, or the disk is damaged"
             );
         }
+        metrics.set_backlog(status.records, status.bytes);
         StatusReporter {
             topic,
             metrics,

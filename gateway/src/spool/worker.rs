@@ -27,7 +27,7 @@ use crate::telemetry::metrics::AllMetrics;
 use crate::upstream::Network;
 use kafka_view::compression::Codec;
 use kafka_view_client::adapters;
-use kafka_view_client::outbox::{OutboxConfig, OutboxError};
+use kafka_view_client::outbox::{OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::Memory;
 use memmap2::MmapMut;
 use std::io;
@@ -229,7 +229,7 @@ impl TopicWorker {
         if is_resized || file.state() == FileState::Current {
             return result;
         }
-        self.wait_until_path_is_quiet().await;
+        self.wait_until_path_is_quiet(&closed.status).await;
         let topic = &self.topic_name;
         let dir = self.folder.path().display();
         let records = closed.status.records;
@@ -241,22 +241,47 @@ impl TopicWorker {
             }
             FileState::Gone => error!(topic, records, "the spool's file is gone, with its backlog"),
             FileState::Overwritten => {
-                error!(
-                    topic,
-                    records, "the spool's file has been overwritten, with its backlog: replace it with mv instead"
-                );
+                drop(file);
+                self.log_overwrite(&closed.status).await;
             }
         }
         // The counters come from the file, so they start again.
-        self.metrics.spools().remove(self.folder.spool_dir(), topic);
+        self.metrics.spools().remove_counters(self.folder.spool_dir(), topic);
         Ok(OutboxCloseReason::Reopen)
     }
 
+    /// Logs what another program has done to the file. A mere `touch` looks like a write until the file has been read again.
+    async fn log_overwrite(&self, old: &Status) {
+        let topic = &self.topic_name;
+        let records = old.records;
+        let counts = |status: &Status| (status.accepted, status.records, status.bytes);
+        if self.folder.read_status().await.is_some_and(|new| counts(&new) == counts(old)) {
+            warn!(
+                topic,
+                records, "another program has touched the spool's file, whose backlog still has the same size"
+            );
+        } else {
+            error!(
+                topic,
+                records, "the spool's file has been overwritten, with its backlog: replace it with mv instead"
+            );
+        }
+    }
+
+    /// Adds the backlog of the file that is about to be opened to the metrics, so that the topic does not look drained.
+    async fn publish_combined_backlog(&self, old: &Status) {
+        if let Some(new) = self.folder.read_status().await {
+            let metrics = self.metrics.spools().of(self.folder.spool_dir(), &self.topic_name);
+            metrics.set_backlog(old.records + new.records, old.bytes + new.bytes);
+        }
+    }
+
     /// Refuses batches until the operator has finished changing the outbox's file, or the gateway stops.
-    async fn wait_until_path_is_quiet(&mut self) {
+    async fn wait_until_path_is_quiet(&mut self, old: &Status) {
+        let mut seen = self.folder.outbox_version();
+        self.publish_combined_backlog(old).await;
         info!(topic = self.topic_name, "the spool's file is being changed, and clients have to wait");
         self.publish_failure("its file is being changed".into());
-        let mut seen = self.folder.outbox_version();
         let mut changed_at = Instant::now();
         while changed_at.elapsed() < QUIET_TIME && self.config_updates.borrow().role != TopicRole::Stopping {
             self.refuse_batches_for(QUIET_TIME / 10).await;
@@ -264,6 +289,7 @@ impl TopicWorker {
             if current != seen {
                 seen = current;
                 changed_at = Instant::now();
+                self.publish_combined_backlog(old).await;
             }
         }
     }

@@ -77,6 +77,11 @@ impl SpoolFamilies {
     pub fn remove(&self, dir: &Path, topic: &str) {
         let labels = Labels::new(dir, topic);
         self.gauges.iter().for_each(|family| _ = family.remove(&labels));
+        self.remove_counters(dir, topic);
+    }
+
+    pub fn remove_counters(&self, dir: &Path, topic: &str) {
+        let labels = Labels::new(dir, topic);
         self.counters.iter().for_each(|family| _ = family.remove(&labels));
     }
 }
@@ -98,6 +103,13 @@ impl SpoolMetrics {
         let counts: [u64; COUNTERS.len()] =
             [status.accepted, status.refused, status.possible_duplicates, status.damaged];
         self.counters.iter().zip(counts).for_each(|(counter, count)| _ = counter.inner().fetch_max(count, Relaxed));
+    }
+
+    /// Sets the size of a backlog whose outbox is not running.
+    pub fn set_backlog(&self, records: u64, bytes: u64) {
+        let [_, _, _, backlog_records, backlog_bytes, ..] = &self.gauges;
+        backlog_records.set(records.try_into().unwrap_or(i64::MAX));
+        backlog_bytes.set(bytes.try_into().unwrap_or(i64::MAX));
     }
 
     /// Says that the topic's file has failed. The other series keep their last values.

@@ -149,3 +149,24 @@ fn a_reload_finds_a_new_file_of_a_topic_that_has_drained() {
     site.reload(events);
     eventually(|| words(&site.cluster.records("readings")) == "a");
 }
+
+#[test]
+fn the_backlog_of_a_new_file_shows_before_it_is_opened() {
+    let site = Site::offline(READINGS);
+    site.expect("readings", &[("taking_records", 1)]);
+    let other = other_spool("a b");
+    fs::rename(other.path("readings/outbox"), site.path("readings/outbox")).unwrap();
+    site.gateway.wait_for("is being changed");
+    assert_eq!(site.metric("readings", "backlog_records"), Some(2));
+}
+
+#[test]
+fn touching_the_file_is_no_error() {
+    let mut site = Site::offline(READINGS);
+    site.store("readings", "a");
+    site.gateway.restart();
+    site.expect("readings", &[("backlog_records", 1)]);
+    fs::File::open(site.path("readings/outbox")).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    site.gateway.wait_for("has touched the spool's file");
+    assert_eq!((words(&site.drain("readings", 1)), site.gateway.count("ERROR")), ("a".into(), 0));
+}
