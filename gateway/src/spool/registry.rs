@@ -75,6 +75,16 @@ impl Spools {
             }
         }
         for (folder, handle) in &mut workers.running {
+            let has_moved =
+                !wanted.contains_key(folder) && started.values().any(|new| new.topic_name == handle.topic_name);
+            if has_moved && handle.topic.state.borrow().has_backlog {
+                warn!(
+                    topic = handle.topic_name,
+                    dir = %folder.spool_dir().display(),
+                    "the topic has moved to another dir, whose records can overtake the backlog in the old one: \
+                     keep the gateway running until that backlog has drained"
+                );
+            }
             handle.reconfigure(wanted.get(folder), upstream);
         }
         workers.running.append(&mut started);

@@ -6,10 +6,14 @@ use crate::telemetry::spool::SpoolMetrics;
 use kafka_view::ErrorCode;
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{Obstacle, Status};
+use std::time::Duration;
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 /// The most problems that are remembered while a backlog is stuck.
 const MAX_PROBLEMS: usize = 16;
+
+const REPARTITION_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Updates a topic's metrics, and logs each forwarding problem once.
 pub struct StatusReporter {
@@ -23,6 +27,7 @@ pub struct StatusReporter {
     /// Whether the current backlog has moved since the last problem, and is not yet empty.
     is_draining: bool,
     logged_warnings: Vec<Error>,
+    next_repartition_warning_at: Instant,
 }
 
 impl StatusReporter {
@@ -41,6 +46,7 @@ impl StatusReporter {
             problems: Vec::new(),
             is_draining: false,
             logged_warnings: Vec::new(),
+            next_repartition_warning_at: Instant::now(),
         }
     }
 
@@ -78,6 +84,22 @@ impl StatusReporter {
         self.metrics.set(&status, is_link_up, problem.is_some_and(ForwardingProblem::needs_operator), accepts_records);
         self.log_duplicates_and_damage(&status);
         self.previous = status;
+        if config.role.repartitions() {
+            self.warn_of_repartition();
+        }
+    }
+
+    /// After librdkafka has reconnected, it keeps the records for a missing partition to itself, so the gateway cannot tell whether
+    /// such a producer is left.
+    fn warn_of_repartition(&mut self) {
+        if Instant::now() >= self.next_repartition_warning_at {
+            self.next_repartition_warning_at = Instant::now() + REPARTITION_WARNING_INTERVAL;
+            warn!(
+                "repartition is set for {}: restart the producers that saw too many partitions, or they may lose records; \
+                 then remove it once the backlog has drained",
+                self.topic
+            );
+        }
     }
 
     /// Forgets all problems, because the backlog has moved or is empty, and tells discovery if the cluster has stored records.

@@ -26,6 +26,7 @@ pub struct TopicState {
     /// The partition count in the latest description that the worker has seen. The worker may have ignored it.
     pub described_partition_count: Option<i32>,
     pub readiness: TopicReadiness,
+    pub has_backlog: bool,
     /// Why the topic's backlog does not reach the cluster, if the link or a broker is to blame.
     pub outage: Option<String>,
 }

@@ -143,6 +143,7 @@ impl TopicWorker {
         &self,
         config: &WorkerConfig,
         facts: &TopicFacts,
+        status: &Status,
         is_full: bool,
         outage: Option<String>,
     ) {
@@ -151,6 +152,7 @@ impl TopicWorker {
             partition_count: Some(facts.partitions).filter(|count| *count > 0),
             described_partition_count: config.facts.map(|facts| facts.partitions),
             readiness,
+            has_backlog: status.records > 0,
             outage,
         };
         self.state.send_if_modified(|old| {

@@ -57,7 +57,7 @@ impl TopicWorker {
             let problem = ForwardingProblem::of(&status, outbox.network().unanswered(), other_cluster_id);
             let is_full = self.update_fullness(&status);
             reporter.report(&config, status, problem.clone(), !is_full);
-            self.publish_state(&config, &facts, is_full, reporter.outage());
+            self.publish_state(&config, &facts, &status, is_full, reporter.outage());
             forwarding.on_problem(outbox, &self.topic_name, &config, problem.as_ref()).await;
 
             let settle_timeout = forwarding.settle_timeout(&status);

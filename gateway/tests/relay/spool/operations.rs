@@ -251,3 +251,20 @@ fn damage_loses_only_the_record_that_it_hits() {
     site.expect("readings", &[("damaged_records_total", 1)]);
     site.gateway.wait_for("damaged records are skipped");
 }
+
+#[test]
+fn leaving_a_backlog_in_another_dir_is_warned_of() {
+    let site = Site::offline(BOTH);
+    site.store("readings", "a");
+    // The worker publishes its state before it takes the next batch.
+    site.store("readings", "b");
+    site.gateway.reload(&site.cluster.broker.address, &format!("spool.dir = {:?}\n{BOTH}", site.path("new")));
+    assert!(site.gateway.line_with("can overtake the backlog").contains("readings"));
+    assert_eq!(site.gateway.count("can overtake the backlog"), 1);
+}
+
+#[test]
+fn repartition_is_warned_of_even_without_a_producer() {
+    let site = Site::offline("spool.topics.readings = { size = '16MiB', partitions = 2, repartition = true }");
+    assert!(site.gateway.line_with("repartition is set for readings").contains("WARN"));
+}
