@@ -19,6 +19,8 @@ pub(in crate::outbox) struct AttemptBuilder {
     kind: AttemptKind,
     /// If set, the first record that would be added is refused with this error instead.
     requested_refusal: Option<Error>,
+    /// Whether the attempt has waited for metadata or a producer ID. Otherwise the metadata may be minutes old.
+    has_waited: bool,
     /// The number of readable records from the cursor up to the current one.
     readable_count: u64,
     /// The number of the first record that was added, or that could not be added.
@@ -53,6 +55,7 @@ impl OutboxForwarder<'_> {
             self.phase = ForwarderPhase::Idle;
             return None;
         }
+        let has_waited = matches!(self.phase, ForwarderPhase::Waiting(_));
         self.phase = ForwarderPhase::Waiting(None);
         #[cfg(feature = "std")]
         {
@@ -91,7 +94,15 @@ impl OutboxForwarder<'_> {
             RoundStage::Closed | RoundStage::Whole => None,
         };
         let readable_count = self.resume_point.map_or(0, |point| point.readable_before);
-        Some(AttemptBuilder { kind, requested_refusal, readable_count, first_record: 0, added_count: 0, error: None })
+        Some(AttemptBuilder {
+            kind,
+            requested_refusal,
+            has_waited,
+            readable_count,
+            first_record: 0,
+            added_count: 0,
+            error: None,
+        })
     }
 
     /// Offers the next readable record before the [attempt's end](crate::outbox::round::ForwardingRound::attempt_end). Returns `Break` if
@@ -334,7 +345,9 @@ impl OutboxForwarder<'_> {
             self.phase = ForwarderPhase::Refusing { number: builder.first_record, cause, was_declined: false };
             self.work_due_at = 0;
         } else {
-            self.phase = ForwarderPhase::Waiting(Some(error).filter(|error| *error != Error::Full));
+            let may_be_outdated = error == OutboxProducer::NO_SUCH_PARTITION && !builder.has_waited;
+            let is_obstacle = error != Error::Full && !may_be_outdated;
+            self.phase = ForwarderPhase::Waiting(is_obstacle.then_some(error));
             self.producer.cluster.brokers.request_metadata_refresh();
         }
         self.requeue_unsent_records();

@@ -268,3 +268,17 @@ fn repartition_is_warned_of_even_without_a_producer() {
     let site = Site::offline("spool.topics.readings = { size = '16MiB', partitions = 2, repartition = true }");
     assert!(site.gateway.line_with("repartition is set for readings").contains("WARN"));
 }
+
+#[test]
+fn a_new_partition_is_no_error() {
+    let site = Site::online(READINGS, &[]);
+    site.store("readings", "a");
+    site.drain("readings", 1);
+    site.cluster.state().partitions = 6;
+    site.cluster.broker.state().delay = Duration::from_millis(100);
+    let mut new = records("b");
+    new[0].partition = 5;
+    eventually(|| site.send("readings", PLAIN, &new) == NONE);
+    site.store("readings", "c");
+    assert_eq!((words(&site.drain("readings", 3)), site.gateway.count("ERROR")), ("a c b".into(), 0));
+}
