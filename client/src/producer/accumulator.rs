@@ -275,6 +275,7 @@ impl RecordAccumulator<'_> {
             // other responses look slow.
             if let Some(snapshot) = batch.send_snapshot() {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
+                sequencer.latest_response_ms = snapshot.age_ms(brokers.context.now()).try_into().unwrap_or(u16::MAX);
             }
             if self.config.log_append_time && result.lacks_append_time && !batch.is_in_doubt() {
                 // This is not an error, because some brokers never report an append time.

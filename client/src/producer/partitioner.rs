@@ -237,7 +237,7 @@ impl<'m> Partitioner<'m> {
                 }
             }
             // Before a keyless record starts a batch, it tries one other partition.
-            let needs_new_batch = |slot| accumulator.joinable_overflow_batch(slot, record, append).is_none();
+            let needs_new_batch = |slot| accumulator.joinable_overflow_batch(brokers, slot, record, append).is_none();
             let should_switch = to.is_sticky && to.slot.is_some_and(needs_new_batch);
             if !should_switch {
                 break;

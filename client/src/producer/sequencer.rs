@@ -50,6 +50,8 @@ pub(super) struct PartitionSequencer {
     /// batch.
     max_batch_len: usize,
     pub backoff: Backoff,
+    /// How long the latest acknowledgement has taken.
+    pub latest_response_ms: u16,
     /// Why the latest attempt failed.
     last_error: Option<Error>,
     sequence_state: SequenceState,
@@ -77,6 +79,7 @@ impl PartitionSequencer {
         queue: BatchQueue::EMPTY,
         max_batch_len: usize::MAX,
         backoff: Backoff::NONE,
+        latest_response_ms: 0,
         last_error: None,
         sequence_state: SequenceState::NEW,
         last_batch_timestamp: i64::MIN,

@@ -81,9 +81,12 @@ impl<'m> Producer<'m> {
         let brokers = &mut cluster.brokers;
         let to = partitioner.route_record(brokers, accumulator, record.topic, record.partition, record.key)?;
         let info = RecordInfo { id: record.id, timestamp, content_len: record.content_len() };
+        let append = AppendContext { now: now.uptime(), source_batch: None };
         // Usually the record fits into an open batch, and no memory has to be allocated.
         if let Some((batch, limit)) = partitioner.find_open_batch(accumulator, to) {
-            let is_appended = try_append_record(&mut accumulator.pool, batch, limit, &info, record);
+            let is_too_old =
+                accumulator.is_too_old_to_join(brokers, to.slot, accumulator.pool[batch].queued_at(), &append);
+            let is_appended = !is_too_old && try_append_record(&mut accumulator.pool, batch, limit, &info, record);
             if is_appended {
                 return Ok(());
             }
@@ -95,7 +98,7 @@ impl<'m> Producer<'m> {
             &mut self.accumulator,
             to,
             &info,
-            &AppendContext { now: now.uptime(), source_batch: None },
+            &append,
         )?;
         let place = self.accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");

@@ -14,6 +14,12 @@ use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
 use crate::slot::{BatchSlot, PartitionSlot};
 
+/// A batch takes records for this fraction of the delivery timeout.
+const BATCHES_PER_TIMEOUT: u64 = 16;
+
+/// Closing batches for their age adds at most one batch for this many bytes of memory. Their headers take a sixteenth of that.
+const MEMORY_PER_AGED_BATCH: usize = 1 << 10;
+
 /// When a record is appended, and where it comes from.
 pub(in crate::producer) struct AppendContext {
     pub now: u64,
@@ -28,7 +34,46 @@ struct EmptyPartitionCounts {
 }
 
 impl RecordAccumulator<'_> {
-    /// Makes room for a record in an open batch. If the batch would exceed `limit`, closes it and returns `false`.
+    /// Whether a record should start a new batch rather than share the delivery deadline of one from `queued_at`.
+    #[inline]
+    pub fn is_too_old_to_join(
+        &self,
+        brokers: &Brokers<'_>,
+        partition: Option<PartitionSlot>,
+        queued_at: u64,
+        append: &AppendContext,
+    ) -> bool {
+        let Some(timeout_ms) = self.config.delivery_timeout_ms.map(u64::from) else { return false };
+        let accepted_at = match append.source_batch {
+            Some(source) => self.pool[source].queued_at(),
+            // A batch does not age while the application sleeps, because its timeout restarts afterwards.
+            None => append.now.min(self.next_step_at),
+        };
+        let age_ms = accepted_at.saturating_sub(queued_at).min(timeout_ms);
+        age_ms > timeout_ms / BATCHES_PER_TIMEOUT && self.can_afford_batch_every(age_ms, timeout_ms, brokers, partition)
+    }
+
+    /// Whether a new batch every `interval_ms` suits the linger, the broker, and the memory in an outage of `timeout_ms`.
+    fn can_afford_batch_every(
+        &self,
+        interval_ms: u64,
+        timeout_ms: u64,
+        brokers: &Brokers<'_>,
+        partition: Option<PartitionSlot>,
+    ) -> bool {
+        let can_queue_more = match partition {
+            // A request carries one batch per partition, so batches must not form faster than the broker answers.
+            Some(slot) => interval_ms > 2 * u64::from(self.sequencers[slot].latest_response_ms),
+            // Records that wait for metadata have no overflow, so they must not run out of slots.
+            None => self.pool.len() < self.pool.capacity() / 2,
+        };
+        let max_batches = (self.pool.bytes().len() / MEMORY_PER_AGED_BATCH) as u64;
+        let partitions = brokers.topics.partition_slot_count().max(1) as u64;
+        let has_memory = interval_ms * max_batches > timeout_ms * partitions;
+        interval_ms > u64::from(self.config.linger_ms) && can_queue_more && has_memory
+    }
+
+    /// Makes room for a record in an open batch. If the batch is too old or would exceed `limit`, closes it and returns `false`.
     pub fn grow_or_close_batch(
         &mut self,
         brokers: &Brokers<'_>,
@@ -43,7 +88,9 @@ impl RecordAccumulator<'_> {
         let needs_distributing = partition.is_none() && self.pool[batch].partition().is_none();
         let reserve_limit = if needs_distributing { self.pool.reserved_len(1) } else { usize::MAX };
         let max_len = self.pool.max_batch_len().min(reserve_limit);
-        let Some(len) = self.pool[batch].encoded.memory_len_if_record_fits(record, max_len, limit) else {
+        let is_too_old = self.is_too_old_to_join(brokers, partition, self.pool[batch].queued_at(), append);
+        let len = self.pool[batch].encoded.memory_len_if_record_fits(record, max_len, limit);
+        let Some(len) = len.filter(|_| !is_too_old) else {
             self.pool.close(batch);
             if let Some(slot) = partition {
                 self.ready.mark_changed(slot);
@@ -169,11 +216,15 @@ impl RecordAccumulator<'_> {
     /// The overflow batch that a record can join, and the memory that the batch then needs.
     pub fn joinable_overflow_batch(
         &self,
+        brokers: &Brokers<'_>,
         slot: PartitionSlot,
         record: &RecordInfo,
         append: &AppendContext,
     ) -> Option<(OverflowBatch, usize)> {
         let last = self.pool.last_overflow_batch(self.overflow_owner(slot, append)?)?;
+        if self.is_too_old_to_join(brokers, Some(slot), last.queued_at, append) {
+            return None;
+        }
         let len =
             last.encoded.memory_len_if_record_fits(record, self.pool.max_batch_len(), self.batch_limit(Some(slot)))?;
         Some((last, len))
@@ -208,7 +259,7 @@ impl RecordAccumulator<'_> {
         if !self.should_overflow(brokers, slot, policy) {
             return Ok(None);
         }
-        let (overflow_batch, len) = self.joinable_overflow_batch(slot, record, append).unwrap_or_else(|| {
+        let (overflow_batch, len) = self.joinable_overflow_batch(brokers, slot, record, append).unwrap_or_else(|| {
             let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), append.now);
             let len = self.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
             (self.pool.new_overflow_batch(owner, batch.encoded, append.now), len)
