@@ -38,7 +38,7 @@ pub(crate) use broker_error::BrokerError;
 pub(crate) use brokers::BlamedPeer;
 pub(crate) use brokers::Brokers;
 #[cfg(feature = "std")]
-pub(crate) use client::ClusterClient;
+pub(crate) use client::{BlockedPartition, ClusterClient};
 pub(crate) use connect_queue::ConnectionKind;
 pub(crate) use context::Context;
 pub(crate) use coordinator::CoordinatorFinder;

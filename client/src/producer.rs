@@ -46,3 +46,5 @@ pub use outcome::{Outcome, ProduceError};
 pub use record::Record;
 pub(crate) use retry::{MAX_REFUSED_PROBES, RetryHistory};
 pub use state::Producer;
+#[cfg(feature = "std")]
+pub(crate) use {delivery::FailureContext, outcome::GiveUpReason};

@@ -33,9 +33,9 @@ struct DeliveryReporter<H> {
     handler: Option<H>,
     /// The failures that no call has returned yet.
     undelivered: Option<ProduceError>,
-    /// The topic and the partition of the first record in the latest `undelivered`.
+    /// The context of the first record in the latest `undelivered`.
     #[cfg(feature = "std")]
-    first_undelivered: (heapless::String<{ crate::cluster::MAX_TOPIC_NAME_LEN }>, Option<i32>),
+    first_undelivered: producer::FailureContext,
 }
 
 /// What a call waits for.
@@ -246,11 +246,10 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    /// The topic and the partition of the first record in the latest [`ProduceError::Undelivered`].
+    /// The context of the first record in the latest [`ProduceError::Undelivered`].
     #[cfg(feature = "std")]
-    pub(crate) fn first_undelivered(&self) -> (&str, Option<i32>) {
-        let (topic, partition) = &self.reporter.first_undelivered;
-        (topic, *partition)
+    pub(crate) fn first_undelivered(&self) -> &producer::FailureContext {
+        &self.reporter.first_undelivered
     }
 
     /// Does the I/O that is due, and calls `send`. While `send` fails with `Error::Full`, this waits for memory and calls it
@@ -338,7 +337,7 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
             }
             #[cfg(feature = "std")]
             if self.undelivered.is_none() {
-                self.first_undelivered = (delivery.topic().try_into().unwrap_or_default(), delivery.partition());
+                self.first_undelivered = delivery.failure_context();
             }
             let totals = self.undelivered.get_or_insert(ProduceError::Undelivered { refused: 0, unknown: 0, cause });
             if let ProduceError::Undelivered { refused, unknown, .. } = totals {

@@ -10,13 +10,12 @@ use super::reply::lock;
 use super::runtime::Tokio;
 use crate::adapters::TokioNetwork;
 use crate::error::Error;
-use crate::producer::{Delivery, Outcome, ProduceError};
+use crate::producer::{Delivery, FailureContext, Outcome, ProduceError};
 use core::fmt;
 use core::marker::PhantomData;
 use core::pin::Pin;
 use core::task::{Context, Poll, Waker};
 use slab::Slab;
-use std::string::String;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::vec::Vec;
 
@@ -175,8 +174,7 @@ pub(super) struct OutcomeTable {
 /// The records of a failed batch, which get their outcome once the failure has been explained.
 pub(super) struct FailedBatch {
     pub error: DeliveryError,
-    pub topic: String,
-    pub partition: Option<i32>,
+    pub context: FailureContext,
     ids: Vec<u32>,
 }
 
@@ -231,7 +229,7 @@ impl OutcomeTable {
             Outcome::Unknown(cause) => DeliveryError::Unknown(cause),
         };
         let ids = delivery.ids().collect();
-        Some(FailedBatch { error, topic: delivery.topic().into(), partition: delivery.partition(), ids })
+        Some(FailedBatch { error, context: delivery.failure_context(), ids })
     }
 
     pub fn fail_batch(&mut self, batch: &FailedBatch, facts: ErrorFacts) {

@@ -170,8 +170,12 @@ forward! {
 impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Explain for adapters::Producer<'_, N, H> {
     fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
         let kind = error.into();
-        let destination = matches!(kind, ErrorKind::Produce(_)).then(|| self.first_undelivered());
-        ClientError::new(kind, ErrorFacts::collect(kind, destination, &self.machine, &self.network.diagnostics()))
+        let network = self.network.diagnostics();
+        let facts = match kind {
+            ErrorKind::Produce(_) => ErrorFacts::of_delivery(kind, self.first_undelivered(), &self.machine, &network),
+            _ => ErrorFacts::collect(kind, None, &self.machine, &network),
+        };
+        ClientError::new(kind, facts)
     }
 }
 

@@ -13,7 +13,7 @@ use super::partition_count::PartitionCountLookup;
 use super::ready_calls::ReadyCalls;
 use super::reply::{Reply, lock};
 use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
-use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
+use crate::adapters::{HostClock, Network, NetworkDiagnostics, SEND_RETRY_MS, TokioNetwork, drive};
 use crate::cluster::ClusterClient;
 use crate::connection::ConnectionPhase;
 use crate::error::{Error, Invalid};
@@ -239,8 +239,14 @@ impl SharedProducerState {
     }
 
     pub fn last_failure(&self) -> Option<ClientError> {
-        let current_error = self.producer.with_client(|machine| machine.as_brokers().context.current_error());
-        current_error.and(self.last_failure.clone())
+        self.producer.with_client(|machine| {
+            if machine.as_brokers().context.current_error().is_some() {
+                return self.last_failure.clone();
+            }
+            // A broker has answered, so the network has nothing to add.
+            let network = NetworkDiagnostics::without_socket_errors(false);
+            Some(explain(machine.blocked_partition()?.error.into(), machine, &network))
+        })
     }
 
     /// Starts a check of the cluster, which the background task answers.
@@ -366,8 +372,8 @@ impl SharedProducerState {
 
             let diagnostics = network.inner.diagnostics();
             for batch in &failed_batches {
-                let destination = Some((batch.topic.as_str(), batch.partition));
-                let facts = ErrorFacts::collect(ErrorKind::Delivery(batch.error), destination, machine, &diagnostics);
+                let facts =
+                    ErrorFacts::of_delivery(ErrorKind::Delivery(batch.error), &batch.context, machine, &diagnostics);
                 self.outcomes.fail_batch(batch, facts);
             }
 

@@ -152,8 +152,8 @@ macro_rules! waiting_methods {
         #[must_use]
         pub fn last_failure(&self) -> Option<ClientError> {
             self.with_ref(|client| {
-                let brokers = crate::cluster::ClusterClient::as_brokers(client.machine());
-                Some(client.explain(brokers.context.current_error()?))
+                let error = crate::cluster::ClusterClient::current_error(client.machine())?;
+                Some(client.explain(error))
             })
         }
     };

@@ -9,6 +9,7 @@ pub(super) use allocation::AppendContext;
 
 use super::config::ProducerConfig;
 use super::expiry_clock::ProducerExpiryClock;
+use super::outcome::GiveUpReason;
 use super::pool::BatchPool;
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
@@ -19,6 +20,7 @@ use super::window::SendWindow;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid, NetworkError};
+use crate::platform::HostOnly;
 use crate::slot::{BatchSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ErrorCode};
@@ -327,6 +329,8 @@ impl RecordAccumulator<'_> {
         }
         let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();
         if has_timed_out || (is_idle && !PartitionSequencer::is_safe_to_send(&self.pool, head, clock)) {
+            let reason = if has_timed_out { GiveUpReason::DeliveryTimeout } else { GiveUpReason::UnsafeToResend };
+            self.pool[head].give_up_reason = HostOnly::new(|| reason);
             self.give_up_head(brokers, slot, head);
             return;
         }

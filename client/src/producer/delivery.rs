@@ -21,6 +21,15 @@ pub struct Delivery<'a, 'm> {
     is_sent_again: bool,
 }
 
+/// What the explanation of a failed delivery needs after the delivery is dropped.
+#[cfg(feature = "std")]
+#[derive(Default)]
+pub(crate) struct FailureContext {
+    pub topic: heapless::String<{ crate::cluster::MAX_TOPIC_NAME_LEN }>,
+    pub partition: Option<i32>,
+    pub give_up_reason: Option<super::outcome::GiveUpReason>,
+}
+
 impl<'a, 'm> Delivery<'a, 'm> {
     /// The delivery of a queue's first batch, if that has its outcome.
     pub(super) fn new(
@@ -42,6 +51,15 @@ impl<'a, 'm> Delivery<'a, 'm> {
 
     pub(crate) fn is_sent_again(&self) -> bool {
         self.is_sent_again
+    }
+
+    #[cfg(feature = "std")]
+    pub(crate) fn failure_context(&self) -> FailureContext {
+        FailureContext {
+            topic: self.topic.try_into().unwrap_or_default(),
+            partition: self.partition(),
+            give_up_reason: self.pool[self.batch].give_up_reason.get().copied(),
+        }
     }
 
     /// What became of the records.

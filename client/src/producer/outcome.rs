@@ -35,6 +35,15 @@ impl fmt::Display for Outcome {
     }
 }
 
+/// Why the producer has stopped retrying a batch that no broker has refused for good.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum GiveUpReason {
+    DeliveryTimeout,
+    /// A broker that has stored the batch might not recognize it when it is sent again.
+    UnsafeToResend,
+    MissingTopic,
+}
+
 /// Why a call to an async or blocking producer failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]

@@ -6,11 +6,12 @@
 
 use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
 use super::expiry_clock::{FirstAttemptTime, ProducerExpiryClock};
-use super::outcome::Outcome;
+use super::outcome::{GiveUpReason, Outcome};
 use super::retry::RetryHistory;
 use super::window::{MIN_WINDOW_LEN, SendWindowSnapshot};
 use crate::cluster::SentRequest;
 use crate::error::Error;
+use crate::platform::HostOnly;
 use crate::slot::BatchSlot;
 use core::num::NonZeroU32;
 use kafka_view::records::TimestampType;
@@ -28,6 +29,8 @@ pub(super) struct ProducerBatch {
     sequence: Option<NonNegativeI32>,
     doubt_scope: DoubtScope,
     pub retries: RetryHistory,
+    /// It explains the outcome in the errors of the owned producers.
+    pub give_up_reason: HostOnly<GiveUpReason>,
     /// Whether the batch has just been queued again, so that a backoff has to come first.
     needs_backoff: bool,
     /// Whether the delivery timeout has been restarted because the application did not drive the producer.
@@ -90,6 +93,7 @@ impl ProducerBatch {
             sequence: None,
             doubt_scope: DoubtScope::None,
             retries: RetryHistory::NEW,
+            give_up_reason: HostOnly::NONE,
             needs_backoff: false,
             has_restarted_timeout: false,
             queued_at,
@@ -373,6 +377,7 @@ impl ProducerBatch {
         self.sequence = None;
         self.doubt_scope = DoubtScope::None;
         self.retries = RetryHistory::NEW;
+        self.give_up_reason = HostOnly::NONE;
         self.needs_backoff = false;
     }
 

@@ -337,6 +337,24 @@ impl<'m> crate::cluster::ClusterClient<'m> for Producer<'m> {
     fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
         self.error_message()
     }
+
+    fn blocked_partition(&self) -> Option<crate::cluster::BlockedPartition<'_>> {
+        let topics = &self.cluster.brokers.topics;
+        topics.partitions().find_map(|(slot, partition)| {
+            let sequencer = &self.accumulator.sequencers[slot];
+            let error = match sequencer.last_error() {
+                _ if sequencer.queue.is_empty() => return None,
+                _ if partition.leader < 0 => topics.error(partition.topic).unwrap_or(super::accumulator::NO_LEADER),
+                Some(error @ Error::Broker(..)) if error.is_retriable() => error,
+                _ => return None,
+            };
+            Some(crate::cluster::BlockedPartition {
+                topic: topics.name(partition.topic),
+                index: partition.index,
+                error,
+            })
+        })
+    }
 }
 
 impl<'m> Machine<'m> for Producer<'m> {

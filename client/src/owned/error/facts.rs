@@ -6,6 +6,7 @@ use crate::cluster::{BlamedPeer, Brokers, ClusterClient};
 use crate::connection::LoginFailure;
 use crate::consumer::ConsumeError;
 use crate::error::Error;
+use crate::producer::{FailureContext, GiveUpReason};
 use kafka_view::{ApiKey, Str};
 use std::path::PathBuf;
 use std::string::{String, ToString};
@@ -25,6 +26,7 @@ pub(in crate::owned) struct ErrorFacts {
     pub topic: Option<String>,
     /// Whether the topic exists. If its metadata still has an error, the error is about one partition.
     pub topic_exists: bool,
+    pub give_up_reason: Option<GiveUpReason>,
     /// Whether the client knows more than one broker.
     pub has_several_brokers: bool,
     /// Whether the application has stopped calling a member of a group.
@@ -59,6 +61,10 @@ impl ErrorFacts {
         network: &NetworkDiagnostics<'_>,
     ) -> Self {
         let brokers = client.as_brokers();
+        let destination = destination.or_else(|| {
+            let blocked = client.blocked_partition().filter(|blocked| Some(blocked.error) == kind.reason())?;
+            Some((blocked.topic, Some(blocked.index)))
+        });
         let topic = destination.map(|(topic, _)| topic).or_else(|| topic_at_fault(kind, client));
         let mut facts = ErrorFacts { topic: topic.map(String::from), has_tls: network.has_tls, ..Self::default() };
         facts.has_several_brokers = brokers.known_broker_count() > 1;
@@ -87,6 +93,22 @@ impl ErrorFacts {
             }
         }
         facts
+    }
+
+    /// Collects the facts about records that a producer has given up.
+    pub fn of_delivery<'m>(
+        kind: ErrorKind,
+        context: &FailureContext,
+        client: &impl ClusterClient<'m>,
+        network: &NetworkDiagnostics<'_>,
+    ) -> Self {
+        let facts = Self::collect(kind, Some((&context.topic, context.partition)), client, network);
+        ErrorFacts { give_up_reason: context.give_up_reason, ..facts }
+    }
+
+    /// Whether records have reached their delivery timeout although no connection to their leader has failed.
+    pub fn has_expired_in_queue(&self) -> bool {
+        self.give_up_reason == Some(GiveUpReason::DeliveryTimeout) && self.connection_error.is_none()
     }
 
     fn add_connection_failure(

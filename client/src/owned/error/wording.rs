@@ -8,7 +8,7 @@ use crate::error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resou
 use crate::outbox::{Obstacle, OutboxError};
 #[cfg(feature = "tokio")]
 use crate::owned::delivery_error::DeliveryError;
-use crate::producer::ProduceError;
+use crate::producer::{GiveUpReason, ProduceError};
 use core::fmt::{self, Formatter};
 use kafka_view::compression::DecompressErrorKind;
 use kafka_view::{ApiKey, ErrorCode, ReadError};
@@ -23,6 +23,9 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
     if let Some(reason) = kind.reason() {
         write_consequence(f, kind, facts)?;
         write_cause(f, facts.connection_error.unwrap_or(reason), facts)?;
+        if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) {
+            f.write_str(", and a retry could duplicate records that have old timestamps or are not idempotent")?;
+        }
     } else {
         match (kind, &facts.source) {
             (ErrorKind::Consume(ConsumeError::Partition { partition, code, .. }), _) => {
@@ -108,6 +111,9 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
         Error::TimedOut if facts.is_member_blocked => {
             f.write_str("the member has not been called for so long that its session has probably expired")
         }
+        Error::TimedOut if facts.has_expired_in_queue() => {
+            write!(f, "the delivery timeout passed while waiting for {peer}")
+        }
         Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
         Error::Network(NetworkError::Refused) => write!(f, "{peer} refused the connection"),
         Error::Network(NetworkError::Closed) => match facts.hint {
@@ -157,7 +163,11 @@ fn write_partition_error(
         Some(topic) => write!(f, "topic {topic:?}")?,
         None => f.write_str("a topic")?,
     }
+    let was_missing = facts.give_up_reason == Some(GiveUpReason::MissingTopic);
     match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists && was_missing => {
+            f.write_str(" did not exist yet")?
+        }
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists => f.write_str(" lacks the partition")?,
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => f.write_str(" does not exist")?,
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => f.write_str(" is forbidden to this user")?,
@@ -228,6 +238,12 @@ fn remedy_for_unreadable(cause: Unreadable) -> &'static str {
 fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
     let is_advertised = facts.peer.as_ref().is_some_and(|peer| peer.broker_id.is_some());
     Some(match cause {
+        _ if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) => {
+            "if duplicates are acceptable, resend the records, as `Delivery::send_again` and `Client::outbox` do"
+        }
+        Error::TimedOut if facts.has_expired_in_queue() => {
+            "check for a quota, a slow link or a stalled broker; send less, or raise `delivery_timeout_ms` (delivery.timeout.ms)"
+        }
         // The explanation of a failed handshake has its own remedy.
         _ if facts.is_tls_failure => return None,
         Error::TimedOut if facts.is_member_blocked => "check what blocks its loop, and wait with `run_for`",
@@ -298,7 +314,14 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
 }
 
 fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> {
+    let was_missing = facts.give_up_reason == Some(GiveUpReason::MissingTopic);
     Some(match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists && was_missing => {
+            "create the topic first, or raise `Client::grace_period`"
+        }
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if was_missing => {
+            "check the spelling, or create the topic; `Client::grace_period` sets how long records wait for a new topic"
+        }
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION if facts.topic_exists => "check the record's partition",
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "check the spelling, or create the topic",
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => {

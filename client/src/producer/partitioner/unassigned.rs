@@ -7,8 +7,10 @@ use super::{NO_SUCH_PARTITION, Partitioner};
 use crate::bytes::copy_within;
 use crate::cluster::Brokers;
 use crate::error::Error;
+use crate::platform::HostOnly;
 use crate::producer::accumulator::{AppendContext, RecordAccumulator};
 use crate::producer::encoded_batch::{BatchedRecord, InPlaceRecordFilter};
+use crate::producer::outcome::GiveUpReason;
 use crate::producer::pool::BatchPool;
 use crate::slot::{BatchSlot, TopicSlot};
 
@@ -236,6 +238,9 @@ fn keep_waiting_or_refuse_batch(
             brokers.topics.name(topic),
             error
         );
+        if error == NO_SUCH_PARTITION && brokers.topics.partition_count(topic) == 0 {
+            accumulator.pool[batch].give_up_reason = HostOnly::new(|| GiveUpReason::MissingTopic);
+        }
         accumulator.pool.give_up(batch, error);
         brokers.context.wake_now();
     } else if matches!(obstacle, AssignmentObstacle::Metadata(_)) {

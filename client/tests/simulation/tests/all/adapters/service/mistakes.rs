@@ -1,9 +1,9 @@
 //! The messages for common mistakes. Each names the cause and the remedy.
 
-use super::deadline::Deadline;
+use super::deadline::{Deadline, until};
 use super::tcp_broker::{ClosedPort, HOST, TcpBroker, TestFile, UNKNOWN_HOST, trust};
 use crate::adapters::TOPIC;
-use client_simulation::model::{Fault, PASSWORD, Profile, USER};
+use client_simulation::model::{Fault, PASSWORD, Profile, Topic, USER};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::consumer::{Reset, Start};
 use kafka_view_client::owned::{DeliveryError, ErrorKind};
@@ -225,10 +225,11 @@ fn a_missing_topic_to_consume() {
 
 #[test]
 fn a_missing_topic_to_produce() {
+    let cause = format!("{MISSING_TOPIC}; `Client::grace_period` sets how long records wait for a new topic");
     let client = impatient(TcpBroker::start().client());
     let mut producer = client.producer().unwrap();
     producer.send("ordres", None, b"").unwrap();
-    assert_eq!(producer.flush().unwrap_err().to_string(), format!("1 record was not stored: {MISSING_TOPIC}"));
+    assert_eq!(producer.flush().unwrap_err().to_string(), format!("1 record was not stored: {cause}"));
 
     let file = TestFile::new("missing-topic.outbox");
     let outbox = client.outbox(&file.0).unwrap();
@@ -244,13 +245,79 @@ fn a_missing_topic_to_produce() {
     on_tokio(async {
         let producer = client.tokio().shared_producer().await.unwrap();
         let error = producer.send("ordres", None, b"").await.unwrap().await.unwrap_err();
-        assert_eq!(error.to_string(), format!("the record was not stored: {MISSING_TOPIC}"));
+        assert_eq!(error.to_string(), format!("the record was not stored: {cause}"));
         assert!(matches!(error.kind(), ErrorKind::Delivery(DeliveryError::Refused(_))));
-        assert_eq!(
-            producer.close().await.unwrap_err().to_string(),
-            format!("1 record was not stored: {MISSING_TOPIC}")
-        );
+        assert_eq!(producer.close().await.unwrap_err().to_string(), format!("1 record was not stored: {cause}"));
     });
+}
+
+#[test]
+fn a_topic_that_is_created_after_the_grace_period() {
+    let broker = TcpBroker::start();
+    let (outcomes, received) = std::sync::mpsc::channel();
+    let mut producer = impatient(broker.client()).producer_with_handler(move |_| outcomes.send(()).unwrap()).unwrap();
+    producer.send("orders", None, b"early").unwrap();
+    let deadline = Deadline::start();
+    while received.try_recv().is_err() {
+        deadline.check();
+        producer.run_for(Duration::from_millis(5)).unwrap();
+    }
+    broker.cluster().create(Topic::new("orders", 1));
+    producer.send("orders", None, b"late").unwrap();
+    assert_mentions(&producer.flush().unwrap_err(), &[r#"topic "orders" did not exist yet"#, "`Client::grace_period`"]);
+}
+
+#[test]
+fn a_quota_that_outlasts_the_delivery_timeout() {
+    let broker = TcpBroker::start();
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::Throttle(600_000)]);
+    let client = broker.client().configure_producer(|config| config.delivery_timeout_ms = Some(5000));
+    let mut producer = client.producer().unwrap();
+    producer.send(TOPIC, None, b"first").unwrap();
+    producer.flush().unwrap();
+    producer.send(TOPIC, None, b"throttled").unwrap();
+    let cause = "the delivery timeout passed while waiting for broker 0";
+    assert_mentions(&producer.flush().unwrap_err(), &[cause, "quota", "`delivery_timeout_ms`"]);
+}
+
+#[test]
+fn old_records_on_a_connection_that_breaks() {
+    let broker = TcpBroker::start();
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::LoseRequest]);
+    let mut producer = impatient(broker.client()).producer().unwrap();
+    producer.send_record(&Record::new(TOPIC, b"").timestamp(1)).unwrap();
+    assert_mentions(
+        &producer.flush().unwrap_err(),
+        &["closed the connection", "old timestamps", "send_again", "outbox"],
+    );
+}
+
+#[test]
+fn too_few_replicas_are_the_last_failure_until_they_return() {
+    let broker = TcpBroker::start();
+    let client = impatient(broker.client());
+    let expected = ["broker 0", "NOT_ENOUGH_REPLICAS", TOPIC, "min.insync.replicas"];
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::NOT_ENOUGH_REPLICAS); 1000]);
+    let mut producer = client.producer().unwrap();
+    producer.send(TOPIC, None, b"").unwrap();
+    let deadline = Deadline::start();
+    while producer.last_failure().is_none() {
+        deadline.check();
+        producer.run_for(Duration::from_millis(5)).unwrap();
+    }
+    assert_mentions(&producer.last_failure().unwrap(), &expected);
+
+    on_tokio(async {
+        let shared = client.tokio().shared_producer().await.unwrap();
+        let queued = shared.send(TOPIC, None, b"").await.unwrap();
+        until(|| shared.last_failure().is_some()).await;
+        assert_mentions(&shared.last_failure().unwrap(), &expected);
+        broker.cluster().faults = crate::adapters::cluster(1).faults;
+        queued.await.unwrap();
+        assert!(shared.last_failure().is_none());
+    });
+    producer.flush().unwrap();
+    assert!(producer.last_failure().is_none());
 }
 
 #[test]
