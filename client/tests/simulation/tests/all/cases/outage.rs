@@ -1,4 +1,4 @@
-//! In any outage, at least half of a producer's bytes hold records.
+//! In any outage, at least half of a producer's bytes hold records, and young records do not expire with old ones.
 
 use super::world;
 use client_simulation::app::{ProducerApp, Sent};
@@ -168,5 +168,99 @@ fn keyless_readings_fill_the_queue_with_more_partitions_than_batches() {
         ProducerApp::run_script(&mut world, &CONFIG, producer, (QUEUE_LEN / 6, 6), |app| {
             check(app, outage, Readings::Keyless, QUEUE_LEN);
         });
+    }
+}
+
+#[test]
+fn a_record_gets_fifteen_sixteenths_of_the_delivery_timeout() {
+    let config = ProducerConfig::new(BOOTSTRAP);
+    for_each_situation(|world, outage, readings| {
+        let mut memory = Memory::<_, 3, 4, 1, 4, 40>::new(vec![0; config.memory_len(3, 40, 2000)]);
+        let producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
+        // A batch per partition and interval would need more slots before there is metadata.
+        let readings = if outage == Outage::BeforeMetadata { Readings::ManyKeys } else { readings };
+        ProducerApp::run_script(world, &config, producer, (2000, 40), |app| {
+            begin(app, outage, readings);
+            let first = app.sent.len();
+            for second in 0..200_usize {
+                app.try_send(&reading(app, readings)).unwrap();
+                app.run_for(1000);
+                let young = &app.sent[first + second.saturating_sub(111)..];
+                let has_failed = |sent: &Sent| sent.outcome.is_some() && !sent.is_stored();
+                assert!(!young.iter().any(has_failed), "second {second}: {outage:?}, {readings:?}");
+            }
+        });
+    });
+}
+
+/// The readings that fit during an outage, if each partition gets one every eight seconds, and a burst follows.
+fn capacity(app: &mut ProducerApp<'_, '_>, burst_len: usize) -> usize {
+    begin(app, Outage::Refused, Readings::EachPartition);
+    let partitions = app.world.cluster.partitions.len();
+    for _ in 0..14 {
+        for _ in 0..partitions {
+            app.try_send(&reading(app, Readings::EachPartition)).unwrap();
+        }
+        app.run_for(8000);
+    }
+    let before = app.sent.len();
+    while app.try_send(&app.record(app.sent.len() % partitions, burst_len)).is_ok() {}
+    app.sent.len() - before
+}
+
+#[test]
+fn keeping_young_records_apart_leaves_a_device_its_capacity() {
+    for partitions in [1, 4] {
+        let [without, with] = [None, Some(120_000)].map(|timeout_ms| {
+            let mut config = CONFIG;
+            config.delivery_timeout_ms = timeout_ms;
+            let mut memory = Memory::<_, 1, 4>::new(vec![0; config.memory_len(1, 6, QUEUE_LEN / 6)]);
+            let producer = Producer::new(&config, &mut memory, [0; 32]).unwrap();
+            let mut count = 0;
+            ProducerApp::run_script(&mut world(partitions), &config, producer, (QUEUE_LEN / 6, 6), |app| {
+                count = capacity(app, 8)
+            });
+            count
+        });
+        assert!(with > without * 9 / 10, "{with} of {without} readings with {partitions} partitions");
+    }
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "a microcontroller's tables do not grow")]
+fn keeping_young_records_apart_leaves_500_partitions_their_capacity() {
+    let [without, with] = [None, Some(120_000)].map(|timeout_ms| {
+        let mut config = ProducerConfig::new(BOOTSTRAP);
+        config.delivery_timeout_ms = timeout_ms;
+        let mut count = 0;
+        ProducerApp::on_heap(&mut world(500), &config, 4 << 20, |app| count = capacity(app, 1000));
+        count
+    });
+    assert!(with > without * 9 / 10, "{with} of {without} records");
+}
+
+#[test]
+fn a_long_linger_a_slow_broker_and_a_sleep_keep_their_batches_whole() {
+    for (linger_ms, response_ms, sleeps, max_batches) in
+        [(60_000, 0, false, 11), (5, 12_000, false, 55), (5, 0, true, 1)]
+    {
+        let mut config = ProducerConfig::new(BOOTSTRAP);
+        config.linger_ms = linger_ms;
+        config.max_in_flight = 1;
+        let mut world = world(1);
+        world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Delay(response_ms); 100]);
+        ProducerApp::on_heap(&mut world, &config, 1 << 20, |app| {
+            for _ in 0..600 {
+                app.try_send(&reading(app, Readings::EachPartition)).unwrap();
+                if sleeps { app.world.sleep(1000) } else { app.run_for(1000) }
+            }
+            app.settle();
+            assert!(app.sent.iter().all(Sent::is_stored));
+        });
+        let batches = world.cluster.partitions[0].produced.len();
+        assert!(
+            batches <= max_batches,
+            "{batches} batches, with a linger of {linger_ms} ms and responses after {response_ms} ms"
+        );
     }
 }
