@@ -55,6 +55,8 @@ pub(super) struct OutboxForwarder<'m> {
     is_paused: bool,
     /// Whether the outbox is settling: it finishes the open round, but starts no new one.
     is_settling: bool,
+    /// Whether metadata has arrived while the next attempt has been waiting. Older metadata may lack a new partition.
+    is_metadata_fresh: bool,
     /// When to bootstrap again. It is `Some` while the bootstrap list leads to another cluster.
     rebootstrap_at: Option<u64>,
 }
@@ -149,6 +151,7 @@ impl<'m> OutboxForwarder<'m> {
             flush_end: 0,
             is_paused: false,
             is_settling: false,
+            is_metadata_fresh: false,
             rebootstrap_at: None,
         }
     }

@@ -19,8 +19,6 @@ pub(in crate::outbox) struct AttemptBuilder {
     kind: AttemptKind,
     /// If set, the first record that would be added is refused with this error instead.
     requested_refusal: Option<Error>,
-    /// Whether the attempt has waited for metadata or a producer ID. Otherwise the metadata may be minutes old.
-    has_waited: bool,
     /// The number of readable records from the cursor up to the current one.
     readable_count: u64,
     /// The number of the first record that was added, or that could not be added.
@@ -55,7 +53,9 @@ impl OutboxForwarder<'_> {
             self.phase = ForwarderPhase::Idle;
             return None;
         }
-        let has_waited = matches!(self.phase, ForwarderPhase::Waiting(_));
+        if matches!(self.phase, ForwarderPhase::Idle) {
+            self.is_metadata_fresh = false;
+        }
         self.phase = ForwarderPhase::Waiting(None);
         #[cfg(feature = "std")]
         {
@@ -94,15 +94,7 @@ impl OutboxForwarder<'_> {
             RoundStage::Closed | RoundStage::Whole => None,
         };
         let readable_count = self.resume_point.map_or(0, |point| point.readable_before);
-        Some(AttemptBuilder {
-            kind,
-            requested_refusal,
-            has_waited,
-            readable_count,
-            first_record: 0,
-            added_count: 0,
-            error: None,
-        })
+        Some(AttemptBuilder { kind, requested_refusal, readable_count, first_record: 0, added_count: 0, error: None })
     }
 
     /// Offers the next readable record before the [attempt's end](crate::outbox::round::ForwardingRound::attempt_end). Returns `Break` if
@@ -345,7 +337,7 @@ impl OutboxForwarder<'_> {
             self.phase = ForwarderPhase::Refusing { number: builder.first_record, cause, was_declined: false };
             self.work_due_at = 0;
         } else {
-            let may_be_outdated = error == OutboxProducer::NO_SUCH_PARTITION && !builder.has_waited;
+            let may_be_outdated = error == OutboxProducer::NO_SUCH_PARTITION && !self.is_metadata_fresh;
             let is_obstacle = error != Error::Full && !may_be_outdated;
             self.phase = ForwarderPhase::Waiting(is_obstacle.then_some(error));
             self.producer.cluster.brokers.request_metadata_refresh();

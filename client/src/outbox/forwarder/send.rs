@@ -19,7 +19,10 @@ impl OutboxForwarder<'_> {
             }
         }
         match self.phase {
-            ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
+            ForwarderPhase::Waiting(_) if has_new_metadata_or_id => {
+                self.is_metadata_fresh |= self.producer.cluster.brokers.has_new_metadata();
+                self.work_due_at = 0;
+            }
             _ => self.collect_outcomes_and_send(now),
         }
         // Records that the broker has named as invalid may be valid by the time the obstacle clears.
