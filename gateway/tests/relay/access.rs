@@ -1,7 +1,7 @@
 //! Which certificates a listener admits, and when their access ends.
 
 use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Client, Gateway, Scratch, Wire, eventually, within_window};
+use crate::support::{self, Broker, Client, Gateway, LONG_TIMER, Scratch, Wire, eventually};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -126,26 +126,23 @@ fn expiry_ends_connections_and_their_sessions() {
     let (site, broker) = (Site::new(), Broker::start());
     let gateway = Gateway::start(&broker.address, &site.mtls);
     let lasting = site.ca.issue(subject("lasting", DAY));
-    let (clients, renewable, renewing) = within_window(|lifetime| {
-        let expiring = [
-            site.ca.issue(subject("short", lifetime)),
-            site.ca.issue(authority("short", lifetime)).issue(subject("long", DAY)),
-        ];
-        let mut clients = Vec::new();
-        for identity in &expiring {
-            for version in [&TLS12, &TLS13] {
-                let client = site.ca.client(version, Some(identity));
-                let open = [(); 2].map(|()| connect(gateway.port, &client).unwrap());
-                assert_eq!(open.each_ref().map(is_resumed), [false, true]);
-                clients.push((client, open));
-            }
+    let expiring = [
+        site.ca.issue(subject("short", LONG_TIMER)),
+        site.ca.issue(authority("short", LONG_TIMER)).issue(subject("long", DAY)),
+    ];
+    let mut clients = Vec::new();
+    for identity in &expiring {
+        for version in [&TLS12, &TLS13] {
+            let client = site.ca.client(version, Some(identity));
+            let open = [(); 2].map(|()| connect(gateway.port, &client).unwrap());
+            assert_eq!(open.each_ref().map(is_resumed), [false, true]);
+            clients.push((client, open));
         }
-        let renewable = Arc::new(Renewable(expiring[0].certified_key().into()));
-        let mut renewing = site.ca.client(&TLS13, None);
-        Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
-        connect(gateway.port, &renewing).unwrap();
-        (clients, renewable, renewing)
-    });
+    }
+    let renewable = Arc::new(Renewable(expiring[0].certified_key().into()));
+    let mut renewing = site.ca.client(&TLS13, None);
+    Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
+    connect(gateway.port, &renewing).unwrap();
     let mut stays = site.connect(gateway.port, &lasting).unwrap();
 
     for (client, open) in clients {
@@ -169,13 +166,10 @@ fn a_broker_does_not_outlast_its_certificate_by_resumption() {
     let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
     // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
     gateway.wait_for("the node has a new address");
-    let lifetime = within_window(|lifetime| {
-        node.state().tls = Some(site.ca.issue(subject("broker", lifetime)).server());
-        assert!(is_served(&mut gateway.client().stream));
-        lifetime
-    });
+    node.state().tls = Some(site.ca.issue(subject("broker", LONG_TIMER)).server());
+    assert!(is_served(&mut gateway.client().stream));
     // A certificate is valid through its last second.
-    std::thread::sleep(lifetime + Duration::from_secs(1));
+    std::thread::sleep(LONG_TIMER + Duration::from_secs(1));
     assert!(!is_served(&mut gateway.client().stream));
     gateway.wait_for("the certificate of the cluster has expired");
     node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());

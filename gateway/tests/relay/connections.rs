@@ -1,6 +1,6 @@
 //! How connections start and end, and how the gateway shuts down.
 
-use crate::support::{Broker, Client, Gateway, eventually, wait_for_exit, within_window};
+use crate::support::{Broker, Client, Gateway, LONG_TIMER, eventually, wait_for_exit};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{Read, Write};
@@ -18,19 +18,16 @@ fn waiting_client(broker: &Broker, gateway: &Gateway) -> Client {
 
 #[test]
 fn requests_in_flight_finish_before_the_end() {
-    let (broker, mut gateway, [mut client, _idle], connect_timeout) = within_window(|window| {
-        let broker = Broker::start();
-        let limits = format!("[limits]\nconnect_seconds = {}\nshutdown_seconds = 60", window.as_secs());
-        let gateway = Gateway::start(&broker.address, &limits);
-        let mut idle = gateway.client();
-        idle.call(&HeartbeatRequest::default(), 4, |_| ());
-        let client = waiting_client(&broker, &gateway);
-        (broker, gateway, [client, idle], window)
-    });
+    let broker = Broker::start();
+    let limits = format!("[limits]\nconnect_seconds = {}\nshutdown_seconds = 60", LONG_TIMER.as_secs());
+    let mut gateway = Gateway::start(&broker.address, &limits);
+    let mut idle = gateway.client();
+    idle.call(&HeartbeatRequest::default(), 4, |_| ());
+    let mut client = waiting_client(&broker, &gateway);
     let _silent = gateway.client();
     gateway.signal("TERM");
     gateway.wait_for("requests in flight may finish");
-    std::thread::sleep(connect_timeout + Duration::from_millis(1500));
+    std::thread::sleep(LONG_TIMER + Duration::from_millis(1500));
     broker.release();
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
     // Clients without a request do not hold up the end.
@@ -66,11 +63,8 @@ fn silent_clients_hold_no_place() {
 #[test]
 fn clients_that_have_left_hold_no_place() {
     let broker = Broker::start();
-    let gateway = within_window(|window| {
-        let gateway = Gateway::start(&broker.address, &format!("[limits]\nconnect_seconds = {}", window.as_secs()));
-        drop(waiting_client(&broker, &gateway));
-        gateway
-    });
+    let gateway = Gateway::start(&broker.address, &format!("[limits]\nconnect_seconds = {}", LONG_TIMER.as_secs()));
+    drop(waiting_client(&broker, &gateway));
     let none = format!("gateway_connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port);
     eventually(|| gateway.page("/metrics").1.contains(&none));
 }

@@ -1,7 +1,7 @@
 //! Listeners with TLS.
 
 use crate::support::pki::install_identity;
-use crate::support::{Broker, Client, Gateway, NONE, Scratch, within_window};
+use crate::support::{Broker, Client, Gateway, LONG_TIMER, NONE, Scratch};
 use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
@@ -116,16 +116,13 @@ fn start_with_limits(broker: &Broker, limits: &str) -> (Gateway, ClientConnectio
 #[test]
 fn a_slow_handshake_outlasts_a_silent_client_and_counts_as_a_connection() {
     let broker = Broker::start();
-    let (_gateway, connection, slow, mut silent) = within_window(|window| {
-        let limits = format!("connections = 2\nconnect_seconds = {}\nhandshake_seconds = 600", 3 * window.as_secs());
-        let (gateway, mut connection) = start_with_limits(&broker, &limits);
-        let mut slow = gateway.client().stream;
-        connection.write_tls(&mut slow).unwrap();
-        let silent = gateway.client().stream;
-        let _refused = gateway.client();
-        gateway.wait_for("limits.connections is 2");
-        (gateway, connection, slow, silent)
-    });
+    let limits = format!("connections = 2\nconnect_seconds = {}\nhandshake_seconds = 600", LONG_TIMER.as_secs());
+    let (gateway, mut connection) = start_with_limits(&broker, &limits);
+    let mut slow = gateway.client().stream;
+    connection.write_tls(&mut slow).unwrap();
+    let mut silent = gateway.client().stream;
+    let _refused = gateway.client();
+    gateway.wait_for("limits.connections is 2");
 
     assert_eq!(silent.read(&mut [0]).unwrap(), 0);
     sleep(Duration::from_millis(200));

@@ -122,9 +122,11 @@ impl Broker {
         self.state().next_body = Some(body_of(response, version));
     }
 
-    /// After a request to this API has taken effect, its connection neither responds nor reads until [`Self::release`].
+    /// After a request to this API has taken effect, its connection neither responds nor reads until [`Self::release`], or
+    /// until another API is withheld.
     pub fn withhold(&self, api: ApiKey) {
         self.state().withheld = Some(api);
+        self.released.notify_all();
     }
 
     pub fn release(&self) {

@@ -2,13 +2,16 @@
 
 use kafka_view::ErrorCode;
 use std::fmt::Display;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::{Child, ExitStatus};
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// Less than the minute between the gateway's routine probes, so that a test cannot pass because of one.
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The setting for a timer of the gateway that must not end during a test's first steps. Those take a fraction of a second, so only
+/// a stall exceeds it.
+pub const LONG_TIMER: Duration = Duration::from_secs(8);
 
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
@@ -40,19 +43,4 @@ pub fn poll<T, E: Display>(timeout: Duration, mut attempt: impl FnMut() -> Resul
         }
         thread::sleep((start.elapsed() / 4).clamp(Duration::from_millis(2), MAX_PAUSE));
     }
-}
-
-/// Runs steps that must finish before a timer of the gateway does. The steps set that timer to the given window.
-///
-/// A failure within the window fails the test. A later one may be due to the timer, so the steps get a longer window.
-pub fn within_window<T>(mut steps: impl FnMut(Duration) -> T) -> T {
-    for window in [1, 4].map(Duration::from_secs) {
-        let start = Instant::now();
-        match catch_unwind(AssertUnwindSafe(|| steps(window))) {
-            Ok(value) => return value,
-            Err(failure) if start.elapsed() < window => resume_unwind(failure),
-            Err(_) => eprintln!("the steps took longer than their window of {window:?}, and run again"),
-        }
-    }
-    steps(Duration::from_secs(12))
 }

@@ -2,11 +2,12 @@
 
 use super::records::{PLAIN, Record, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::support::{NONE, eventually};
-use kafka_view::ErrorCode;
+use crate::support::{LONG_TIMER, NONE, eventually};
 use kafka_view::records::partition_for_key;
+use kafka_view::{ApiKey, ErrorCode};
 use std::fs;
-use std::time::{Duration, Instant};
+use std::thread;
+use std::time::Duration;
 
 #[test]
 fn health_and_metrics_follow_the_backlog_and_the_link() {
@@ -213,24 +214,29 @@ fn the_log_names_a_cluster_that_replaces_the_first_while_the_gateway_runs() {
 /// A restart makes the stored facts old, as five idle minutes do.
 #[test]
 fn old_facts_are_refreshed_before_a_producer_relies_on_them() {
-    /// After this time, the gateway may answer from its old facts.
-    const WAIT_FOR_CLUSTER: Duration = Duration::from_secs(2);
-    let partitions = |site: &Site| site.partitions("readings") == 6;
-    let large_record = |site: &Site| site.send("readings", PLAIN, &[large("a", 2000)]) == NONE;
-    for is_fresh in [partitions, large_record] {
-        eventually(|| {
-            let mut site = Site::online(READINGS, &[("max.message.bytes", "1000")]);
-            site.gateway.kill();
-            site.cluster.state().partitions = 6;
-            site.cluster.state().configs.clear();
-            site.cluster.broker.state().delay = Duration::from_millis(100);
-            site.gateway.restart();
-            let start = Instant::now();
-            let has_fresh_facts = is_fresh(&site);
-            assert!(has_fresh_facts || start.elapsed() >= WAIT_FOR_CLUSTER, "the gateway did not wait for the cluster");
-            has_fresh_facts
-        });
-    }
+    let mut site = Site::online(READINGS, &[("max.message.bytes", "1000")]);
+    let broker = site.cluster.broker.clone();
+    site.gateway.kill();
+    site.cluster.state().partitions = 6;
+    site.cluster.state().configs.clear();
+
+    // A producer waits for the cluster for as long as the gateway's first answer has taken.
+    broker.withhold(ApiKey::METADATA);
+    let requests = broker.count(ApiKey::METADATA);
+    site.restart_with(&format!("{READINGS}\n[limits]\nconnect_seconds = 60"));
+    eventually(|| broker.count(ApiKey::METADATA) > requests);
+    thread::sleep(LONG_TIMER);
+    let descriptions = broker.count(ApiKey::DESCRIBE_CONFIGS);
+    broker.withhold(ApiKey::DESCRIBE_CONFIGS);
+    eventually(|| broker.count(ApiKey::DESCRIBE_CONFIGS) > descriptions);
+
+    thread::scope(|scope| {
+        let partitions = scope.spawn(|| site.partitions("readings"));
+        let large_record = scope.spawn(|| site.send("readings", PLAIN, &[large("a", 2000)]));
+        thread::sleep(Duration::from_millis(500));
+        broker.release();
+        assert_eq!((partitions.join().unwrap(), large_record.join().unwrap()), (6, NONE));
+    });
 }
 
 #[test]
