@@ -41,7 +41,7 @@ pub enum Need {
     Send(u64),
     /// To connect, and send a first round.
     Connect(u64),
-    /// To connect again after a timeout or an outage. Retries never keep all other topics from connecting.
+    /// To connect again after a loss, or during an outage. Retries never keep all other topics from connecting.
     Retry(u64),
 }
 
@@ -120,8 +120,8 @@ impl LinkBudget {
         self.change(|state| state.handshakes.on_response(1, state.usage().handshakes(), time));
     }
 
-    /// Notes that a topic has timed out, perhaps because the link has become narrower.
-    pub fn on_timeout(&self) {
+    /// Notes that a topic has lost a connection, perhaps because the link has become narrower.
+    pub fn on_loss(&self) {
         lock(&self.0).rounds.reset();
     }
 
@@ -171,7 +171,14 @@ impl Ticket {
 
     /// Changes the need, and keeps the place in the queue or the turn.
     pub fn set_need(&self, need: Need) {
-        self.budget.change(|state| state.entry_of(self).need = need);
+        self.budget.change(|state| {
+            let entry = state.entry_of(self);
+            // The outage that has just ended is no part of the round's time.
+            if let (Need::Retry(_), Need::Connect(_), Some(grant)) = (entry.need, need, &mut entry.grant) {
+                grant.round_started_at = Instant::now();
+            }
+            entry.need = need;
+        });
     }
 
     /// Notes that the cluster has acknowledged a round of `len` bytes.
@@ -367,7 +374,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_budget_grows_with_prompt_rounds_and_stays_until_a_timeout() {
+    async fn the_budget_grows_with_prompt_rounds_and_stays_until_a_loss() {
         let budget = Arc::<LinkBudget>::default();
         let first = budget.join(LARGE);
         assert_eq!(first.max_round_len(), u64::MAX);
@@ -379,7 +386,7 @@ mod tests {
         }
         advance(Duration::from_secs(3600)).await;
         assert_eq!((granted(&others), first.is_contended()), (49, false));
-        budget.on_timeout();
+        budget.on_loss();
         assert_eq!((first.max_round_len(), first.is_contended()), (5 << 10, true));
     }
 

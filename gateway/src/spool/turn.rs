@@ -42,12 +42,12 @@ enum TurnStage {
 /// Why a topic loses its turn.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Setback {
-    /// The link may be overloaded, so the topic queues again.
-    Timeout,
+    /// A connection has timed out or broken. The link may be unable to carry so many rounds, so the topic queues again.
+    Loss,
     /// No topic reaches the cluster. A few keep trying, and the others queue behind them.
     Outage,
-    /// The link works, but a broker refuses the topic's connections or records. The topic's retries are small and need no turn, so
-    /// only its backoff decides when they happen.
+    /// The link works, but a broker refuses the topic's connections or records. The topic retries with the smallest
+    /// possible rounds and without a turn, whenever its backoff allows.
     Refusal,
 }
 
@@ -98,12 +98,20 @@ impl TurnTaker {
         match (self.setback, setback) {
             (Some(Setback::Outage), Setback::Outage) => return,
             (_, Setback::Outage) => self.budget.on_outage(),
-            // Only the first timeout counts, or a silent broker would keep the budget small.
-            (None, Setback::Timeout) => self.budget.on_timeout(),
-            (_, Setback::Timeout | Setback::Refusal) => {}
+            // Only the first loss counts, or a silent broker would keep the budget small.
+            (None, Setback::Loss) => self.budget.on_loss(),
+            (_, Setback::Loss | Setback::Refusal) => {}
         }
         self.setback = Some(setback);
         self.leave();
+    }
+
+    /// Ends an outage. The topic then connects like a new one, so it need not wait for retries at a silent broker.
+    pub fn on_link_up(&mut self) {
+        if self.setback == Some(Setback::Outage) {
+            self.setback = None;
+            self.forwarded_at = None;
+        }
     }
 
     /// Gives up the turn or the place in the queue.
@@ -144,7 +152,8 @@ impl TurnTaker {
             .take_if(|turn| turn.stage == TurnStage::HasForwarded && !has_open_round && turn.ticket.is_contended());
         let turn = self.turn.get_or_insert_with(|| Turn { ticket: self.budget.join(need), stage: TurnStage::Queued });
         // A round that outlasts the idle time is still sending.
-        let is_still_sending = turn.stage != TurnStage::Queued && matches!(need, Need::Connect(_));
+        let is_still_sending =
+            turn.stage != TurnStage::Queued && self.forwarded_at.is_some() && matches!(need, Need::Connect(_));
         if !is_still_sending {
             turn.ticket.set_need(need);
         }
@@ -169,7 +178,7 @@ impl TurnTaker {
         match self.setback {
             None if is_connected => Some(Need::Send(largest_round_len)),
             None => Some(Need::Connect(first_round_len)),
-            Some(Setback::Timeout | Setback::Outage) => Some(Need::Retry(first_round_len)),
+            Some(Setback::Loss | Setback::Outage) => Some(Need::Retry(first_round_len)),
             Some(Setback::Refusal) => None,
         }
     }
@@ -239,7 +248,22 @@ mod tests {
         topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Outage));
         assert_eq!(running(&mut topics), [0, 1, 2, 3]);
         topics[0].on_setback(Setback::Outage);
-        topics[1].on_setback(Setback::Timeout);
+        topics[1].on_setback(Setback::Loss);
         assert_eq!(running(&mut topics), [0, 2, 3, 4]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn unanswered_rounds_make_room_after_an_outage_but_not_after_a_loss() {
+        for (setback, expected) in [(Setback::Outage, 8), (Setback::Loss, 4)] {
+            let mut topics = topics::<12>();
+            topics[0].observe_latency(Duration::from_millis(10));
+            topics.iter_mut().for_each(|topic| topic.on_setback(setback));
+            running(&mut topics);
+            advance(Duration::from_secs(3600)).await;
+            topics.iter_mut().for_each(TurnTaker::on_link_up);
+            assert_eq!(running(&mut topics).len(), 4);
+            advance(Duration::from_secs(1)).await;
+            assert_eq!(running(&mut topics).len(), expected);
+        }
     }
 }

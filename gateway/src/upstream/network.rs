@@ -1,5 +1,5 @@
 //! The network of a spool's outbox. It observes what the outbox's status does not say: which address does not answer, how long
-//! handshakes take, and when an attempt times out.
+//! handshakes take, and when a connection is lost.
 
 use super::dialer::{BrokerStream, User, reset_on_close};
 use super::error::Cause;
@@ -24,7 +24,7 @@ pub struct Network {
     silent: BTreeMap<usize, Handshake>,
     /// The addresses whose latest connections have ended without an answer.
     failures: RefCell<BTreeMap<Address, Failures>>,
-    has_timed_out: Cell<bool>,
+    has_lost_connection: Cell<bool>,
     on_handshake: Box<dyn Fn(Duration)>,
 }
 
@@ -59,14 +59,14 @@ impl Network {
             inner,
             silent: BTreeMap::new(),
             failures: RefCell::default(),
-            has_timed_out: Cell::new(false),
+            has_lost_connection: Cell::new(false),
             on_handshake: Box::new(on_handshake),
         })
     }
 
-    /// Whether a connection has timed out since the last call.
-    pub fn take_timeout(&self) -> bool {
-        self.has_timed_out.take()
+    /// Whether a connection has timed out or broken since the last call.
+    pub fn take_loss(&self) -> bool {
+        self.has_lost_connection.take()
     }
 
     /// The address that has failed most often.
@@ -81,8 +81,8 @@ impl Network {
     }
 
     fn failed(&mut self, socket: usize, error: NetworkError) {
-        if error == NetworkError::TimedOut {
-            self.has_timed_out.set(true);
+        if error == NetworkError::TimedOut || !self.silent.contains_key(&socket) {
+            self.has_lost_connection.set(true);
         }
         self.count_if_silent(socket, error);
     }

@@ -72,19 +72,36 @@ impl Forwarding {
         let upstream = &config.upstream;
         self.turns.observe_latency(upstream.latency());
         self.observe_backlog(&outbox.status());
-        let has_timed_out = outbox.network().take_timeout();
+        if !upstream.is_down(None) {
+            self.turns.on_link_up();
+        }
+        if let Some(setback) = self.find_setback(outbox, problem, upstream.is_down(None)) {
+            self.turns.on_setback(setback);
+        }
         if self.turns.is_queued() {
             return self.prepare_retry(outbox).await;
-        }
-        match problem {
-            Some(problem) if problem.is_link_down() && upstream.is_down(None) => self.turns.on_setback(Setback::Outage),
-            Some(problem) if problem.is_refusal() => self.turns.on_setback(Setback::Refusal),
-            _ if has_timed_out && outbox.status().records > 0 => self.turns.on_setback(Setback::Timeout),
-            _ => {}
         }
         let policy = problem.and_then(|problem| RetryPolicy::of(problem, topic, upstream));
         if self.backoff.decide(policy, upstream.latency()) == BackoffDecision::Retry {
             outbox.network().forget_failures();
+        }
+    }
+
+    fn find_setback(
+        &self,
+        outbox: &mut TopicOutbox<'_>,
+        problem: Option<&ForwardingProblem>,
+        is_outage: bool,
+    ) -> Option<Setback> {
+        let has_lost_connection = outbox.network().take_loss() && outbox.status().records > 0;
+        // A queued outbox does not run, so its own problem is old.
+        if self.turns.is_queued() {
+            return (is_outage && self.turns.setback().is_some()).then_some(Setback::Outage);
+        }
+        match problem {
+            Some(problem) if is_outage && problem.is_link_down() => Some(Setback::Outage),
+            Some(problem) if problem.is_refusal() => Some(Setback::Refusal),
+            _ => has_lost_connection.then_some(Setback::Loss),
         }
     }
 
