@@ -12,7 +12,7 @@
 //! was left out. On request, `streaming` instead delivers the records of such a batch before their checksum.
 
 mod aborted_transactions;
-#[cfg(feature = "std")]
+#[cfg_attr(not(feature = "std"), path = "fetched/no_batch_queue.rs")]
 mod batch_queue;
 mod buffer;
 mod consume_error;

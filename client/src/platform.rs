@@ -8,6 +8,9 @@ use crate::limits;
 /// Whether the target has memory and stack to spare, unlike a microcontroller.
 pub(crate) const IS_HOST: bool = !kafka_view::IS_MICROCONTROLLER;
 
+/// Whether the owned clients exist, with their explanations of errors and their growing memory.
+pub(crate) const HAS_STD: bool = cfg!(feature = "std");
+
 /// The sizes of arrays on the stack or inside a client, and the default sizes of buffers.
 pub(crate) struct Sizes {
     /// The most partitions in one Produce or Fetch request.
@@ -61,19 +64,25 @@ const MICROCONTROLLER_SIZES: Sizes = Sizes {
     default_outbox_buffer_len: 516,
 };
 
-/// An `Option` that is always `None` on a microcontroller, where it takes neither room nor code.
+/// An `Option` that is always `None` on a microcontroller.
+pub(crate) type HostOnly<T> = PlatformOption<T, { IS_HOST as usize }>;
+
+/// An `Option` that is always `None` without the feature `std`.
+pub(crate) type StdOnly<T> = PlatformOption<T, { HAS_STD as usize }>;
+
+/// An `Option` if `N` is 1. If `N` is 0, it is always `None`, and takes neither room nor code.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct HostOnly<T>([Option<T>; IS_HOST as usize]);
+pub(crate) struct PlatformOption<T, const N: usize>([Option<T>; N]);
 
-impl<T> HostOnly<T> {
-    pub const NONE: Self = HostOnly([const { None }; IS_HOST as usize]);
+impl<T, const N: usize> PlatformOption<T, N> {
+    pub const NONE: Self = PlatformOption([const { None }; N]);
 
-    /// Calls `make` on a host.
+    /// Calls `make` if the platform has the value.
     pub fn new(make: impl FnOnce() -> T) -> Self {
         Self::from_option(|| Some(make()))
     }
 
-    /// Like [`new`](Self::new), for a value that is optional even on a host.
+    /// Like [`new`](Self::new), for a value that is optional on every platform.
     pub fn from_option(make: impl FnOnce() -> Option<T>) -> Self {
         let mut new = Self::NONE;
         if let Some(place) = new.0.first_mut() {
@@ -90,7 +99,7 @@ impl<T> HostOnly<T> {
         self.0.first_mut()?.as_mut()
     }
 
-    pub fn as_mut(&mut self) -> HostOnly<&mut T> {
-        HostOnly::from_option(|| self.get_mut())
+    pub fn as_mut(&mut self) -> PlatformOption<&mut T, N> {
+        PlatformOption::from_option(|| self.get_mut())
     }
 }

@@ -7,9 +7,11 @@ mod batch_reader;
 mod decompression;
 mod spare_buffers;
 
+use super::buffer::CACHE_FRIENDLY_LEN;
 use super::lane::{Lane, PerLane};
 use super::unreadable::Unreadable;
 use super::when_full::WhenBufferFull;
+use crate::platform::IS_HOST;
 use crate::slot::PartitionSlot;
 use alloc::collections::VecDeque;
 use batch_reader::{BatchProgress, BatchReader, WholeBatch};
@@ -38,21 +40,22 @@ pub(super) struct FetchedBatchQueue {
 }
 
 impl FetchedBatchQueue {
-    pub fn new(read_ahead_len: usize, base_len: usize, limit: usize) -> Self {
+    /// Returns `None` unless this is a host whose memory has `base_len` bytes on the heap.
+    pub fn new(buffer_len: usize, base_len: usize, limit: usize) -> Option<Self> {
         let limit = limit.max(base_len);
-        FetchedBatchQueue {
+        (IS_HOST && base_len > 0).then(|| FetchedBatchQueue {
             front: BatchReader::new(limit),
             ready: VecDeque::new(),
             withheld: VecDeque::new(),
             downloads: PerLane::default(),
             held_by_lane: PerLane::default(),
             held_len: 0,
-            read_ahead_len,
+            read_ahead_len: buffer_len.min(CACHE_FRIENDLY_LEN),
             base_len,
             limit,
             next_in_line: None,
             spare_buffers: SpareBuffers::default(),
-        }
+        })
     }
 
     pub fn base_len(&self) -> usize {

@@ -1,15 +1,19 @@
 //! Keeps apart the responses that are read at the same time.
 
+use crate::platform::HAS_STD;
+use crate::slot::{Slot, SocketSlot};
+
 /// A place in which one response at a time is read. With a batch queue, each socket has its own lane. Otherwise all sockets share
 /// the first lane, because there is only one record buffer.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) struct Lane(#[cfg(feature = "std")] pub(super) usize);
+pub(crate) struct Lane([usize; HAS_STD as usize]);
 
 impl Lane {
-    #[cfg(feature = "std")]
-    pub(super) const FIRST: Self = Lane(0);
-    #[cfg(not(feature = "std"))]
-    pub(super) const FIRST: Self = Lane();
+    pub(super) const FIRST: Self = Lane([0; HAS_STD as usize]);
+
+    pub(super) fn of(socket: SocketSlot) -> Self {
+        Lane([socket.index(); HAS_STD as usize])
+    }
 }
 
 /// One value for each lane. The value of the first lane needs no heap.
@@ -26,11 +30,11 @@ impl<T: Default> PerLane<T> {
     }
 
     #[cfg(feature = "std")]
-    pub fn at(&mut self, lane: Lane) -> &mut T {
-        if self.others.len() < lane.0 {
-            self.others.resize_with(lane.0, T::default);
+    pub fn at(&mut self, Lane([lane]): Lane) -> &mut T {
+        if self.others.len() < lane {
+            self.others.resize_with(lane, T::default);
         }
-        lane.0.checked_sub(1).and_then(|index| self.others.get_mut(index)).unwrap_or(&mut self.first)
+        lane.checked_sub(1).and_then(|index| self.others.get_mut(index)).unwrap_or(&mut self.first)
     }
 
     #[cfg(not(feature = "std"))]

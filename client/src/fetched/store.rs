@@ -3,9 +3,6 @@
 //! A partition's records stay in order because of two rules: the buffer accepts none while the queue has any, and the queue
 //! advances only while the buffer is empty.
 
-#![cfg_attr(not(feature = "std"), allow(unused_variables, reason = "only the batch queue needs them"))]
-
-#[cfg(feature = "std")]
 use super::batch_queue::FetchedBatchQueue;
 use super::buffer::RecordBuffer;
 use super::decompressor::DynDecompressor;
@@ -13,9 +10,8 @@ use super::heap_decompressor::HeapDecompressor;
 use super::lane::Lane;
 use super::unreadable::Unreadable;
 use super::when_full::WhenBufferFull;
+use crate::platform::HAS_STD;
 use crate::slot::{PartitionSlot, SocketSlot};
-#[cfg(feature = "std")]
-use crate::{platform::IS_HOST, slot::Slot};
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchHeader, Record};
 
@@ -25,10 +21,8 @@ pub(crate) struct RecordStore<'m> {
     /// Decompresses into the buffer.
     pub(super) decompressor: Option<&'m mut dyn DynDecompressor>,
     latest_batch_len: u32,
-    #[cfg(feature = "std")]
     queue: Option<FetchedBatchQueue>,
     /// Whether the application has supplied the decompressor, whose limits then apply to all compressed batches.
-    #[cfg(feature = "std")]
     has_custom_decompressor: bool,
 }
 
@@ -46,31 +40,20 @@ impl<'m> RecordStore<'m> {
             buffer: RecordBuffer::new(buffer),
             decompressor,
             latest_batch_len: 0,
-            #[cfg(feature = "std")]
             queue: None,
-            #[cfg(feature = "std")]
             has_custom_decompressor: false,
         }
     }
 
     /// A store that also has a batch queue, if this is a host and the memory is on the heap.
     pub fn growing(buffer: &'m mut [u8], heap: &'m mut HeapDecompressor<'m>, memory_limit: usize) -> Self {
-        let heap_len = heap.len();
-        RecordStore {
-            #[cfg(feature = "std")]
-            queue: (IS_HOST && heap_len > 0).then(|| {
-                FetchedBatchQueue::new(buffer.len().min(super::buffer::CACHE_FRIENDLY_LEN), heap_len, memory_limit)
-            }),
-            ..Self::new(buffer, heap.decompressor())
-        }
+        let queue = FetchedBatchQueue::new(buffer.len(), heap.len(), memory_limit);
+        RecordStore { queue, ..Self::new(buffer, heap.decompressor()) }
     }
 
     pub(super) fn set_decompressor(&mut self, decompressor: &'m mut dyn DynDecompressor) {
         self.decompressor = Some(decompressor);
-        #[cfg(feature = "std")]
-        {
-            self.has_custom_decompressor = true;
-        }
+        self.has_custom_decompressor = true;
     }
 
     /// The size of the record buffer.
@@ -80,20 +63,12 @@ impl<'m> RecordStore<'m> {
 
     /// The bytes of batches that the store can hold without growing.
     pub fn base_len(&self) -> usize {
-        #[cfg(feature = "std")]
-        if let Some(queue) = &self.queue {
-            return queue.base_len();
-        }
-        self.buffer_len()
+        self.queue.as_ref().map_or(self.buffer_len(), FetchedBatchQueue::base_len)
     }
 
     /// The most bytes of batches that the store can hold.
     pub fn max_len(&self) -> usize {
-        #[cfg(feature = "std")]
-        if let Some(queue) = &self.queue {
-            return queue.limit();
-        }
-        self.buffer_len()
+        self.queue.as_ref().map_or(self.buffer_len(), FetchedBatchQueue::limit)
     }
 
     /// The size of the latest batch on the wire, or zero.
@@ -110,11 +85,7 @@ impl<'m> RecordStore<'m> {
 
     /// The lane in which the socket's responses are read.
     pub fn lane(&self, socket: SocketSlot) -> Lane {
-        #[cfg(feature = "std")]
-        if self.queue.is_some() {
-            return Lane(socket.index());
-        }
-        Lane::FIRST
+        if self.queue.is_some() { Lane::of(socket) } else { Lane::FIRST }
     }
 }
 
@@ -122,7 +93,6 @@ impl<'m> RecordStore<'m> {
 impl RecordStore<'_> {
     #[inline]
     pub fn next_record_partition(&mut self) -> Option<PartitionSlot> {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             let ready = queue.front.ready_partition();
             return ready.or_else(|| self.buffer.next_record_partition()).or_else(|| queue.advance());
@@ -131,7 +101,6 @@ impl RecordStore<'_> {
     }
 
     pub fn peek_offset(&self) -> Option<i64> {
-        #[cfg(feature = "std")]
         if let Some(queue) = self.queue.as_ref().filter(|queue| queue.front.ready_partition().is_some()) {
             return queue.front.peek_offset();
         }
@@ -140,16 +109,11 @@ impl RecordStore<'_> {
 
     /// Why the next records cannot be decompressed, and the last offset that is affected.
     pub fn peek_error(&self) -> Option<(Unreadable, i64)> {
-        #[cfg(feature = "std")]
-        if let Some(queue) = &self.queue {
-            return queue.front.error();
-        }
-        None
+        self.queue.as_ref()?.front.error()
     }
 
     #[inline(always)]
     pub fn pop_record(&mut self, min_offset: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
-        #[cfg(feature = "std")]
         if let Some(queue) = self.queue.as_mut().filter(|queue| queue.front.ready_partition().is_some()) {
             return queue.front.pop_record(min_offset);
         }
@@ -157,7 +121,6 @@ impl RecordStore<'_> {
     }
 
     pub fn skip_record(&mut self) -> Result<(), Unreadable> {
-        #[cfg(feature = "std")]
         if let Some(queue) = self.queue.as_mut().filter(|queue| queue.front.ready_partition().is_some()) {
             return queue.front.skip_record();
         }
@@ -165,7 +128,6 @@ impl RecordStore<'_> {
     }
 
     pub fn discard_partition(&mut self, slot: PartitionSlot) {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.discard_partition(slot);
         }
@@ -174,7 +136,6 @@ impl RecordStore<'_> {
 
     /// Makes the [withheld](WhenBufferFull::Withhold) records of a partition readable.
     pub fn release_partition(&mut self, slot: PartitionSlot) {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.release_partition(slot);
         }
@@ -192,8 +153,7 @@ impl RecordStore<'_> {
         codec: Codec,
         when_full: WhenBufferFull,
     ) -> Option<BatchPlace> {
-        #[cfg(feature = "std")]
-        if len <= self.max_len() && (codec == Codec::None || !self.has_custom_decompressor) {
+        if HAS_STD && len <= self.max_len() && (codec == Codec::None || !self.has_custom_decompressor) {
             self.next_record_partition(); // frees a batch that has been delivered
             if let Some(queue) = &mut self.queue {
                 return queue.admit(lane, len, when_full).then_some(BatchPlace::Queue);
@@ -217,11 +177,7 @@ impl RecordStore<'_> {
 
     /// Whether the partition has records in the batch queue, which records in the buffer would overtake.
     pub(super) fn has_queued_batches(&self, slot: PartitionSlot) -> bool {
-        #[cfg(feature = "std")]
-        if let Some(queue) = &self.queue {
-            return queue.has_partition(slot);
-        }
-        false
+        self.queue.as_ref().is_some_and(|queue| queue.has_partition(slot))
     }
 
     pub(super) fn start_download(
@@ -231,7 +187,6 @@ impl RecordStore<'_> {
         len: usize,
         first_wanted_delta: i64,
     ) -> Result<(), Unreadable> {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.start_download(lane, slot, len, first_wanted_delta)?;
         }
@@ -239,21 +194,18 @@ impl RecordStore<'_> {
     }
 
     pub(super) fn extend_download(&mut self, lane: Lane, bytes: &[u8]) {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.extend_download(lane, bytes);
         }
     }
 
     pub(super) fn finish_download(&mut self, lane: Lane, when_full: WhenBufferFull) {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.finish_download(lane, when_full);
         }
     }
 
     pub(super) fn abandon_download(&mut self, lane: Lane) {
-        #[cfg(feature = "std")]
         if let Some(queue) = &mut self.queue {
             queue.abandon_download(lane);
         }
