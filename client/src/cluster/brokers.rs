@@ -263,10 +263,8 @@ impl<'m> Brokers<'m> {
     }
 
     /// How long a topic or one of its partitions may be missing before that is an error.
-    #[cfg_attr(not(feature = "std"), expect(unused_variables))]
     pub fn missing_topic_timeout_ms(&self, topic: TopicSlot) -> u32 {
         // A topic that has existed is only missing from a lagging broker's metadata, or is being created anew.
-        #[cfg(feature = "std")]
         if self.topics.is_missing(topic) && !self.topics.has_existed(topic) {
             return self.context.new_topic_timeout_ms();
         }

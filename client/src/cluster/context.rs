@@ -3,7 +3,7 @@
 use super::backoff::Backoff;
 use crate::config::Config;
 use crate::error::Error;
-use crate::platform::HostOnly;
+use crate::platform::{HostOnly, StdOnly};
 use crate::slot::InvalidSlotFlag;
 use crate::time::NEVER;
 use core::task::Poll;
@@ -28,14 +28,12 @@ pub(crate) struct Context<'m> {
     random: Rand32,
     last_error: Option<Error>,
     /// When the last error occurred. It is `None` once the client has recovered from that error.
-    #[cfg(feature = "std")]
-    failed_at: Option<u64>,
+    failed_at: StdOnly<u64>,
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot_flag: &'m InvalidSlotFlag,
     /// See [`Client::grace_period`](crate::Client::grace_period).
-    #[cfg(feature = "std")]
-    grace_period_ms: u32,
+    grace_period_ms: StdOnly<u32>,
     /// The longest round-trip time of any connection.
     round_trip_ms: HostOnly<u32>,
 }
@@ -48,12 +46,10 @@ impl<'m> Context<'m> {
             config,
             random,
             last_error: None,
-            #[cfg(feature = "std")]
-            failed_at: None,
+            failed_at: StdOnly::NONE,
             unreported_error: None,
             invalid_slot_flag: invalid_slot,
-            #[cfg(feature = "std")]
-            grace_period_ms: config.request_timeout_ms,
+            grace_period_ms: StdOnly::NONE,
             round_trip_ms: HostOnly::NONE,
         }
     }
@@ -77,14 +73,13 @@ impl<'m> Context<'m> {
         self.config
     }
 
-    #[cfg(feature = "std")]
     pub fn grace_period_ms(&self) -> u32 {
-        self.grace_period_ms
+        self.grace_period_ms.get().copied().unwrap_or(self.config.request_timeout_ms)
     }
 
     #[cfg(feature = "std")]
     pub fn set_grace_period_ms(&mut self, ms: u32) {
-        self.grace_period_ms = ms;
+        self.grace_period_ms = StdOnly::new(|| ms);
     }
 
     pub(super) fn set_round_trip_ms(&mut self, ms: u32) {
@@ -101,17 +96,13 @@ impl<'m> Context<'m> {
     /// How long a call waits for the cluster's metadata.
     #[cfg(feature = "std")]
     pub fn metadata_timeout_ms(&self) -> u64 {
-        let timeout_ms = self.config.request_timeout_ms.max(self.grace_period_ms);
+        let timeout_ms = self.config.request_timeout_ms.max(self.grace_period_ms());
         u64::from(timeout_ms) + self.connecting_allowance_ms()
     }
 
     /// How long to wait for a topic that has never existed.
     pub fn new_topic_timeout_ms(&self) -> u32 {
-        #[cfg(feature = "std")]
-        if !self.config.create_topics {
-            return self.grace_period_ms;
-        }
-        self.config.request_timeout_ms
+        if self.config.create_topics { self.config.request_timeout_ms } else { self.grace_period_ms() }
     }
 
     pub fn now(&self) -> u64 {
@@ -163,27 +154,24 @@ impl<'m> Context<'m> {
     /// Sets the last error. The caller retries, or tells the application in another way.
     pub fn set_last_error(&mut self, error: Error) {
         self.last_error = Some(error);
-        #[cfg(feature = "std")]
-        {
-            self.failed_at = Some(self.now);
-        }
+        self.failed_at = StdOnly::new(|| self.now);
     }
 
     /// Notes that a response is arriving, and whether it answers a retry of the request that caused the last error.
     ///
     /// The client has recovered if it is such a retry, or if a persistent error would have recurred by now. If the response has
     /// an error too, the code that reads it sets the last error again.
-    #[cfg(feature = "std")]
     pub(super) fn on_response(&mut self, is_retry: bool) {
         let recurs_within_ms = u64::from(self.config.request_timeout_ms) + u64::from(self.config.max_backoff_ms);
-        let now = self.now;
-        self.failed_at.take_if(|failed_at| is_retry || now > *failed_at + recurs_within_ms);
+        if self.failed_at.get().is_some_and(|failed_at| is_retry || self.now > failed_at + recurs_within_ms) {
+            self.failed_at = StdOnly::NONE;
+        }
     }
 
     /// The last error, unless the client has recovered from it.
     #[cfg(feature = "std")]
     pub fn current_error(&self) -> Option<Error> {
-        self.failed_at.and(self.last_error)
+        self.failed_at.get().and(self.last_error)
     }
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.

@@ -17,6 +17,7 @@ use super::socket_pool::SocketPool;
 use super::topics::TopicCache;
 use crate::connection::{RecordsSplice, Status};
 use crate::error::Error;
+use crate::platform::HAS_STD;
 use crate::slot::SocketSlot;
 use core::ops::RangeInclusive;
 use core::task::{Poll, ready};
@@ -192,8 +193,7 @@ impl SentRequest {
             Status::Pending => return Poll::Pending,
             Status::Lost => Err(brokers.context.last_error_or_timeout()),
             Status::Arriving { version, len } => {
-                #[cfg(feature = "std")]
-                brokers.context.on_response(self.retries_last_error(brokers));
+                brokers.context.on_response(HAS_STD && self.retries_last_error(brokers));
                 ready!(read(brokers, ArrivingResponse { version, len }))
             }
         };
@@ -202,7 +202,6 @@ impl SentRequest {
     }
 
     /// Whether this request repeats one whose error code is the client's last error.
-    #[cfg(feature = "std")]
     fn retries_last_error(self, brokers: &Brokers<'_>) -> bool {
         match brokers.context.last_error() {
             // The next request of these APIs may be for other partitions than the one that has failed.

@@ -236,7 +236,6 @@ impl TopicCache<'_> {
     }
 
     /// Whether the client has seen metadata in which the topic exists.
-    #[cfg(feature = "std")]
     pub fn has_existed(&self, slot: TopicSlot) -> bool {
         self.partition_count(slot) > 0 || self.id(slot) != Uuid::ZERO
     }

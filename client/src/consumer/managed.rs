@@ -88,7 +88,7 @@ impl<'m> Consumer<'m> {
     /// A number that changes when the partition is sought, given up or assigned anew, or its position was out of range.
     #[cfg(feature = "std")]
     pub(crate) fn start_id(&self, slot: PartitionSlot) -> u64 {
-        self.positions.partitions[slot].start_id
+        self.positions.partitions[slot].start_id.get().copied().unwrap_or(0)
     }
 
     /// The end offset in the latest response, even if the partition has been paused since.

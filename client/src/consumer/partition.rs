@@ -2,6 +2,7 @@
 
 use super::config::Start;
 use crate::fetched::FetchPosition;
+use crate::platform::StdOnly;
 use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 
 /// The state of one partition as the application sees it. Its fetch state is in its cursor.
@@ -13,9 +14,8 @@ pub(super) struct AssignedPartition {
     min_leader_epoch: i32,
     /// The value of the `fetch_turn` counter when the partition last used its turn to come first in a Fetch.
     pub last_fetch_turn: u32,
-    /// Changes with each new start, and is 0 while the partition is unassigned.
-    #[cfg(feature = "std")]
-    pub start_id: u64,
+    /// Changes with each new start, and is missing while the partition is unassigned.
+    pub start_id: StdOnly<u64>,
     is_paused: bool,
     /// Whether the partition is paused, and its end offset has not been looked up since.
     is_end_offset_stale: bool,
@@ -76,8 +76,7 @@ impl AssignedPartition {
         state: PositionState::Unassigned,
         min_leader_epoch: -1,
         last_fetch_turn: 0,
-        #[cfg(feature = "std")]
-        start_id: 0,
+        start_id: StdOnly::NONE,
         is_paused: false,
         is_end_offset_stale: false,
         is_assigned_individually: false,

@@ -12,6 +12,7 @@ use super::partition::AssignedPartition;
 use crate::cluster::{Brokers, SentRequest, TopicCache};
 use crate::error::Error;
 use crate::fetched::{AssignedBy, FetchPosition, Fetcher, PartitionError};
+use crate::platform::StdOnly;
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use kafka_view::records::Record;
@@ -50,8 +51,7 @@ pub(super) struct Positions<'m> {
     pub due: DuePartitions<'m>,
     /// The revision of the `TopicCache` in the previous step. A different revision means that the metadata may have changed.
     topics_revision: Option<usize>,
-    #[cfg(feature = "std")]
-    latest_start_id: u64,
+    latest_start_id: StdOnly<u64>,
 }
 
 impl<'m> Positions<'m> {
@@ -70,8 +70,7 @@ impl<'m> Positions<'m> {
             fetcher,
             due,
             topics_revision: None,
-            #[cfg(feature = "std")]
-            latest_start_id: 0,
+            latest_start_id: StdOnly::new(|| 0),
         }
     }
 
@@ -129,11 +128,10 @@ impl<'m> Positions<'m> {
     pub fn restart(&mut self, slot: PartitionSlot, start: Start) {
         let partition = &mut self.partitions[slot];
         partition.restart(start);
-        #[cfg(feature = "std")]
-        {
-            self.latest_start_id += 1;
-            partition.start_id = self.latest_start_id;
+        if let Some(id) = self.latest_start_id.get_mut() {
+            *id += 1;
         }
+        partition.start_id = self.latest_start_id;
         self.fetcher.seek(slot, partition.position().unwrap_or(FetchPosition::at(0)));
         self.due.insert(slot);
     }

@@ -20,8 +20,8 @@ use super::obstacle::Obstacle;
 use super::probe::RepairPieceKind;
 use super::round::{RoundLimits, RoundStage};
 use crate::error::Error;
+use crate::platform::StdOnly;
 use crate::producer::{BatchFailure, OutboxProducer};
-#[cfg(feature = "std")]
 use crate::slot::TopicSlot;
 
 /// The state machine that moves records from the log to the cluster.
@@ -43,8 +43,7 @@ pub(super) struct OutboxForwarder<'m> {
     /// Where the latest piece of a repair starts.
     resume_point: Option<RepairResumePoint>,
     /// The topic and the partition of the record that the latest attempt needed, but could not add.
-    #[cfg(feature = "std")]
-    unadded_destination: Option<(TopicSlot, Option<i32>)>,
+    unadded_destination: StdOnly<(TopicSlot, Option<i32>)>,
     /// The application has asked for the next record to be refused with this error.
     requested_refusal: Option<Error>,
     /// A record before this number that names a nonexistent partition is forwarded as if it named none.
@@ -144,8 +143,7 @@ impl<'m> OutboxForwarder<'m> {
             max_round_records: usize::MAX,
             piece_kind: RepairPieceKind::FromCheckpoint,
             resume_point: None,
-            #[cfg(feature = "std")]
-            unadded_destination: None,
+            unadded_destination: StdOnly::NONE,
             requested_refusal: None,
             repartition_end: 0,
             flush_end: 0,
@@ -238,7 +236,7 @@ impl<'m> OutboxForwarder<'m> {
     #[cfg(feature = "std")]
     pub fn blocked_destination(&self) -> Option<(TopicSlot, Option<i32>)> {
         match self.phase {
-            ForwarderPhase::Waiting(_) => self.unadded_destination,
+            ForwarderPhase::Waiting(_) => self.unadded_destination.get().copied(),
             ForwarderPhase::Sending(in_flight) => self.producer.destination_blocked_by(in_flight.blocking_error?),
             ForwarderPhase::Idle | ForwarderPhase::Refusing { .. } => None,
         }

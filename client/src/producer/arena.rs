@@ -9,6 +9,7 @@
 mod bytes;
 
 use crate::bytes::copy_within;
+use crate::platform::StdOnly;
 use crate::slot::{BatchSlot, Slot, Table};
 use bytes::ArenaBytes;
 use core::ops::{Index, IndexMut, Range};
@@ -105,8 +106,7 @@ impl<'m, T> Arena<'m, T> {
     }
 
     pub fn free_len(&self) -> usize {
-        #[cfg(feature = "std")]
-        if let Some(extension) = &self.bytes.extension {
+        if let Some(extension) = self.bytes.extension.get() {
             return self.base_len() + self.range(extension.slot).len() - self.used_len;
         }
         self.base_len() - self.used_len
@@ -186,7 +186,6 @@ impl<'m, T> Arena<'m, T> {
         self.rows[slot].after = self.first_vacant_row;
         self.first_vacant_row = Some(slot);
         self.region_count -= 1;
-        #[cfg(feature = "std")]
         self.end_extension_for(slot);
     }
 
@@ -234,7 +233,6 @@ impl<'m, T> Arena<'m, T> {
         let row = &mut self.rows[slot];
         row.start = tail.start;
         row.tail_len = tail.len() - len;
-        #[cfg(feature = "std")]
         self.end_extension_for(slot);
     }
 
@@ -338,32 +336,34 @@ impl<'m, T> Arena<'m, T> {
 }
 
 /// One region at a time may exceed the arena. It takes none of the other regions' room.
-#[cfg(feature = "std")]
 impl<T> Arena<'_, T> {
+    #[cfg(feature = "std")]
     pub fn is_extended(&self) -> bool {
-        self.bytes.extension.is_some()
+        self.bytes.extension.get().is_some()
     }
 
     /// Extends the arena by a new region of `len` bytes. Returns `None` if the allocation fails.
+    #[cfg(feature = "std")]
     pub fn insert_into_extension(&mut self, len: usize) -> Option<BatchSlot> {
         debug_assert!(!self.is_extended() && self.region_count < self.capacity());
         let mut bytes = crate::heap_bytes::HeapBytes::zeroed(self.base_len().checked_add(len)?)?;
         let gap = self.move_all_to_start();
         crate::bytes::copy(&mut bytes, self.bytes.get(..self.used_len)?);
         let slot = self.insert_into_gap(len, gap);
-        self.bytes.extension = Some(bytes::Extension { bytes, slot });
+        self.bytes.extension = StdOnly::new(|| bytes::Extension { bytes, slot });
         Some(slot)
     }
 
     /// Returns to the base bytes if the region that has just been freed is the one that the extension was for.
     fn end_extension_for(&mut self, freed: BatchSlot) {
-        if self.bytes.extension.as_ref().is_none_or(|extension| extension.slot != freed) {
+        if self.bytes.extension.get().is_none_or(|extension| extension.slot != freed) {
             return;
         }
         self.move_all_to_start();
-        if let Some(extension) = self.bytes.extension.take() {
+        if let Some(extension) = self.bytes.extension.get() {
             crate::bytes::copy(self.bytes.base, extension.bytes.get(..self.used_len).unwrap_or_default());
         }
+        self.bytes.extension = StdOnly::NONE;
     }
 
     /// Closes all gaps between the regions, and returns the gap after them.

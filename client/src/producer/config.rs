@@ -20,7 +20,6 @@ pub(super) const PARTITION_OVERHEAD: usize = 40;
 const DEFAULT_MAX_REQUEST_SIZE: usize = 1_000_000;
 
 /// Kafka's default `socket.request.max.bytes`, less room for the framing. A broker closes the connection on a larger request.
-#[cfg(feature = "std")]
 const BROKER_REQUEST_LIMIT: usize = (100 << 20) - (64 << 10);
 
 /// How to produce. Start with [`ProducerConfig::new`], and assign to the fields.
@@ -111,7 +110,6 @@ impl<'a> ProducerConfig<'a> {
     }
 
     /// The largest batch for which the memory grows. Only a `max_request_size` shows that the brokers accept more than by default.
-    #[cfg(feature = "std")]
     pub(super) fn growth_limit(&self) -> usize {
         match self.max_request_size {
             Some(_) => self.client.memory_limit,

@@ -192,9 +192,12 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     }
 
     /// Whether the memory comes from `on_heap` on a host.
-    #[cfg(feature = "std")]
     pub(super) fn can_grow(&self) -> bool {
-        self.host.get().is_some_and(|host| host.heap_scratch.is_some())
+        #[cfg(feature = "alloc")]
+        if let Some(host) = self.host.get() {
+            return host.heap_scratch.is_some();
+        }
+        false
     }
 
     /// Divides the memory among the parts of a producer, and returns them with `spare_len` bytes for its owner.

@@ -14,6 +14,7 @@ use super::sequencer::PartitionSequencer;
 use super::sticky::StickyPartitioner;
 use crate::cluster::{Brokers, ClientTopicState, PartitionScope, TopicCache};
 use crate::error::{Error, Invalid};
+use crate::platform::StdOnly;
 use crate::slot::{BatchSlot, PartitionSlot, Table, TopicSlot, slots};
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
@@ -37,27 +38,18 @@ pub(super) struct TopicPartitionerState {
     unassigned: BatchQueue,
     sticky: StickyPartitioner,
     /// Until this uptime, the application may be waiting for the topic's partition count.
-    #[cfg(feature = "std")]
-    lookup_expires_at: Option<u64>,
+    lookup_expires_at: StdOnly<u64>,
 }
 
 impl TopicPartitionerState {
     pub const NEW: Self = TopicPartitionerState {
         unassigned: BatchQueue::EMPTY,
         sticky: StickyPartitioner::NEW,
-        #[cfg(feature = "std")]
-        lookup_expires_at: None,
+        lookup_expires_at: StdOnly::NONE,
     };
 
-    #[cfg(feature = "std")]
     fn is_looked_up(&self, now: u64) -> bool {
-        self.lookup_expires_at.is_some_and(|at| now < at)
-    }
-
-    /// `partition_count` needs `std`.
-    #[cfg(not(feature = "std"))]
-    fn is_looked_up(&self, _now: u64) -> bool {
-        false
+        self.lookup_expires_at.get().is_some_and(|at| now < *at)
     }
 }
 
@@ -102,7 +94,7 @@ impl<'m> Partitioner<'m> {
         brokers.topics.mark_used(topic, now);
         if brokers.topics.partition_count(topic) == 0 {
             brokers.topics.make_room_for_partitions(topic, &mut self.eviction_view(accumulator));
-            self.topics[topic].lookup_expires_at = Some(now + LOOKUP_LIFETIME_MS);
+            self.topics[topic].lookup_expires_at = StdOnly::new(|| now + LOOKUP_LIFETIME_MS);
             self.may_have_unassigned = true;
         }
         Ok(topic)
@@ -111,7 +103,7 @@ impl<'m> Partitioner<'m> {
     /// Lets the next step retire a topic that a lookup has not found.
     #[cfg(feature = "std")]
     pub fn end_lookup(&mut self, topic: TopicSlot) {
-        self.topics[topic].lookup_expires_at = None;
+        self.topics[topic].lookup_expires_at = StdOnly::NONE;
     }
 
     /// Decides where a record goes. Its topic and partition get slots, if need be by evicting idle topics.

@@ -8,6 +8,7 @@ use super::encoded_batch::{EncodedBatch, RecordInfo};
 use super::overflow::OverflowBatch;
 use super::producer_batch::ProducerBatch;
 use crate::error::{Error, Resource};
+use crate::platform::StdOnly;
 use crate::slot::{BatchSlot, Table};
 use core::ops::{Index, IndexMut, Range};
 
@@ -25,9 +26,8 @@ pub(super) struct BatchPool<'m> {
     has_slack: bool,
     /// Whether `flush` may find work.
     has_lingering: bool,
-    /// The largest batch for which the pool may grow, or 0.
-    #[cfg(feature = "std")]
-    growth_limit: usize,
+    /// The largest batch for which the pool may grow.
+    growth_limit: StdOnly<usize>,
 }
 
 pub(super) type BatchRow = RegionRow<ProducerBatch>;
@@ -78,8 +78,7 @@ impl<'m> BatchPool<'m> {
             dequeued_count: 0,
             has_slack: false,
             has_lingering: false,
-            #[cfg(feature = "std")]
-            growth_limit: 0,
+            growth_limit: StdOnly::NONE,
         }
     }
 
@@ -87,9 +86,8 @@ impl<'m> BatchPool<'m> {
         self.len() == 0
     }
 
-    #[cfg(feature = "std")]
     pub fn set_growth_limit(&mut self, len: usize) {
-        self.growth_limit = len;
+        self.growth_limit = StdOnly::new(|| len);
     }
 
     /// The number of batches.
@@ -114,11 +112,10 @@ impl<'m> BatchPool<'m> {
 
     /// The most memory for any batch, even one with a single large record.
     pub fn max_allocation_len(&self) -> usize {
-        #[cfg(feature = "std")]
-        if self.growth_limit > self.arena.base_len() {
-            return self.growth_limit;
+        match self.growth_limit.get() {
+            Some(&limit) if limit > self.arena.base_len() => limit,
+            _ => self.max_len_without_growing(),
         }
-        self.max_len_without_growing()
     }
 
     /// One fair share always stays free, so that the limit is the same before and after the topic's metadata has arrived.

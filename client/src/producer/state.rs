@@ -50,10 +50,8 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        #[cfg(feature = "std")]
         let growth_limit = if memory.can_grow() { config.growth_limit() } else { 0 };
         let (mut parts, _) = memory.divide_into_parts(config, 0, entropy)?;
-        #[cfg(feature = "std")]
         parts.accumulator.pool.set_growth_limit(growth_limit);
         parts.cluster.brokers.topics.allow_partial_topics();
         let ProducerParts { cluster, partitioner, accumulator, dispatcher, responses } = parts;

@@ -9,6 +9,7 @@ use crate::outbox::log::LogPosition;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::record::RecordBody;
 use crate::outbox::round::{PartitionLane, RoundAttempt, RoundStage, RoundTopicLayout};
+use crate::platform::StdOnly;
 use crate::producer::{BatchSizing, OutboxProducer};
 use crate::time::Time;
 use core::ops::ControlFlow;
@@ -57,10 +58,7 @@ impl OutboxForwarder<'_> {
             self.is_metadata_fresh = false;
         }
         self.phase = ForwarderPhase::Waiting(None);
-        #[cfg(feature = "std")]
-        {
-            self.unadded_destination = None;
-        }
+        self.unadded_destination = StdOnly::NONE;
         let brokers = &mut self.producer.cluster.brokers;
         // The latest step may have been before a sleep. The round's topics would then look idle, and be forgotten at once.
         brokers.context.set_now(now.uptime());
@@ -122,10 +120,10 @@ impl OutboxForwarder<'_> {
             (_, RoundStage::Repair(piece)) => piece.end = number,
             _ => round.end = number,
         }
-        #[cfg(feature = "std")]
         if builder.error.is_some() {
-            let topic = self.producer.cluster.brokers.topics.find_by_name(body.topic.as_bytes());
-            self.unadded_destination = topic.map(|topic| (topic, body.partition));
+            let topics = &self.producer.cluster.brokers.topics;
+            self.unadded_destination =
+                StdOnly::from_option(|| Some((topics.find_by_name(body.topic.as_bytes())?, body.partition)));
         }
         ControlFlow::Break(())
     }

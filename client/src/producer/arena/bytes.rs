@@ -1,29 +1,28 @@
 //! The bytes of an arena, which can move to a larger allocation while one large region needs it.
 
-#[cfg(feature = "std")]
-use crate::{heap_bytes::HeapBytes, slot::BatchSlot};
+use crate::platform::StdOnly;
+use crate::slot::BatchSlot;
 use core::ops::{Deref, DerefMut};
+
+#[cfg(feature = "std")]
+type ExtensionBytes = crate::heap_bytes::HeapBytes;
+#[cfg(not(feature = "std"))]
+type ExtensionBytes = [u8; 0];
 
 pub(super) struct ArenaBytes<'m> {
     pub base: &'m mut [u8],
-    #[cfg(feature = "std")]
-    pub extension: Option<Extension>,
+    pub extension: StdOnly<Extension>,
 }
 
 /// Replaces the base bytes, with additional room for the region in `slot`.
-#[cfg(feature = "std")]
 pub(super) struct Extension {
-    pub bytes: HeapBytes,
+    pub bytes: ExtensionBytes,
     pub slot: BatchSlot,
 }
 
 impl<'m> ArenaBytes<'m> {
     pub fn new(base: &'m mut [u8]) -> Self {
-        ArenaBytes {
-            base,
-            #[cfg(feature = "std")]
-            extension: None,
-        }
+        ArenaBytes { base, extension: StdOnly::NONE }
     }
 }
 
@@ -32,8 +31,7 @@ impl Deref for ArenaBytes<'_> {
 
     #[inline]
     fn deref(&self) -> &[u8] {
-        #[cfg(feature = "std")]
-        if let Some(extension) = &self.extension {
+        if let Some(extension) = self.extension.get() {
             return &extension.bytes;
         }
         self.base
@@ -43,8 +41,7 @@ impl Deref for ArenaBytes<'_> {
 impl DerefMut for ArenaBytes<'_> {
     #[inline]
     fn deref_mut(&mut self) -> &mut [u8] {
-        #[cfg(feature = "std")]
-        if let Some(extension) = &mut self.extension {
+        if let Some(extension) = self.extension.get_mut() {
             return &mut extension.bytes;
         }
         self.base
