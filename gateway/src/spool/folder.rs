@@ -1,6 +1,6 @@
 //! The paths and files of a topic's folder, and the check that the disk has room for them.
 
-use super::outbox_file::OutboxFile;
+use super::outbox_file::{FileId, OutboxFile, file_id};
 use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
 use kafka_view_client::adapters::{FileStorage, block_on};
@@ -22,8 +22,7 @@ pub struct TopicFolder(PathBuf);
 
 #[derive(PartialEq)]
 pub struct OutboxVersion {
-    device: u64,
-    inode: u64,
+    id: FileId,
     changed_at: (i64, i64),
 }
 
@@ -99,7 +98,7 @@ impl TopicFolder {
     /// A value that changes when the outbox's file is written to or replaced.
     pub fn outbox_version(&self) -> Option<OutboxVersion> {
         let file = self.outbox_path().metadata().ok()?;
-        Some(OutboxVersion { device: file.dev(), inode: file.ino(), changed_at: (file.ctime(), file.ctime_nsec()) })
+        Some(OutboxVersion { id: file_id(&file), changed_at: (file.ctime(), file.ctime_nsec()) })
     }
 
     /// Whether the backlog belongs to a topic other than `topic`, as in a backup folder named `readings.bak`. Forwarding such a

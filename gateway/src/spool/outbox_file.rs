@@ -33,7 +33,11 @@ pub enum FileState {
 }
 
 /// The device and the inode.
-type FileId = (u64, u64);
+pub type FileId = (u64, u64);
+
+pub fn file_id(file: &Metadata) -> FileId {
+    (file.dev(), file.ino())
+}
 
 /// Something about the file that overwriting would change.
 enum Witness {
@@ -48,7 +52,7 @@ impl OutboxFile {
         let storage = FileStorage::open(&path, size)?;
         let metadata = metadata_of(&storage)?;
         let witness = Witness::Modified(metadata.modified()?);
-        Ok(OutboxFile { storage, path, id: (metadata.dev(), metadata.ino()), witness })
+        Ok(OutboxFile { storage, path, id: file_id(&metadata), witness })
     }
 
     pub fn size(&self) -> u64 {
@@ -127,5 +131,5 @@ fn id_and_len(path: &Path) -> io::Result<(FileId, u64)> {
             return Ok(((makedev(file.stx_dev_major, file.stx_dev_minor), file.stx_ino), file.stx_size));
         }
     }
-    path.metadata().map(|file| ((file.dev(), file.ino()), file.len()))
+    path.metadata().map(|file| (file_id(&file), file.len()))
 }

@@ -58,17 +58,19 @@ impl TopicWorker {
         Ok(found.or(stored).unwrap_or(TopicFacts::assumed(partitions)))
     }
 
-    /// Appends a batch and the batches that are queued after it, syncs once, and sends their results.
+    /// Appends a batch and the batches that are queued after it, syncs once, and sends their results. Returns the state
+    /// of the file after that.
     pub(super) async fn append_and_sync(
         &mut self,
         outbox: &mut TopicOutbox<'_>,
         mut facts: TopicFacts,
         first: AppendRequest,
-    ) -> Result<(), FileOutboxError> {
+    ) -> Result<FileState, FileOutboxError> {
         // A batch that is refused after it has been appended still moves to the new file, and its retry may duplicate it.
-        if outbox.machine().storage().state() != FileState::Current {
+        let file_state = outbox.machine().storage().state();
+        if file_state != FileState::Current {
             self.refuse_for_storage(first);
-            return Ok(());
+            return Ok(file_state);
         }
         let mut replies = Vec::new();
         let mut next = Some(first);
@@ -94,12 +96,13 @@ impl TopicWorker {
         if result.is_ok() {
             result = outbox.sync().await;
         }
-        let is_durable = result.is_ok() && outbox.machine().storage().state() == FileState::Current;
+        let file_state = outbox.machine().storage().state();
+        let is_durable = result.is_ok() && file_state == FileState::Current;
         for (sequence, batch_result, reply) in replies {
             let batch_result = if is_durable { batch_result } else { Err(Refusal::STORAGE) };
             let _ = reply.send(self.appender.finalize_batch_result(sequence, batch_result));
         }
-        result
+        result.map(|()| file_state)
     }
 
     pub(super) fn refuse_for_storage(&mut self, request: AppendRequest) {

@@ -31,8 +31,9 @@ impl TopicWorker {
         let mut forwarding = Forwarding::new(&status, &config, self.link_budget.clone());
         self.log_role_effects(outbox, config.role);
         self.apply_settings(outbox, &config);
+        let mut file_state_after_sync = None;
         loop {
-            match outbox.machine().storage().state() {
+            match file_state_after_sync.take().unwrap_or_else(|| outbox.machine().storage().state()) {
                 FileState::Current => {}
                 FileState::Replaced | FileState::Gone => {
                     // The records of the open round would otherwise be sent again from the new file.
@@ -115,7 +116,7 @@ impl TopicWorker {
                 Some(request) = self.queue.recv() => {
                     config.upstream.spooled.mark_used(&self.topic_name);
                     forwarding.observe_backlog(&outbox.status());
-                    self.append_and_sync(outbox, facts, request).await?;
+                    file_state_after_sync = Some(self.append_and_sync(outbox, facts, request).await?);
                     // Forward after each sync too, so that busy clients cannot starve forwarding.
                     let has_pending_codec_change = self.has_pending_codec_change(outbox, &config);
                     let mode = forwarding.next_mode(outbox, &config, has_pending_codec_change);
