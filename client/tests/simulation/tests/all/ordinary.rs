@@ -1,4 +1,4 @@
-//! A sample of the ordinary trials, with one test for each client and property. `simulate ordinary` runs more.
+//! A sample of the ordinary trials, with one test for each client. `simulate ordinary` runs more.
 
 #![cfg(not(kafka_view_small))]
 
@@ -6,38 +6,17 @@ use client_simulation::ordinary::{self, GROUP, Host, MEMORY_LEN, Property, Role,
 use kafka_view_client::adapters::GroupConsumer;
 use kafka_view_client::group::{GroupConfig, Memory, ServeError};
 use std::future::{poll_fn, ready};
-use std::sync::OnceLock;
 use std::task::Poll;
 use test_support::cases::one_of;
 
-static PRODUCER: Trials = Trials::new(|seed| ordinary::run(Role::Producer, seed));
-static OUTBOX: Trials = Trials::new(|seed| ordinary::run(Role::Outbox, seed));
-static CONSUMER: Trials = Trials::new(|seed| ordinary::run(Role::Consumer, seed));
-static GROUP_CONSUMER: Trials = Trials::new(|seed| ordinary::run(Role::Group, seed));
-static SERVE: Trials = Trials::new(serve);
-static SHARE_CONSUMER: Trials = Trials::new(|seed| ordinary::run(Role::Share, seed));
-
-/// The trials of one client. Its tests share the sample.
-struct Trials {
-    run: fn(u64) -> Verdict,
-    sample: OnceLock<Vec<Verdict>>,
-}
-
-impl Trials {
-    const fn new(run: fn(u64) -> Verdict) -> Self {
-        Trials { run, sample: OnceLock::new() }
-    }
-
-    /// Checks the sample, and further seeds that have violated the property.
-    #[track_caller]
-    fn check(&self, property: Property, seeds: &[u64]) {
-        let sample = self.sample.get_or_init(|| (0..sample_len()).map(self.run).collect());
-        client_simulation::trace::enable_on_request();
-        let further = Vec::from_iter(seeds.iter().copied().map(self.run));
-        let violations =
-            Vec::from_iter(sample.iter().chain(&further).filter_map(|verdict| verdict.violation(property)));
-        assert!(violations.is_empty(), "{}", violations.join("\n"));
-    }
+/// Checks all properties in the sample, and in further seeds that have violated one of them.
+#[track_caller]
+fn check(run: impl Fn(u64) -> Verdict, seeds: &[u64]) {
+    client_simulation::trace::enable_on_request();
+    let verdicts = (0..sample_len()).chain(seeds.iter().copied()).map(run);
+    let violations = verdicts.flat_map(|verdict| Property::ALL.map(|property| verdict.violation(property)));
+    let violations = Vec::from_iter(violations.flatten());
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
 fn sample_len() -> u64 {
@@ -65,106 +44,31 @@ fn serve(seed: u64) -> Verdict {
 }
 
 #[test]
-fn every_client_has_every_property_in_the_first_trial() {
-    for trials in [&PRODUCER, &OUTBOX, &CONSUMER, &GROUP_CONSUMER, &SERVE, &SHARE_CONSUMER] {
-        let verdict = (trials.run)(0);
-        assert_eq!(Property::ALL.map(|property| verdict.violation(property)), [None, None, None]);
-    }
+fn producer() {
+    check(|seed| ordinary::run(Role::Producer, seed), &[11, 17, 47, 53, 140, 157, 176]);
 }
 
 #[test]
-fn producer_isolation() {
-    PRODUCER.check(Property::Isolation, &[]);
+fn outbox() {
+    check(|seed| ordinary::run(Role::Outbox, seed), &[11, 20, 43, 49, 997]);
 }
 
 #[test]
-fn producer_economy() {
-    PRODUCER.check(Property::Economy, &[11]);
+fn consumer() {
+    check(|seed| ordinary::run(Role::Consumer, seed), &[10, 36, 1046]);
 }
 
 #[test]
-fn producer_delivery() {
-    PRODUCER.check(Property::Delivery, &[17, 47, 53, 140, 157, 176]);
+fn group_consumer() {
+    check(|seed| ordinary::run(Role::Group, seed), &[3, 10, 32, 36, 1046]);
 }
 
 #[test]
-fn outbox_isolation() {
-    OUTBOX.check(Property::Isolation, &[43]);
+fn group_worker() {
+    check(serve, &[10, 20, 36, 43]);
 }
 
 #[test]
-fn outbox_economy() {
-    OUTBOX.check(Property::Economy, &[11, 43, 49]);
-}
-
-#[test]
-fn outbox_delivery() {
-    OUTBOX.check(Property::Delivery, &[20, 997]);
-}
-
-#[test]
-fn consumer_isolation() {
-    CONSUMER.check(Property::Isolation, &[36]);
-}
-
-#[test]
-fn consumer_economy() {
-    CONSUMER.check(Property::Economy, &[]);
-}
-
-#[test]
-fn consumer_delivery() {
-    CONSUMER.check(Property::Delivery, &[10]);
-}
-
-#[test]
-fn group_consumer_isolation() {
-    GROUP_CONSUMER.check(Property::Isolation, &[3, 32, 36]);
-}
-
-#[test]
-fn group_consumer_economy() {
-    GROUP_CONSUMER.check(Property::Economy, &[]);
-}
-
-#[test]
-fn group_consumer_delivery() {
-    GROUP_CONSUMER.check(Property::Delivery, &[10]);
-}
-
-#[test]
-fn serve_isolation() {
-    SERVE.check(Property::Isolation, &[20, 36]);
-}
-
-#[test]
-fn serve_economy() {
-    SERVE.check(Property::Economy, &[43]);
-}
-
-#[test]
-fn serve_delivery() {
-    SERVE.check(Property::Delivery, &[10]);
-}
-
-#[test]
-fn share_consumer_isolation() {
-    SHARE_CONSUMER.check(Property::Isolation, &[21]);
-}
-
-#[test]
-fn share_consumer_economy() {
-    SHARE_CONSUMER.check(Property::Economy, &[]);
-}
-
-#[test]
-fn share_consumer_delivery() {
-    SHARE_CONSUMER.check(Property::Delivery, &[10]);
-}
-
-#[test]
-fn economy_with_highly_compressed_batches() {
-    CONSUMER.check(Property::Economy, &[1046]);
-    GROUP_CONSUMER.check(Property::Economy, &[1046]);
-    SHARE_CONSUMER.check(Property::Economy, &[172]);
+fn share_consumer() {
+    check(|seed| ordinary::run(Role::Share, seed), &[10, 21, 172]);
 }
