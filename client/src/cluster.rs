@@ -40,7 +40,7 @@ pub(crate) use brokers::Brokers;
 #[cfg(feature = "std")]
 pub(crate) use client::{BlockedPartition, ClusterClient};
 pub(crate) use connect_queue::ConnectionKind;
-pub(crate) use context::Context;
+pub(crate) use context::{ConnectingTimeout, Context};
 pub(crate) use coordinator::CoordinatorFinder;
 pub(crate) use idle_poll::{DEFAULT_IDLE_WAIT_MS, DEFAULT_MAX_WAIT_MS};
 pub use memory::Memory;

@@ -2,10 +2,9 @@
 
 use super::driver::drive;
 use super::network::Network;
-use crate::cluster::Context;
+use crate::cluster::{ConnectingTimeout, Context};
 use crate::error::Error;
 use crate::machine::Machine;
-use crate::platform::IS_HOST;
 use crate::{consumer, group};
 use kafka_view::ApiKey;
 
@@ -65,12 +64,13 @@ pub(super) async fn drive_until_result<'m, M: CommittingConsumer<'m>>(
     condition: ConsumerWaitCondition<M>,
 ) -> Result<(), Error> {
     let timeout_ms = timeout_factor * u64::from(machine.context().config().request_timeout_ms);
-    let mut result = drive_with_timeout(network, machine, timeout_ms, condition).await;
-    if IS_HOST && result.is_none() {
-        let allowance_ms = machine.context().connecting_allowance_ms();
-        result = drive_with_timeout(network, machine, allowance_ms, condition).await;
+    let mut timeout = ConnectingTimeout::Own(timeout_ms);
+    while let Some(wait_ms) = timeout.next_wait_ms(machine.context()) {
+        if let Some(result) = drive_with_timeout(network, machine, wait_ms, condition).await {
+            return result;
+        }
     }
-    result.unwrap_or(Err(machine.context().last_error_or_timeout()))
+    Err(machine.context().last_error_or_timeout())
 }
 
 /// Drives the consumer until the commit that has been started has a result.

@@ -85,6 +85,14 @@ pub(super) struct ConnectionHealth {
     deadline: Option<ConnectDeadline>,
 }
 
+/// Why the client has ended a connection.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum ConnectionEnd {
+    Closed,
+    TimedOut,
+    Disconnected,
+}
+
 impl ConnectionHealth {
     pub fn connect_deadline(&self) -> Option<&ConnectDeadline> {
         self.deadline.as_ref()
@@ -97,12 +105,6 @@ impl ConnectionHealth {
     pub fn on_received(&mut self) {
         if let Some(deadline) = self.deadline.take() {
             deadline.on_succeeded();
-        }
-    }
-
-    pub fn on_timed_out(&self) {
-        if let Some(deadline) = &self.deadline {
-            deadline.on_timed_out();
         }
     }
 }
@@ -214,7 +216,13 @@ impl HostNetworkCore {
 
     /// Judges a connection that has ended. Its IP address is cleared if the connection was healthy, and otherwise becomes a
     /// suspect.
-    pub fn update_suspects_on_close(&mut self, history: &ConnectionHealth) {
+    pub fn on_connection_ended(&mut self, history: &ConnectionHealth, end: ConnectionEnd) {
+        match (end, &history.deadline) {
+            (ConnectionEnd::TimedOut, Some(deadline)) => deadline.on_timed_out(),
+            // The application has cut the connection short, so only silence counts against its address.
+            (ConnectionEnd::Disconnected, None) => return,
+            _ => {}
+        }
         let Some(address) = history.address else { return };
         let was_healthy =
             history.has_received() && self.clock.now().uptime_ms >= history.started_at + MIN_HEALTHY_CONNECTION_MS;

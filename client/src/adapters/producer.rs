@@ -2,8 +2,8 @@
 
 use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
+use crate::cluster::ConnectingTimeout;
 use crate::error::Error;
-use crate::platform::IS_HOST;
 use crate::producer::QueueLimit::MemoryAndLink;
 use crate::producer::{self, Delivery, Flushed, Memory, Outcome, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, Time, millis};
@@ -97,20 +97,17 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// The login fails, or there is no answer within [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
         self.machine.brokers().request_metadata_refresh();
-        let deadline =
-            self.network.now().uptime() + u64::from(self.machine.brokers().context.config().request_timeout_ms);
-        let mut result = self.drive_until(ProducerWaitCondition::Metadata, deadline).await;
-        if IS_HOST && result.is_ok() && self.machine.brokers().is_refreshing_metadata() {
-            let deadline = deadline + self.machine.brokers().context.connecting_allowance_ms();
-            result = self.drive_until(ProducerWaitCondition::Metadata, deadline).await;
-        }
-        match result {
-            Err(ProduceError::Client(error)) => Err(error),
-            _ if self.machine.brokers().is_refreshing_metadata() => {
-                Err(self.machine.brokers().context.last_error_or_timeout())
+        let mut timeout = ConnectingTimeout::Own(self.machine.brokers().context.config().request_timeout_ms.into());
+        let mut deadline = self.network.now().uptime();
+        while let Some(wait_ms) = timeout.next_wait_ms(&self.machine.brokers().context) {
+            deadline += wait_ms;
+            match self.drive_until(ProducerWaitCondition::Metadata, deadline).await {
+                Err(ProduceError::Client(error)) => return Err(error),
+                _ if self.machine.brokers().is_refreshing_metadata() => {}
+                _ => return Ok(()),
             }
-            _ => Ok(()),
         }
+        Err(self.machine.brokers().context.last_error_or_timeout())
     }
 
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).

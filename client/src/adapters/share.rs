@@ -3,8 +3,8 @@
 
 use super::driver::{CallPhase, drive, drive_with_io_limits};
 use super::network::Network;
+use crate::cluster::ConnectingTimeout;
 use crate::error::{Error, Invalid};
-use crate::platform::IS_HOST;
 use crate::share::{
     self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, PieceReader, Receipt, ShareConfig,
 };
@@ -73,13 +73,13 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// The login fails, the broker lacks share groups or refuses the member, or it takes longer than
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        let timeout_ms = self.machine.context().config().request_timeout_ms.into();
+        let mut timeout = ConnectingTimeout::Own(self.machine.context().config().request_timeout_ms.into());
         let has_ended: ShareWaitCondition<'m> =
             |machine| machine.member_epoch() > 0 || machine.context().has_unreported_error();
-        let has_timed_out = self.drive_with_timeout(timeout_ms, has_ended).await.is_none();
-        if IS_HOST && has_timed_out {
-            let allowance_ms = self.machine.context().connecting_allowance_ms();
-            self.drive_with_timeout(allowance_ms, has_ended).await;
+        while let Some(wait_ms) = timeout.next_wait_ms(self.machine.context()) {
+            if self.drive_with_timeout(wait_ms, has_ended).await.is_some() {
+                break;
+            }
         }
         if self.machine.member_epoch() > 0 {
             return Ok(());

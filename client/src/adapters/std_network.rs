@@ -5,8 +5,8 @@
 
 use super::dial::{ConnectDeadline, MIN_STAGGER, Race, reset_on_close};
 use super::host::{
-    ConnectionHealth, HostNetworkCore, NetworkDiagnostics, TlsSession, insert_socket, io_slices, tag_as_resolve_error,
-    zero_len_as_eof,
+    ConnectionEnd, ConnectionHealth, HostNetworkCore, NetworkDiagnostics, TlsSession, insert_socket, io_slices,
+    tag_as_resolve_error, zero_len_as_eof,
 };
 use super::keepalive;
 use super::network::{Blocking, Network};
@@ -221,6 +221,14 @@ impl<S: Read + Write> StdNetwork<S> {
         self.read_readiness_mut(socket).is_some_and(|readiness| *readiness != ReadReadiness::MaybeReadable)
     }
 
+    fn end_connection(&mut self, socket: usize, end: ConnectionEnd) {
+        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
+        if let (ConnectionEnd::TimedOut, Some(stream)) = (end, entry.stream()) {
+            (self.reset_on_close)(stream);
+        }
+        self.host.on_connection_ended(&entry.history, end);
+    }
+
     /// Runs the read or write in `transfer`, after completing the connect if necessary. Returns 0 if the socket is not ready.
     fn try_read_or_write(
         &mut self,
@@ -338,27 +346,15 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     fn close(&mut self, socket: usize) {
-        if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
-            self.host.update_suspects_on_close(&entry.history);
-        }
+        self.end_connection(socket, ConnectionEnd::Closed);
     }
 
     fn abort(&mut self, socket: usize) {
-        if let Some(Some(entry)) = self.sockets.get(socket) {
-            entry.history.on_timed_out();
-            if let Some(stream) = entry.stream() {
-                (self.reset_on_close)(stream);
-            }
-        }
-        self.close(socket);
+        self.end_connection(socket, ConnectionEnd::TimedOut);
     }
 
     async fn disconnect(&mut self, socket: usize) {
-        // The application has cut the connection short, so only silence counts against its address.
-        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
-        if !entry.history.has_received() {
-            self.host.update_suspects_on_close(&entry.history);
-        }
+        self.end_connection(socket, ConnectionEnd::Disconnected);
     }
 
     async fn wait(&mut self, deadline_ms: u64) {

@@ -5,8 +5,8 @@
 
 use super::dial::{ConnectDeadline, MIN_STAGGER, connect_tcp, reset_on_close, resolve};
 use super::host::{
-    ConnectionHealth, HostClock, HostNetworkCore, NetworkDiagnostics, SuspectAddresses, TlsSession, insert_socket,
-    io_slices, zero_len_as_eof,
+    ConnectionEnd, ConnectionHealth, HostClock, HostNetworkCore, NetworkDiagnostics, SuspectAddresses, TlsSession,
+    insert_socket, io_slices, zero_len_as_eof,
 };
 use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
@@ -197,6 +197,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         }
     }
 
+    fn end_connection(&mut self, socket: usize, end: ConnectionEnd) {
+        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
+        if let (ConnectionEnd::TimedOut, TokioSocketState::Connected(stream)) = (end, &entry.state) {
+            (self.reset_on_close)(stream);
+        }
+        self.host.on_connection_ended(&entry.history, end);
+    }
+
     /// Polls a read or write once, after completing the connect if necessary. A failure closes the socket.
     ///
     /// Returns 0 if the stream is not ready. The stream later wakes the task, which ends `wait`.
@@ -296,27 +304,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     fn close(&mut self, socket: usize) {
-        if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
-            self.host.update_suspects_on_close(&entry.history);
-        }
+        self.end_connection(socket, ConnectionEnd::Closed);
     }
 
     fn abort(&mut self, socket: usize) {
-        if let Some(Some(entry)) = self.sockets.get(socket) {
-            entry.history.on_timed_out();
-            if let TokioSocketState::Connected(stream) = &entry.state {
-                (self.reset_on_close)(stream);
-            }
-        }
-        self.close(socket);
+        self.end_connection(socket, ConnectionEnd::TimedOut);
     }
 
     async fn disconnect(&mut self, socket: usize) {
-        // The application has cut the connection short, so only silence counts against its address.
-        let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) else { return };
-        if !entry.history.has_received() {
-            self.host.update_suspects_on_close(&entry.history);
-        }
+        self.end_connection(socket, ConnectionEnd::Disconnected);
     }
 
     async fn wait(&mut self, deadline_ms: u64) {

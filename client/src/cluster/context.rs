@@ -3,7 +3,7 @@
 use super::backoff::Backoff;
 use crate::config::Config;
 use crate::error::Error;
-use crate::platform::{HostOnly, StdOnly};
+use crate::platform::{HostOnly, IS_HOST, StdOnly};
 use crate::slot::InvalidSlotFlag;
 use crate::time::NEVER;
 use core::task::Poll;
@@ -36,6 +36,27 @@ pub(crate) struct Context<'m> {
     grace_period_ms: StdOnly<u32>,
     /// The longest round-trip time of any connection.
     round_trip_ms: HostOnly<u32>,
+}
+
+/// The waits of a call that may have to connect first: its own timeout in milliseconds, and then the allowance for a slow link.
+pub(crate) enum ConnectingTimeout {
+    Own(u64),
+    Allowance,
+    Over,
+}
+
+impl ConnectingTimeout {
+    /// How much longer to wait, or `None` if the call has timed out. The first wait measures the link for the second.
+    pub fn next_wait_ms(&mut self, context: &Context<'_>) -> Option<u64> {
+        match core::mem::replace(self, Self::Over) {
+            Self::Own(ms) => {
+                *self = Self::Allowance;
+                Some(ms)
+            }
+            Self::Allowance if IS_HOST => Some(context.connecting_allowance_ms()),
+            Self::Allowance | Self::Over => None,
+        }
+    }
 }
 
 impl<'m> Context<'m> {
@@ -88,7 +109,7 @@ impl<'m> Context<'m> {
 
     /// How much a slow link adds to the timeout of a call that may have to connect first, such as `ready`. It is 0 until a broker
     /// has answered, so a dead host fails no later.
-    pub fn connecting_allowance_ms(&self) -> u64 {
+    fn connecting_allowance_ms(&self) -> u64 {
         let round_trip_ms = u64::from(self.round_trip_ms.get().copied().unwrap_or(0));
         (round_trip_ms * ROUND_TRIPS_TO_CONNECT).min(u64::from(self.config.request_timeout_ms) * MAX_ALLOWED_TIMEOUTS)
     }

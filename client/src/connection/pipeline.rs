@@ -11,7 +11,7 @@ use super::timers::ConnectionTimers;
 use crate::bytes::split_off_front;
 use crate::config::Config;
 use crate::error::{Error, NetworkError, ProtocolError};
-use crate::platform::HostOnly;
+use crate::platform::IS_HOST;
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ChunkedEvents, Decode, EncodeError, Request, WithLifetime, frame};
 
@@ -28,9 +28,9 @@ pub(super) struct RequestPipeline<'m> {
     needs_immediate_step: bool,
     /// Whether the broker has answered a request after the login, since the last [`take_success_or_failure`](Self::take_success_or_failure).
     has_answered: bool,
+    /// The error that has ended the connection. It stays until the connection opens again.
     error: Option<Error>,
-    /// The error that has ended the connection. Unlike `error`, it stays until the connection opens again.
-    close_cause: HostOnly<Error>,
+    is_error_taken: bool,
     outgoing: OutgoingRequest<'m>,
     in_flight: InFlightRequests,
     pub incoming: IncomingResponses<'m>,
@@ -83,7 +83,7 @@ impl<'m> RequestPipeline<'m> {
             needs_immediate_step: false,
             has_answered: false,
             error: None,
-            close_cause: HostOnly::NONE,
+            is_error_taken: false,
             outgoing: OutgoingRequest::new(&mut []),
             in_flight: InFlightRequests::EMPTY,
             incoming: IncomingResponses::new(&mut []),
@@ -130,7 +130,6 @@ impl<'m> RequestPipeline<'m> {
         self.phase = ConnectionPhase::Connecting;
         self.login_progress = LoginProgress::NoResponse;
         self.error = None;
-        self.close_cause = HostOnly::NONE;
         self.has_answered = false;
         self.incoming.clear();
         self.timers.on_open();
@@ -160,7 +159,7 @@ impl<'m> RequestPipeline<'m> {
     pub fn fail(&mut self, error: Error) {
         if self.is_open() {
             self.error = Some(error);
-            self.close_cause = HostOnly::new(|| error);
+            self.is_error_taken = false;
             let is_request_without_sasl = self.config.sasl.is_none() && !self.in_flight.is_empty();
             self.login_progress.on_failure(error, is_request_without_sasl);
             self.close();
@@ -174,16 +173,16 @@ impl<'m> RequestPipeline<'m> {
     }
 
     pub fn error(&self) -> Option<Error> {
-        self.error
+        self.error.filter(|_| !self.is_error_taken)
     }
 
     pub fn has_timed_out(&self) -> bool {
-        self.close_cause.get() == Some(&Error::TimedOut)
+        IS_HOST && self.error == Some(Error::TimedOut)
     }
 
     /// Why a request cannot be sent or is lost, on a connection that is not open.
     pub fn close_reason(&self) -> Error {
-        self.error.unwrap_or(NetworkError::Closed.into())
+        self.error().unwrap_or(NetworkError::Closed.into())
     }
 
     pub fn login_progress(&self) -> LoginProgress {
@@ -193,7 +192,9 @@ impl<'m> RequestPipeline<'m> {
     /// Returns and clears what has happened since the last call: an error, or else `Ok` if the broker has answered a request.
     pub fn take_success_or_failure(&mut self) -> Option<Result<(), Error>> {
         let has_answered = core::mem::take(&mut self.has_answered);
-        match self.error.take() {
+        let error = self.error();
+        self.is_error_taken = true;
+        match error {
             Some(error) => Some(Err(error)),
             None => has_answered.then_some(Ok(())),
         }

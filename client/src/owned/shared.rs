@@ -15,6 +15,7 @@ use super::shared_state::{SendCall, SendCallProgress, SharedProducerState};
 use super::shared_task::producer_task;
 use super::waiting::box_future;
 use crate::adapters::{Network, TokioNetwork, drive};
+use crate::cluster::ConnectingTimeout;
 use crate::error::Error;
 use crate::producer::{Flushed, ProduceError, Producer, ProducerConfig, Record};
 use core::fmt;
@@ -178,8 +179,7 @@ impl SharedProducer {
         memory_len: usize,
     ) -> Result<Self, ConnectError> {
         let mut state = SharedProducerState::new(config, memory_len, network.entropy(), network.clock())?;
-        let deadline = network.now().uptime() + u64::from(config.client.request_timeout_ms);
-        state.producer.with_client_mut(|machine| box_future(await_metadata(&mut network, machine, deadline))).await?;
+        state.producer.with_client_mut(|machine| box_future(await_metadata(&mut network, machine))).await?;
         Ok(Self::spawn(state, network))
     }
 
@@ -290,12 +290,11 @@ impl<N> fmt::Debug for SharedProducer<N> {
     }
 }
 
-/// Requests metadata, and drives the producer until a broker has answered. Fails at the `deadline`, or at an error that retrying
+/// Requests metadata, and drives the producer until a broker has answered. Fails after the timeout, or at an error that retrying
 /// is unlikely to fix.
 async fn await_metadata<S: AsyncRead + AsyncWrite + Unpin>(
     network: &mut TokioNetwork<S>,
     machine: &mut Producer<'_>,
-    deadline: u64,
 ) -> Result<(), ConnectError> {
     machine.brokers().request_metadata_refresh();
     let check = |machine: &mut Producer<'_>| {
@@ -305,11 +304,13 @@ async fn await_metadata<S: AsyncRead + AsyncWrite + Unpin>(
         let has_metadata = !machine.brokers().is_refreshing_metadata();
         has_metadata.then_some(Ok(()))
     };
-    let mut result = drive(network, machine, deadline, check).await;
-    if result.is_none() {
-        let deadline = deadline + machine.brokers().context.connecting_allowance_ms();
-        result = drive(network, machine, deadline, check).await;
+    let mut timeout = ConnectingTimeout::Own(machine.brokers().context.config().request_timeout_ms.into());
+    let mut deadline = network.now().uptime();
+    while let Some(wait_ms) = timeout.next_wait_ms(&machine.brokers().context) {
+        deadline += wait_ms;
+        if let Some(result) = drive(network, machine, deadline, check).await {
+            return result.map_err(|error| ConnectError::new(error, machine, network));
+        }
     }
-    let result = result.unwrap_or(Err(machine.brokers().context.last_error_or_timeout()));
-    result.map_err(|error| ConnectError::new(error, machine, network))
+    Err(ConnectError::new(machine.brokers().context.last_error_or_timeout(), machine, network))
 }
