@@ -192,22 +192,22 @@ mod tests {
     use super::*;
 
     fn download(queue: &mut FetchedBatchQueue, lane: usize, len: usize) -> bool {
-        let is_admitted = queue.admit(Lane(lane), len, WhenBufferFull::Wait);
+        let is_admitted = queue.admit(Lane([lane]), len, WhenBufferFull::Wait);
         if is_admitted {
-            queue.start_download(Lane(lane), PartitionSlot::FIRST, len, 0).unwrap();
+            queue.start_download(Lane([lane]), PartitionSlot::FIRST, len, 0).unwrap();
         }
         is_admitted
     }
 
     #[test]
     fn lanes_download_at_once_up_to_the_limit_and_then_in_turn() {
-        let mut queue = FetchedBatchQueue::new(100, 1000, 0);
+        let mut queue = FetchedBatchQueue::new(100, 1000, 0).unwrap();
         assert!(download(&mut queue, 0, 400));
         assert!(download(&mut queue, 1, 400));
         assert!(!download(&mut queue, 2, 900));
-        queue.abandon_download(Lane(0));
+        queue.abandon_download(Lane([0]));
         assert!(!download(&mut queue, 0, 100));
-        queue.abandon_download(Lane(1));
+        queue.abandon_download(Lane([1]));
         assert!(download(&mut queue, 2, 900));
         assert!(download(&mut queue, 0, 100));
     }

@@ -6,7 +6,7 @@ use crate::slot::{Slot, SocketSlot};
 /// A place in which one response at a time is read. With a batch queue, each socket has its own lane. Otherwise all sockets share
 /// the first lane, because there is only one record buffer.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) struct Lane([usize; HAS_STD as usize]);
+pub(crate) struct Lane(pub(super) [usize; HAS_STD as usize]);
 
 impl Lane {
     pub(super) const FIRST: Self = Lane([0; HAS_STD as usize]);
