@@ -50,9 +50,8 @@ pub struct ProducerConfig<'a> {
     /// The longest time from a batch's first record until its outcome, even if the batch is in flight. `None` keeps records
     /// through any outage. Default: 2 minutes.
     ///
-    /// A batch takes records for a sixteenth of this time, so each record gets at least the other fifteen sixteenths. A batch stays
-    /// open longer for `linger_ms`, for twice the partition's latest response time, and with less than 16 KiB of memory per
-    /// partition.
+    /// A batch takes records for a sixteenth of this time, so that young records do not expire with old ones. It stays open longer
+    /// for `linger_ms`, for a slow broker, and where the memory is too small for more batches.
     pub delivery_timeout_ms: Option<u32>,
     /// The brokers' `producer.id.expiration.ms`. A higher value than theirs can cause duplicates. Default: 24 hours.
     pub producer_expiry_ms: u32,

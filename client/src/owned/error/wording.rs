@@ -24,7 +24,7 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
         write_consequence(f, kind, facts)?;
         write_cause(f, facts.connection_error.unwrap_or(reason), facts)?;
         if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) {
-            f.write_str(", and a retry could duplicate records that have old timestamps or are not idempotent")?;
+            f.write_str(", and a retry could cause duplicates, as it can with old timestamps or without idempotence")?;
         }
     } else {
         match (kind, &facts.source) {

@@ -238,7 +238,7 @@ fn keep_waiting_or_refuse_batch(
             brokers.topics.name(topic),
             error
         );
-        if error == NO_SUCH_PARTITION && brokers.topics.partition_count(topic) == 0 {
+        if error == NO_SUCH_PARTITION && !brokers.topics.has_existed(topic) {
             accumulator.pool[batch].give_up_reason = HostOnly::new(|| GiveUpReason::MissingTopic);
         }
         accumulator.pool.give_up(batch, error);
