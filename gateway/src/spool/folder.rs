@@ -183,7 +183,7 @@ pub fn check_room_for(path: &Path, size: u64) -> io::Result<()> {
         Err(_) => free_bytes(path.parent().unwrap_or(path))?,
     };
     if free < size {
-        let message = format!("{} needs {}, and the disk has less free space", path.display(), ByteSize(size));
+        let message = format!("{} needs {}, which is more than the disk has free", path.display(), ByteSize(size));
         return Err(io::Error::new(ErrorKind::StorageFull, message));
     }
     Ok(())

@@ -173,7 +173,7 @@ impl Ticket {
     pub fn set_need(&self, need: Need) {
         self.budget.change(|state| {
             let entry = state.entry_of(self);
-            // The outage that has just ended is no part of the round's time.
+            // The outage that has just ended does not count toward the round's time.
             if let (Need::Retry(_), Need::Connect(_), Some(grant)) = (entry.need, need, &mut entry.grant) {
                 grant.round_started_at = Instant::now();
             }
@@ -207,7 +207,7 @@ impl Ticket {
         let is_waiting_to_send = |entry: &Entry| entry.grant.is_none() && matches!(entry.need, Need::Send(_));
         match state.entry_of(self).need {
             Need::Send(_) => state.usage().is_overdrawn() || state.entries.iter().any(is_waiting_to_send),
-            // The budget has not been asked for a second round.
+            // A turn for connecting covers only the first round.
             Need::Connect(_) | Need::Retry(_) => state.entries.len() > 1,
         }
     }

@@ -75,8 +75,8 @@ impl Spools {
             }
         }
         for (folder, handle) in &mut workers.running {
-            let is_left = handle.config.borrow().role != TopicRole::Retired && !wanted.contains_key(folder);
-            let has_moved = is_left && wanted.values().any(|topic| topic.name == handle.topic_name);
+            let is_being_retired = handle.config.borrow().role != TopicRole::Retired && !wanted.contains_key(folder);
+            let has_moved = is_being_retired && wanted.values().any(|topic| topic.name == handle.topic_name);
             if has_moved && handle.topic.state.borrow().has_backlog {
                 warn!(
                     topic = handle.topic_name,

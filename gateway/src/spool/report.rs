@@ -89,14 +89,14 @@ impl StatusReporter {
         }
     }
 
-    /// After librdkafka has reconnected, it keeps the records for a missing partition to itself, so the gateway cannot tell whether
-    /// such a producer is left.
+    /// After a reconnect, librdkafka no longer sends its records for a missing partition, so the gateway cannot tell whether such a
+    /// producer is still running.
     fn warn_of_repartition(&mut self) {
         if Instant::now() >= self.next_repartition_warning_at {
             self.next_repartition_warning_at = Instant::now() + REPARTITION_WARNING_INTERVAL;
             warn!(
                 "repartition is set for {}: restart the producers that saw too many partitions, or they may lose records; \
-                 then remove it once the backlog has drained",
+                 then remove the setting once the backlog has drained",
                 self.topic
             );
         }

@@ -21,9 +21,9 @@ pub struct TurnTaker {
     backlog_len: u64,
     /// The average size of the backlog's records.
     record_len: u64,
-    /// The limit with which the open round was built. That of a round from the file is unknown.
+    /// The limit with which the open round was built. It is unknown for a round that was recovered from the file.
     open_round_limit: u64,
-    /// When the backlog last shrank.
+    /// When the backlog last shrank, unless the topic's connections have closed since.
     forwarded_at: Option<Instant>,
 }
 
@@ -46,8 +46,8 @@ pub enum Setback {
     Loss,
     /// No topic reaches the cluster. A few keep trying, and the others queue behind them.
     Outage,
-    /// The link works, but a broker refuses the topic's connections or records. The topic retries with the smallest
-    /// possible rounds and without a turn, whenever its backoff allows.
+    /// The link works, but a broker refuses the topic's connections or records. The topic retries without a turn
+    /// whenever its backoff allows. Its new rounds are small, but an open round or a large record may exceed the budget.
     Refusal,
 }
 
@@ -93,7 +93,7 @@ impl TurnTaker {
         self.budget.set_latency(latency);
     }
 
-    /// Ends the turn, unless the topic has got that turn in order to try during an outage.
+    /// Ends the turn. A topic that is already retrying during an outage keeps its turn.
     pub fn on_setback(&mut self, setback: Setback) {
         match (self.setback, setback) {
             (Some(Setback::Outage), Setback::Outage) => return,
@@ -136,6 +136,10 @@ impl TurnTaker {
 
     /// Decides for a topic that has records to forward.
     pub fn decide(&mut self, has_open_round: bool) -> TurnDecision {
+        // Connections are idle only between turns.
+        if self.turn.is_none() || self.is_queued() {
+            self.forwarded_at.take_if(|at| at.elapsed() >= self.idle_time);
+        }
         let decision = match self.need(has_open_round) {
             Some(need) => self.take_turn(need, has_open_round),
             None if has_open_round => TurnDecision::FinishRound,
@@ -151,12 +155,7 @@ impl TurnTaker {
         self.turn
             .take_if(|turn| turn.stage == TurnStage::HasForwarded && !has_open_round && turn.ticket.is_contended());
         let turn = self.turn.get_or_insert_with(|| Turn { ticket: self.budget.join(need), stage: TurnStage::Queued });
-        // A round that outlasts the idle time is still sending.
-        let is_still_sending =
-            turn.stage != TurnStage::Queued && self.forwarded_at.is_some() && matches!(need, Need::Connect(_));
-        if !is_still_sending {
-            turn.ticket.set_need(need);
-        }
+        turn.ticket.set_need(need);
         if turn.stage == TurnStage::Queued {
             if !turn.ticket.is_granted() {
                 return TurnDecision::Wait;
@@ -170,7 +169,7 @@ impl TurnTaker {
     }
 
     fn need(&self, has_open_round: bool) -> Option<Need> {
-        let is_connected = self.forwarded_at.is_some_and(|at| at.elapsed() < self.idle_time);
+        let is_connected = self.forwarded_at.is_some();
         let largest_round_len = self.backlog_len.min(MAX_RECORD_LEN as u64);
         // Neither an open round nor a record can be made smaller.
         let open_round_len = if has_open_round { self.open_round_limit.min(largest_round_len) } else { 0 };

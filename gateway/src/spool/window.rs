@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-/// It is well below the timeouts, which a request must meet although it waits behind the whole window.
+/// The response time that the window aims for. It is well below the timeouts, because a request may queue behind the whole window.
 const TARGET_TIME: Duration = Duration::from_secs(5);
 
 /// The growth per round trip while responses do not get slower.

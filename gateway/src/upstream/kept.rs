@@ -59,7 +59,7 @@ pub async fn keep(
         let mut answer = ask_metadata(&mut client, &topics).await.map_err(blame)?;
         cluster.health.confirm();
         on_nodes(answer.nodes);
-        spooled.on_cluster_id(answer.cluster_id.as_deref());
+        spooled.on_metadata(answer.cluster_id.as_deref());
         facts::ask_settings(&mut client, &mut answer.descriptions).await.map_err(blame)?;
         for description in &answer.descriptions {
             // The workers get the description before those who wait for it are woken.
@@ -72,7 +72,7 @@ pub async fn keep(
 struct Answer {
     nodes: Nodes,
     cluster_id: Option<String>,
-    /// They lack the topics' settings.
+    /// The topics' partition counts. `ask_settings` adds their settings.
     descriptions: Vec<Description>,
 }
 

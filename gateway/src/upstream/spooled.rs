@@ -105,7 +105,7 @@ impl SpooledTopics {
     }
 
     /// Notes the cluster ID of a Metadata response, and forgets all answers if they came from another cluster.
-    pub(super) fn on_cluster_id(&self, id: Option<&str>) {
+    pub(super) fn on_metadata(&self, id: Option<&str>) {
         let state = &mut *lock(&self.state);
         if state.cluster_id.as_deref() != id {
             state.cluster_id = id.map(String::from);
@@ -300,7 +300,7 @@ mod tests {
                 loop {
                     let asked = topics.next_question().await;
                     sleep(ROUND_TRIP).await;
-                    topics.on_cluster_id(None);
+                    topics.on_metadata(None);
                     sleep(ROUND_TRIP).await;
                     asked.iter().for_each(|name| topics.answered(name, true));
                 }
@@ -323,7 +323,7 @@ mod tests {
     async fn another_cluster_is_asked_for_all_topics() {
         let topics = topics("t", 2);
         for (id, expected) in [("first", "t0 t1"), ("first", ""), ("second", "t0 t1")] {
-            topics.on_cluster_id(Some(id));
+            topics.on_metadata(Some(id));
             assert_eq!(String::from_iter(questions(&topics, 1).await.into_iter().map(|(_, names)| names)), expected);
         }
     }
