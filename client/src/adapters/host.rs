@@ -90,6 +90,7 @@ pub(super) struct ConnectionHealth {
 pub(super) enum ConnectionEnd {
     Closed,
     TimedOut,
+    /// The application has called `disconnect`.
     Disconnected,
 }
 
@@ -220,7 +221,7 @@ impl HostNetworkCore {
         match (end, &history.deadline) {
             (ConnectionEnd::TimedOut, Some(deadline)) => deadline.on_timed_out(),
             // The application has cut the connection short, so only silence counts against its address.
-            (ConnectionEnd::Disconnected, None) => return,
+            (ConnectionEnd::Disconnected, _) if history.has_received() => return,
             _ => {}
         }
         let Some(address) = history.address else { return };

@@ -41,6 +41,7 @@ pub(crate) enum GiveUpReason {
     DeliveryTimeout,
     /// A broker that has stored the batch might not recognize it when it is sent again.
     UnsafeToResend,
+    /// The topic has not appeared within the grace period.
     MissingTopic,
 }
 

@@ -107,7 +107,7 @@ impl ErrorFacts {
     }
 
     /// Whether records have reached their delivery timeout although no connection to their leader has failed.
-    pub fn has_expired_in_queue(&self) -> bool {
+    pub fn has_expired_without_outage(&self) -> bool {
         self.give_up_reason == Some(GiveUpReason::DeliveryTimeout) && self.connection_error.is_none()
     }
 

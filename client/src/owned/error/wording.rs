@@ -24,7 +24,7 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
         write_consequence(f, kind, facts)?;
         write_cause(f, facts.connection_error.unwrap_or(reason), facts)?;
         if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) {
-            f.write_str(", and a retry could cause duplicates, as it can with old timestamps or without idempotence")?;
+            f.write_str(", and the producer did not retry, because that can duplicate records with old timestamps or without idempotence")?;
         }
     } else {
         match (kind, &facts.source) {
@@ -111,7 +111,7 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
         Error::TimedOut if facts.is_member_blocked => {
             f.write_str("the member has not been called for so long that its session has probably expired")
         }
-        Error::TimedOut if facts.has_expired_in_queue() => {
+        Error::TimedOut if facts.has_expired_without_outage() => {
             write!(f, "the delivery timeout passed while waiting for {peer}")
         }
         Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
@@ -239,9 +239,9 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
     let is_advertised = facts.peer.as_ref().is_some_and(|peer| peer.broker_id.is_some());
     Some(match cause {
         _ if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) => {
-            "if duplicates are acceptable, resend the records, as `Delivery::send_again` and `Client::outbox` do"
+            "if duplicates are acceptable, call `Delivery::send_again` in a handler, or use `Client::outbox`"
         }
-        Error::TimedOut if facts.has_expired_in_queue() => {
+        Error::TimedOut if facts.has_expired_without_outage() => {
             "check for a quota, a slow link or a stalled broker; send less, or raise `delivery_timeout_ms` (delivery.timeout.ms)"
         }
         // The explanation of a failed handshake has its own remedy.

@@ -14,7 +14,7 @@ use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
 use crate::slot::{BatchSlot, PartitionSlot};
 
-/// A batch takes records for this fraction of the delivery timeout.
+/// A batch takes records for the delivery timeout divided by this number.
 const BATCHES_PER_TIMEOUT: u64 = 16;
 
 /// Closing batches for their age adds at most one batch for this many bytes of memory. Their headers take a sixteenth of that.

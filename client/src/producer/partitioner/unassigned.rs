@@ -238,7 +238,8 @@ fn keep_waiting_or_refuse_batch(
             brokers.topics.name(topic),
             error
         );
-        if error == NO_SUCH_PARTITION && !brokers.topics.has_existed(topic) {
+        let had_grace_period = !brokers.topics.has_existed(topic) && !brokers.context.config().create_topics;
+        if error == NO_SUCH_PARTITION && had_grace_period {
             accumulator.pool[batch].give_up_reason = HostOnly::new(|| GiveUpReason::MissingTopic);
         }
         accumulator.pool.give_up(batch, error);

@@ -185,6 +185,8 @@ fn a_record_gets_fifteen_sixteenths_of_the_delivery_timeout() {
             for second in 0..200_usize {
                 app.try_send(&reading(app, readings)).unwrap();
                 app.run_for(1000);
+                let old = &app.sent[first..first + second.saturating_sub(121)];
+                assert!(old.iter().all(|sent| sent.outcome.is_some()));
                 let young = &app.sent[first + second.saturating_sub(111)..];
                 let has_failed = |sent: &Sent| sent.outcome.is_some() && !sent.is_stored();
                 assert!(!young.iter().any(has_failed), "second {second}: {outage:?}, {readings:?}");
