@@ -74,8 +74,11 @@ func (c *cluster) setFetchQuota(clientID string, bytesPerSecond int) error {
 }
 
 func (c *cluster) createTopicFor(d draw) topic {
-	limit := kmsg.CreateTopicsRequestTopicConfig{Name: "max.message.bytes", Value: new(fmt.Sprint(d.batchLimit))}
-	return must(c.createReplicatedTopic(row{partitions: d.partitions}, d.replicas(), limit))
+	configs := []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new(fmt.Sprint(d.batchLimit))}}
+	if d.compactedRecords > 0 {
+		configs = append(configs, promptCompaction...)
+	}
+	return must(c.createReplicatedTopic(row{partitions: d.partitions}, d.replicas(), configs...))
 }
 
 // deleteTopic only logs a failure, because a leftover topic does not affect the other draws.

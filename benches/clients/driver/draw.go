@@ -15,12 +15,12 @@ const (
 	// A draw needs at most this long for its bytes, for its round trips, and for its pauses.
 	workTime = 12 * time.Second
 
-	minValueLen       = 10
-	maxValueLen       = 20_000_000
-	maxVolume         = 64_000_000
-	maxRecords        = 50_000
-	maxPartitions     = 2_000
-	maxAbortedRecords = 5_000
+	minValueLen   = 10
+	maxValueLen   = 20_000_000
+	maxVolume     = 64_000_000
+	maxRecords    = 50_000
+	maxPartitions = 2_000
+	maxGapOffsets = 5_000
 	// Brokers need too long to create the replicas of a larger topic.
 	maxReplicatedPartitions = 100
 	// Roughly what a partition costs in metadata, offsets and batch headers.
@@ -90,8 +90,9 @@ type draw struct {
 	writer     string        // the client that fills the topic for a consumer
 	pause      time.Duration // after each record that is sent, or as the duration of each job
 
-	abortedRecords int // in a transaction before the first record
-	hasQuota       bool
+	abortedRecords   int // in a transaction before the first record
+	compactedRecords int // between the records of one partition
+	hasQuota         bool
 
 	event         event
 	eventRecord   int  // the number of the record at which the event happens
@@ -124,8 +125,14 @@ func newDraw(seed uint64) draw {
 
 func (d *draw) chooseShareConditions(random *rand.Rand) {
 	d.role = pick(random, shareConsumer, shareServer)
-	d.abortedRecords = pick(random, logUniform(random, 100, maxAbortedRecords), 0)
+	d.abortedRecords = pick(random, logUniform(random, 100, maxGapOffsets), 0)
 	d.hasQuota = pick(random, false, false, true)
+	if d.abortedRecords == 0 && d.valueLimit <= defaultValueLimit {
+		d.compactedRecords = pick(random, logUniform(random, 100, maxGapOffsets), 0, 0)
+	}
+	if d.compactedRecords > 0 {
+		d.writer = "franz-go"
+	}
 }
 
 // timeLimit is longer under a quota, because the records of a throttled response return only when their locks expire.
@@ -257,6 +264,7 @@ func (d draw) String() string {
 	fmt.Fprintf(&text, "; brokers: %d, partitions: %d", d.brokers, d.partitions)
 	addIf(d.hasBusyPartition && d.partitions > 1, ", one busy")
 	addIf(d.abortedRecords > 0, ", %s aborted records", grouped(d.abortedRecords))
+	addIf(d.compactedRecords > 0, ", %s compacted records", grouped(d.compactedRecords))
 	addIf(d.hasQuota, ", a fetch quota")
 	addIf(d.rate == 0, "; loopback")
 	addIf(d.rate > 0, "; %s kbit/s", grouped(d.rate/kbit))

@@ -149,6 +149,8 @@ func (s *sweep) runDraw(d draw, c *cluster) {
 	if d.role.sends() {
 		peerTopic = c.createTopicFor(d)
 		defer c.deleteTopic(peerTopic)
+	} else if d.compactedRecords > 0 {
+		check(ourTopic.fillAndCompact(d, in))
 	} else {
 		if d.abortedRecords > 0 {
 			check(retry(func() error { return ourTopic.abortRecords(0, d.abortedRecords) }))

@@ -18,7 +18,7 @@ func TestAnUnfinishedDrawFailsOnlyIfThePeerNeedsHalfTheTime(t *testing.T) {
 // The share consumer once crawled in this draw, so it is worth repeating.
 func TestTheSeedWithManySmallBatchesKeepsItsDraw(t *testing.T) {
 	d := newDraw(29987847)
-	if d.role != shareServer || d.partitions != 357 || d.abortedRecords > 0 || d.hasQuota {
+	if d.role != shareServer || d.partitions != 357 || d.abortedRecords > 0 || d.compactedRecords > 0 || d.hasQuota {
 		t.Error(d)
 	}
 }

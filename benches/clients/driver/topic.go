@@ -176,7 +176,7 @@ func (t topic) abortRecords(partition int32, count int) error {
 	}
 	aborted := make([]*kgo.Record, count)
 	for i := range aborted {
-		aborted[i] = &kgo.Record{Topic: t.name, Partition: partition}
+		aborted[i] = &kgo.Record{Topic: t.name, Partition: partition, Key: []byte{}} // a compacted topic needs keys
 	}
 	if err := client.ProduceSync(background, aborted...).FirstErr(); err != nil {
 		return err
@@ -217,10 +217,12 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 	if err != nil {
 		return err
 	}
-	remaining := 0
+	unfinishedPartitions := 0
 	offsets := map[int32]kgo.Offset{}
 	for partition, end := range ends {
-		remaining += int(end - from[partition])
+		if from[partition] < end {
+			unfinishedPartitions++
+		}
 		offsets[int32(partition)] = kgo.NewOffset().At(from[partition])
 	}
 	client, err := kgo.NewClient(t.seed, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.name: offsets}), kgo.KeepControlRecords())
@@ -228,7 +230,7 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 		return err
 	}
 	defer client.Close()
-	for remaining > 0 {
+	for unfinishedPartitions > 0 {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return fmt.Errorf("cannot read the topic back: %w", err)
@@ -241,8 +243,8 @@ func (t topic) read(ctx context.Context, from []int64, visit func(*kgo.Record) e
 				}
 			}
 			// A killed sender's last requests can still add records.
-			if record.Offset < ends[record.Partition] {
-				remaining--
+			if record.Offset == ends[record.Partition]-1 {
+				unfinishedPartitions--
 			}
 		}
 	}

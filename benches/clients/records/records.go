@@ -42,12 +42,16 @@ func (values Values) Of(number, valueLen int) []byte {
 	return values[number*ReadingLen%(len(values)-valueLen+ReadingLen):][:valueLen]
 }
 
-// Compression returns the producer's option for "lz4" or "none".
+// Compression returns the producer's option for a codec's name.
 func Compression(codec string) kgo.Opt {
-	if codec == "lz4" {
-		return kgo.ProducerBatchCompression(kgo.Lz4Compression())
+	codecs := map[string]kgo.CompressionCodec{
+		"none":   kgo.NoCompression(),
+		"gzip":   kgo.GzipCompression(),
+		"snappy": kgo.SnappyCompression(),
+		"lz4":    kgo.Lz4Compression(),
+		"zstd":   kgo.ZstdCompression(),
 	}
-	return kgo.ProducerBatchCompression(kgo.NoCompression())
+	return kgo.ProducerBatchCompression(codecs[codec])
 }
 
 // Arrivals tracks the records that a consumer has received.
