@@ -4,22 +4,20 @@ use crate::cluster::Context;
 use std::boxed::Box;
 
 const MIN_INTERVAL_MS: u32 = 100;
-/// An idle client still runs a step at least this often, so that the callback can tell it from a client that is not called.
-const MAX_INTERVAL_MS: u32 = 10_000;
 
 /// The place for a callback `F`, which gets the client.
 pub(crate) struct Observer<F: ?Sized> {
     callback: Option<Box<F>>,
     next_call_at: u64,
+    /// An idle client runs a step this often, so that the callback can tell it from a client that is not called.
     idle_interval_ms: u32,
 }
 
 impl<F: ?Sized> Observer<F> {
-    pub const NONE: Self = Observer { callback: None, next_call_at: 0, idle_interval_ms: MAX_INTERVAL_MS };
+    pub const NONE: Self = Observer { callback: None, next_call_at: 0, idle_interval_ms: u32::MAX };
 
-    /// Has an idle client call the callback at least this often.
     pub fn set_idle_interval_ms(&mut self, interval_ms: u32) {
-        self.idle_interval_ms = interval_ms.clamp(MIN_INTERVAL_MS, MAX_INTERVAL_MS);
+        self.idle_interval_ms = interval_ms.max(MIN_INTERVAL_MS);
     }
 
     pub fn set(&mut self, callback: Box<F>) {
@@ -42,7 +40,7 @@ mod tests {
 
     #[test]
     fn an_idle_client_wakes_as_often_as_its_monitor_needs() {
-        for (interval_ms, wake_at) in [(0, 100), (2000, 2000), (15_000, 10_000)] {
+        for (interval_ms, wake_at) in [(0, 100), (2000, 2000)] {
             let mut observer = Observer::<()>::NONE;
             observer.set(Box::new(()));
             observer.set_idle_interval_ms(interval_ms);

@@ -223,8 +223,8 @@ impl RecordsReader {
         };
         let mut allocation_error = HostOnly::NONE;
         if is_kept && place == BatchPlace::Queue {
-            allocation_error =
-                HostOnly::from_option(|| store.start_download(lane, slot, header.size(), first_wanted_delta).err());
+            let started = store.start_download(lane, slot, header.size(), first_wanted_delta);
+            allocation_error = HostOnly::from_option(|| started.err());
             store.extend_download(lane, bytes);
         }
         // Without memory for the whole batch, the record buffer can still take its smaller records.

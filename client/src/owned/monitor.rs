@@ -92,23 +92,19 @@ impl Monitor {
 pub(super) struct MonitorFeed {
     monitor: Monitor,
     has_tls: bool,
-    session_timeout_ms: u64,
+    session_timeout_ms: u32,
 }
 
 impl MonitorFeed {
     pub fn new(network: &NetworkDiagnostics<'_>, session_timeout_ms: u32) -> (Self, Monitor) {
         let monitor = Monitor(Arc::default());
-        let feed = MonitorFeed {
-            monitor: monitor.clone(),
-            has_tls: network.has_tls,
-            session_timeout_ms: session_timeout_ms.into(),
-        };
+        let feed = MonitorFeed { monitor: monitor.clone(), has_tls: network.has_tls, session_timeout_ms };
         (feed, monitor)
     }
 
     /// How often an idle member has to update the snapshot, which lasts for at least two thirds of a session.
     pub fn update_interval_ms(&self) -> u32 {
-        u32::try_from(self.session_timeout_ms / 3).unwrap_or(u32::MAX)
+        self.session_timeout_ms / 3
     }
 
     pub fn update<'m>(
@@ -122,7 +118,7 @@ impl MonitorFeed {
         // The session counts from the latest heartbeat. A running member whose heartbeat is much older is still joining, has a
         // failure of its own, or has a longer session.
         let heartbeat_age_ms = member.as_brokers().context.now().saturating_sub(heartbeat_sent_at);
-        let remaining_ms = self.session_timeout_ms - heartbeat_age_ms.min(self.session_timeout_ms / 3);
+        let remaining_ms = u64::from(self.session_timeout_ms) - heartbeat_age_ms.min(self.update_interval_ms().into());
         let expires_at = Instant::now().checked_add(Duration::from_millis(remaining_ms));
         *self.monitor.snapshot() = MemberSnapshot { failure, assignment: assignment.collect(), expires_at };
     }
