@@ -17,12 +17,14 @@ mod collector;
 mod concurrent_jobs;
 mod config;
 mod feedback;
+mod flow;
 mod heartbeat;
 mod idle_poll;
 #[cfg(feature = "tokio")]
 mod job_locks;
 mod job_time;
 mod locks;
+mod long_poll;
 mod matching;
 mod memory;
 mod next_request;

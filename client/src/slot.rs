@@ -68,6 +68,8 @@ slots! {
     PartitionSlot;
     /// A batch in the producer's pool.
     BatchSlot;
+    /// A broker that a share consumer fetches from.
+    FlowSlot;
 }
 
 /// The first `len` slots. The iterator borrows nothing, so a loop can change the table.

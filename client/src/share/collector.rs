@@ -301,8 +301,9 @@ fn acknowledge_offsets_internally(
         return RecordSearchStep::Blocked;
     };
     if let Some(socket) = partition.socket().filter(|_| is_gap) {
-        sessions.sockets[socket].window.on_gap(skipped.offset_count());
+        sessions.flow_mut(socket).window.on_gap(skipped.offset_count());
     }
+    let partition = &mut sessions.partitions[slot];
     if partition.locks.state() == LockState::SessionLost {
         return RecordSearchStep::Continue;
     }

@@ -30,7 +30,8 @@ pub struct ShareConfig<'a> {
     /// take. A job is your work on one record. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     pub max_records: u32,
-    /// How long a broker waits for a record. Acknowledgements and closing can wait that long. Default: 500 ms.
+    /// How long a broker waits for a record. Acknowledgements and closing can wait that long. While no record is locked, any
+    /// value but 0 is raised to two round trips. Default: 500 ms.
     pub max_wait_ms: u32,
     /// Replaces `max_wait_ms` while there are no records, which saves bytes. Such a request acquires nothing, so the first
     /// record after it takes one more round trip.

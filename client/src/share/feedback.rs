@@ -1,6 +1,7 @@
-//! Tells a session's window and pacer what a ShareFetch has supplied.
+//! Tells a broker's window and pacer what a ShareFetch has supplied.
 
 use super::application::ApplicationState;
+use super::long_poll;
 use super::ranges::AcquiredRange;
 use super::receipt::THROTTLED;
 use super::sessions::ShareSessions;
@@ -41,6 +42,7 @@ pub(super) fn on_share_fetch_response(
     supply: &FetchSupply,
     len: usize,
 ) {
+    let now = brokers.context.now();
     let is_idle_poll = sessions.sockets[socket].idle_poll_state().is_some();
     if supply.is_dropped() && !is_idle_poll {
         warn_if!(
@@ -48,25 +50,27 @@ pub(super) fn on_share_fetch_response(
             "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery",
             brokers.peer_name(socket)
         );
-        if let Some(pacer) = sessions.sockets[socket].pacer.get_mut() {
-            pacer.on_throttled(supply.throttle_ms, brokers.context.now());
-        }
+        sessions.flow_mut(socket).pacer.on_throttled(supply.throttle_ms, now);
         return;
     }
-    update_pacer(sessions, socket, supply, len, brokers.context.now());
-    update_window(brokers, sessions, app, socket, supply);
-}
-
-fn update_pacer(sessions: &mut ShareSessions<'_>, socket: SocketSlot, supply: &FetchSupply, len: usize, now: u64) {
     let len = u32::try_from(len).unwrap_or(u32::MAX);
     let lock_ms = sessions.lock_ms();
     let sent_at = sessions.sockets[socket].sent_at();
-    let Some(pacer) = sessions.sockets[socket].pacer.get_mut() else { return };
+    let pacer = &mut sessions.flow_mut(socket).pacer;
     pacer.on_response(len, now);
     if supply.offset_count > 0 {
-        pacer.schedule_next_fetch(len, sent_at, now);
-        pacer.on_records(len, supply.has_redelivery, lock_ms, now);
+        pacer.delay_next_fetch(len, sent_at);
+        pacer.raise_rate(len, supply.has_redelivery, lock_ms, now);
     }
+    update_window(brokers, sessions, app, socket, supply);
+}
+
+/// Counts a Fetch response of `len` bytes, which uses the same quota as a ShareFetch.
+pub(super) fn on_refetch_response(sessions: &mut ShareSessions<'_>, socket: SocketSlot, len: usize, now: u64) {
+    let len = u32::try_from(len).unwrap_or(u32::MAX);
+    let pacer = &mut sessions.flow_mut(socket).pacer;
+    pacer.on_response(len, now);
+    pacer.delay_next_fetch(len, now);
 }
 
 fn update_window(
@@ -77,49 +81,29 @@ fn update_window(
     supply: &FetchSupply,
 ) {
     let horizon_ms = sessions.horizon_ms(socket);
-    let max_wait_ms = sessions.config().max_wait_ms;
+    let batch_len = sessions.fetcher.store.latest_batch_len();
     let round_trip_ms = brokers.sockets[socket].connection.round_trip_ms();
-    let session = &mut sessions.sockets[socket];
+    let session = &sessions.sockets[socket];
+    let wait_ms = session.wait_ms;
     let sent_at = session.sent_at();
     let ms_until = |time: u64| u32::try_from(time.saturating_sub(sent_at)).unwrap_or(u32::MAX);
     let elapsed_ms = ms_until(brokers.context.now());
 
-    // Kafka counts aborted records toward the limit, but leaves them out of the response. The only sign of them is a long poll
-    // that ends early without records.
-    let has_ended_early = session.is_long_poll && is_early(elapsed_ms, round_trip_ms, max_wait_ms);
+    let has_ended_early = session.idle_poll_state().is_none() && long_poll::has_ended_early(elapsed_ms, wait_ms);
+    let flow = sessions.flow_mut(socket);
     if has_ended_early && supply.offset_count == 0 && !supply.has_partition_error {
-        session.window.on_offsets_skipped();
+        flow.window.on_offsets_skipped();
         brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
         return;
     }
-    let had_backlog = session.window.was_full();
-    session.window.on_response(supply.offset_count, elapsed_ms, horizon_ms, sessions.fetcher.store.latest_batch_len());
+    let had_backlog = flow.window.was_full();
+    flow.window.on_response(supply.offset_count, elapsed_ms, horizon_ms, batch_len);
     if supply.offset_count > 0 {
         // Neither the long poll nor a job that has delayed the reading is a cost of the fetch. A backlog needs no long poll.
-        let long_poll_ms = if had_backlog && session.window.was_full() { 0 } else { max_wait_ms };
+        let long_poll_ms = if had_backlog && flow.window.was_full() { 0 } else { wait_ms };
         let was_read_at_once = app.job_time.is_app_waiting_since(sent_at);
         let transfer_ms = if was_read_at_once { elapsed_ms.saturating_sub(long_poll_ms) } else { 0 };
-        let quota_pause_ms = ms_until(session.next_fetch_at());
-        session.window.set_fetch_ms(round_trip_ms.max(transfer_ms).max(quota_pause_ms));
-    }
-}
-
-/// Whether a response after `elapsed_ms` shows that the broker has not waited for `max_wait_ms`.
-fn is_early(elapsed_ms: u32, round_trip_ms: u32, max_wait_ms: u32) -> bool {
-    // A job that delays the reading inflates the round trip. The cap keeps a full wait from counting, even with coarse clocks.
-    let transit_ms = round_trip_ms.min(max_wait_ms / 5 * 2);
-    elapsed_ms.saturating_sub(transit_ms) < max_wait_ms / 2
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_full_wait_is_never_early() {
-        for round_trip_ms in [0, 300, 500, u32::MAX] {
-            assert!(!is_early(499, round_trip_ms, 500));
-        }
-        assert!(is_early(410, 400, 500));
+        let quota_pause_ms = ms_until(flow.pacer.next_fetch_at());
+        flow.window.set_fetch_ms(round_trip_ms.max(transfer_ms).max(quota_pause_ms));
     }
 }

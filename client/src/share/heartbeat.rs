@@ -1,5 +1,6 @@
 //! Sends ShareGroupHeartbeat when the member's [`Membership`] asks for it, and applies the assignment in each response.
 
+use super::application::ApplicationState;
 use super::config::ShareConfig;
 use super::sessions::ShareSessions;
 use crate::cluster::{Brokers, CoordinatorFinder, RequestSender, SentRequest, TopicCache};
@@ -19,12 +20,18 @@ pub(super) fn advance_heartbeats(
     coordinator: &mut CoordinatorFinder,
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
     intent: MembershipIntent,
 ) {
+    let sent_at = member.heartbeat_sent_at();
+    let elapsed_ms = u32::try_from(brokers.context.now().saturating_sub(sent_at)).unwrap_or(u32::MAX);
+    let shares_socket = member.heartbeat_socket().is_some_and(|socket| sessions.sockets[socket].is_open());
+    let may_be_delayed = shares_socket || !app.job_time.is_app_waiting_since(sent_at);
     let change = member.receive_heartbeat_response::<ShareGroupHeartbeatRequest<'_>>(
         brokers,
         coordinator,
         |response, topics| {
+            sessions.long_poll_sizer.on_heartbeat(elapsed_ms, may_be_delayed);
             let new_assignment = response.assignment.as_ref().filter(|_| response.error_code.is_ok());
             let assignment = apply_assignment(sessions, topics, new_assignment);
             HeartbeatOutcome {

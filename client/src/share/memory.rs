@@ -1,6 +1,7 @@
 //! The memory of a share consumer, and how it is divided among the sockets, the record buffer and the acquired ranges.
 
 use super::config::ShareConfig;
+use super::flow::BrokerFlow;
 use super::partition::SharePartition;
 use super::partitions::SharePartitions;
 use super::ranges::{AcquiredRangeTable, RANGE_ROW_LEN};
@@ -37,6 +38,7 @@ pub struct Memory<
     partitions: TableStorage<SharePartition, PARTITIONS>,
     active_partitions: TableStorage<PartitionQueueLink, PARTITIONS>,
     sessions: TableStorage<ShareSession, SOCKETS>,
+    flows: TableStorage<BrokerFlow, BROKERS>,
     heap_decompressor: HeapDecompressor<'m>,
     /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Otherwise
     /// this is `None`, and the table is part of the memory's bytes.
@@ -52,6 +54,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: TableStorage::from_fn(SharePartition::new),
             active_partitions: TableStorage::filled(PartitionQueueLink::NONE),
             sessions: TableStorage::from_fn(|| ShareSession::NONE),
+            flows: TableStorage::filled(BrokerFlow::UNUSED),
             heap_decompressor: HeapDecompressor::default(),
             heap_ranges: None,
         }
@@ -81,6 +84,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
         let bytes = alloc::vec![0; len.saturating_add(8 * (extra_window_len + extra_ranges_len))];
         let mut memory = alloc::boxed::Box::new(Memory { heap_decompressor, heap_ranges, ..Self::new(bytes) });
         memory.sessions.reserve(limits::SOCKETS, || ShareSession::NONE);
+        memory.flows.reserve(limits::BROKERS, || BrokerFlow::UNUSED);
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
@@ -132,6 +136,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let active_partitions = ReadyPartitionSet::new(self.active_partitions.table(invalid_slot)?);
         let partitions = SharePartitions::new(self.partitions.table(invalid_slot)?, active_partitions);
         let sessions = self.sessions.table(invalid_slot)?;
+        let flows = self.flows.table(invalid_slot)?;
         let reserved_len = if self.heap_ranges.is_some() { 0 } else { ranges_len(S) };
         let mut layout = ConsumerBufferLayout::new(client, window_len, S, reserved_len, core.bytes)?;
         if let Some(bytes) = &mut self.heap_ranges {
@@ -144,6 +149,6 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let store = RecordStore::growing(layout.records, &mut self.heap_decompressor, client.memory_limit);
         let fetcher = Fetcher::new(client, window_len, config.group, self.cursors.table(invalid_slot)?, store);
         let ranges = AcquiredRangeTable::new(layout.reserved);
-        Ok((cluster, ShareSessions::new(config, partitions, sessions, ranges, fetcher)))
+        Ok((cluster, ShareSessions::new(config, partitions, sessions, flows, ranges, fetcher)))
     }
 }

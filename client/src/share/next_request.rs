@@ -116,7 +116,7 @@ impl NextRequestRules<'_, '_> {
             && !self.should_yield_socket(brokers.context.now())
             && !self.should_wait_for_other_session(brokers)
             && self.has_free_range_rows()
-            && brokers.context.poll_timer(self.sessions.sockets[self.socket].next_fetch_at()).is_ready()
+            && brokers.context.poll_timer(self.sessions.flow(self.socket).pacer.next_fetch_at()).is_ready()
     }
 
     /// If another broker is waiting for the socket, the session acquires no more records while it has locked ones. The socket

@@ -8,22 +8,19 @@
 
 /// By default, Kafka measures a client's rate over this many samples of a second.
 const QUOTA_WINDOW_SECONDS: u32 = 11;
-const QUOTA_WINDOW_MS: u32 = QUOTA_WINDOW_SECONDS * 1000;
 /// The rate grows by this fraction per second of use.
 const GROWTH_DIVISOR: u32 = 16;
 /// One response counts as at most this many seconds of use.
 const MAX_GROWTH_SECONDS: u32 = 4;
-/// The lowest estimate after a first throttle, in bytes per second. Other clients may have used up a quiet member's quota.
-const MIN_FIRST_ESTIMATE: u32 = 4096;
-/// One throttle divides the rate by at most this. Halving would cost another delivery if several members share the quota.
-const MAX_SLOWDOWN: u32 = 4;
-/// The lowest rate after any number of throttles.
+/// Dropped records come back after one lock duration. For this many lock durations, any redelivered record may be one of them.
+const REDELIVERY_LOCKS: u64 = 3;
+/// The lowest rate. The estimate can be close to 0 if other clients have used up the quota.
 const MIN_BYTES_PER_SECOND: u32 = 512;
 /// Pacing ends once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
 
 /// Decides when a session may fetch, and how many bytes.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(super) struct QuotaPacer {
     received: RecentBytes,
     /// The length that the response to the latest request has if there are enough records.
@@ -35,13 +32,13 @@ pub(super) struct QuotaPacer {
 struct Pace {
     bytes_per_second: u32,
     throttled_until: u64,
-    /// The estimated bytes of dropped records that have yet to come back.
-    dropped_len: u32,
     ends_at: u64,
     next_fetch_at: u64,
 }
 
 impl QuotaPacer {
+    pub const NEW: Self = QuotaPacer { received: RecentBytes::NONE, expected_len: 0, pace: None };
+
     pub fn next_fetch_at(&self) -> u64 {
         self.pace.map_or(0, |pace| pace.next_fetch_at)
     }
@@ -61,60 +58,45 @@ impl QuotaPacer {
         self.pace.take_if(|pace| now > pace.ends_at);
     }
 
-    /// Schedules the fetch that follows a response with records.
-    pub fn schedule_next_fetch(&mut self, len: u32, sent_at: u64, now: u64) {
+    /// Delays the next ShareFetch by the time that `len` bytes take at the paced rate.
+    pub fn delay_next_fetch(&mut self, len: u32, sent_at: u64) {
         let Some(pace) = &mut self.pace else { return };
         if len >= pace.bytes_per_second / 2 {
-            pace.ends_at = now + PACING_LASTS_MS;
+            pace.ends_at = sent_at + PACING_LASTS_MS;
         }
         // The quota admits at least this response in each window.
         pace.bytes_per_second = pace.bytes_per_second.max(len / QUOTA_WINDOW_SECONDS);
-        let pause_ms = (u64::from(len) * 1000).checked_div(pace.bytes_per_second.into()).unwrap_or(0);
-        pace.next_fetch_at = sent_at + pause_ms;
+        let bits_per_ms = pace.bytes_per_second / 125;
+        let pause_ms = len.saturating_mul(8).checked_div(bits_per_ms).unwrap_or(0);
+        pace.next_fetch_at = pace.next_fetch_at.max(sent_at) + u64::from(pause_ms);
     }
 
     /// Raises the rate after a response with records, unless that could cost the dropped records another delivery.
-    pub fn on_records(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
+    pub fn raise_rate(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
         let Some(pace) = &mut self.pace else { return };
-        if has_redelivery && pace.dropped_len > 0 {
-            pace.dropped_len = pace.dropped_len.saturating_sub(len);
-        } else if now > pace.throttled_until + u64::from(lock_ms) {
+        let locks_to_hold = if has_redelivery { REDELIVERY_LOCKS } else { 1 };
+        if now > pace.throttled_until + locks_to_hold * u64::from(lock_ms) {
             let used = len.min(pace.bytes_per_second.saturating_mul(MAX_GROWTH_SECONDS));
             pace.bytes_per_second = pace.bytes_per_second.saturating_add(used / GROWTH_DIVISOR);
         }
     }
 
-    /// Lowers the rate after a response that the broker has dropped, and pauses until the quota has room again.
+    /// Handles a dropped response: pauses until the broker's window is empty, and then continues at four fifths of the quota.
     pub fn on_throttled(&mut self, throttle_ms: u32, now: u64) {
-        let mut quota = self.estimate_quota(throttle_ms, now);
-        let mut pause_ms = QUOTA_WINDOW_MS;
-        let mut dropped_len = self.expected_len;
-        if let Some(pace) = self.pace {
-            dropped_len = dropped_len.max(pace.dropped_len);
-            quota = quota.min(pace.bytes_per_second);
-            // Evenly spread bytes start to leave the broker's window at once. A burst stays for the whole window.
-            let was_steady = now > pace.throttled_until + 2 * u64::from(QUOTA_WINDOW_MS);
-            if was_steady {
-                pause_ms /= 4;
-            }
-        } else {
-            quota = quota.max(MIN_FIRST_ESTIMATE);
-        }
-        // The estimate is far too low after a pause, or if the cause is a request quota or another client.
-        let min_rate = self.pace.map_or(0, |pace| pace.bytes_per_second / MAX_SLOWDOWN).max(MIN_BYTES_PER_SECOND);
+        let throttled_rate = self.pace.map_or(u32::MAX, |pace| pace.bytes_per_second);
+        let quota = self.estimate_quota(throttle_ms, now).min(throttled_rate);
         let throttled_until = now + u64::from(throttle_ms);
         self.pace = Some(Pace {
-            bytes_per_second: (quota - quota / 5).max(min_rate),
+            bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
             throttled_until,
-            dropped_len,
             ends_at: throttled_until + PACING_LASTS_MS,
-            next_fetch_at: now + u64::from(pause_ms),
+            next_fetch_at: now + u64::from(QUOTA_WINDOW_SECONDS) * 1000,
         });
     }
 
     /// The quota in bytes per second. Kafka chooses the throttle time so that the received and the dropped bytes would meet the
     /// quota over the window plus that time.
-    fn estimate_quota(&self, throttle_ms: u32, now: u64) -> u32 {
+    fn estimate_quota(&mut self, throttle_ms: u32, now: u64) -> u32 {
         let received_len = self.received.total(now);
         // The dropped response may have been far from full.
         let dropped_len = self.expected_len / 2;
@@ -124,27 +106,41 @@ impl QuotaPacer {
 }
 
 /// The bytes that have arrived in each second of the quota window.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 struct RecentBytes {
-    /// A ring, in which each sample has its second of the uptime and its bytes.
-    samples: [(u64, u32); QUOTA_WINDOW_SECONDS as usize],
+    /// A ring, indexed by the second of the uptime.
+    samples: [u32; QUOTA_WINDOW_SECONDS as usize],
+    latest_second: u32,
 }
 
 impl RecentBytes {
+    const NONE: Self = RecentBytes { samples: [0; QUOTA_WINDOW_SECONDS as usize], latest_second: 0 };
+
     fn add(&mut self, len: u32, now: u64) {
-        let current_second = now / 1000;
-        let index = current_second % u64::from(QUOTA_WINDOW_SECONDS);
-        let Some((second, bytes)) = self.samples.get_mut(index as usize) else { return };
-        if *second != current_second {
-            *second = current_second;
-            *bytes = 0;
+        self.expire(now);
+        if let Some(sample) = self.sample_mut(self.latest_second) {
+            *sample = sample.saturating_add(len);
         }
-        *bytes = bytes.saturating_add(len);
     }
 
-    fn total(&self, now: u64) -> u32 {
-        let recent = self.samples.iter().filter(|(second, _)| second + u64::from(QUOTA_WINDOW_SECONDS) > now / 1000);
-        recent.map(|(_, bytes)| *bytes).fold(0, u32::saturating_add)
+    fn total(&mut self, now: u64) -> u32 {
+        self.expire(now);
+        self.samples.iter().copied().fold(0, u32::saturating_add)
+    }
+
+    fn expire(&mut self, now: u64) {
+        // A 64-bit division costs a kilobyte of flash. Wrapping only clears the samples, once in 49 days.
+        let second = now as u32 / 1000;
+        for age in 0..second.wrapping_sub(self.latest_second).min(QUOTA_WINDOW_SECONDS) {
+            if let Some(sample) = self.sample_mut(second.wrapping_sub(age)) {
+                *sample = 0;
+            }
+        }
+        self.latest_second = second;
+    }
+
+    fn sample_mut(&mut self, second: u32) -> Option<&mut u32> {
+        self.samples.get_mut((second % QUOTA_WINDOW_SECONDS) as usize)
     }
 }
 
@@ -154,29 +150,43 @@ mod tests {
 
     #[test]
     fn the_rate_stays_below_the_quota_until_the_dropped_records_are_back() {
-        let mut pacer = QuotaPacer::default();
+        let mut pacer = QuotaPacer::NEW;
         pacer.on_response(9_000_000, 0);
         pacer.on_response(1_100_000, 20_000);
         pacer.on_request(80_000);
         pacer.on_throttled(1000, 20_000);
         assert_eq!(pacer.next_fetch_at(), 31_000);
-        pacer.schedule_next_fetch(40_000, 31_000, 31_010);
+        pacer.delay_next_fetch(40_000, 31_000);
         assert_eq!(pacer.next_fetch_at(), 31_500);
-        pacer.on_records(80_000, false, 30_000, 49_000);
-        pacer.on_records(80_000, true, 30_000, 51_000);
+        pacer.raise_rate(80_000, false, 30_000, 49_000);
+        pacer.raise_rate(80_000, true, 30_000, 60_000);
         assert_eq!(pacer.max_bytes(), Some(80_000));
-        pacer.on_records(80_000, true, 30_000, 52_000);
+        pacer.raise_rate(80_000, false, 30_000, 61_000);
         assert_eq!(pacer.max_bytes(), Some(85_000));
         pacer.on_response(20, 340_000);
         assert_eq!(pacer.max_bytes(), None);
     }
 
     #[test]
-    fn repeated_throttles_lower_the_rate_in_steps_to_a_floor_and_empty_responses_do_not_pace() {
-        let mut pacer = QuotaPacer::default();
+    fn a_large_dropped_response_does_not_keep_the_rate_at_its_floor() {
+        let mut pacer = QuotaPacer::NEW;
+        for (now, expected_len) in [(0, 3_000_000), (12_000, 100)] {
+            pacer.on_request(expected_len);
+            pacer.on_throttled(100, now);
+        }
+        assert_eq!(pacer.max_bytes(), Some(MIN_BYTES_PER_SECOND));
+        for second in 23..200 {
+            pacer.raise_rate(pacer.max_bytes().unwrap(), true, 30_000, second * 1000);
+        }
+        assert!(pacer.max_bytes() > Some(100_000));
+    }
+
+    #[test]
+    fn repeated_throttles_lower_the_rate_to_a_floor_and_empty_responses_do_not_pace() {
+        let mut pacer = QuotaPacer::NEW;
         pacer.on_response(54_900, 0);
         pacer.on_request(200);
-        for (now, rate) in [(0, 4000), (12_000, 1000), (24_000, 512), (36_000, 512), (48_000, 512)] {
+        for (now, rate) in [(0, 4000), (12_000, 512), (24_000, 512), (36_000, 512), (48_000, 512)] {
             pacer.on_throttled(100, now);
             assert_eq!(pacer.max_bytes(), Some(rate));
         }

@@ -13,7 +13,6 @@ use super::next_request;
 use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
-use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
@@ -173,23 +172,36 @@ impl ShareRequestSender<'_, '_> {
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
         };
-        let session = &mut self.sessions.sockets[self.socket];
-        let mut limits = self.app.acquisition_sizer.next_limits(&mut session.window, &mut self.app.job_time, &budget);
-        if let Some(pacer) = session.pacer.get_mut() {
-            let record_len = session.latest_shape.get().and_then(ResponseShape::record_len).unwrap_or(u32::MAX);
-            let max_len = max_buffered_bytes(limits.bytes, budget.buffer_len);
-            pacer.on_request(record_len.saturating_mul(limits.records).min(max_len).max(store.latest_batch_len()));
-        }
-        // If a strict limit has ended within a large batch, the cost per record is overstated, and would hold back the window.
         let batch_len = store.latest_batch_len();
-        let is_growing = limits.mode == ShareAcquireMode::RECORD_LIMIT && session.window.was_full();
-        let is_misleading =
-            |shape: &ResponseShape| is_growing && shape.is_single_batch(batch_len) && batch_len > LARGE_BATCH_LEN;
-        if let Some(shape) = session.latest_shape.get().copied().filter(|shape| !is_misleading(shape)) {
+        let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
+        let flow = self.sessions.flow_mut(self.socket);
+        let mut limits = self.app.acquisition_sizer.next_limits(&mut flow.window, &mut self.app.job_time, &budget);
+
+        let record_len = shape.as_ref().and_then(ResponseShape::record_len).unwrap_or(u32::MAX);
+        let max_len = max_buffered_bytes(limits.bytes, budget.buffer_len);
+        flow.pacer.on_request(record_len.saturating_mul(limits.records).min(max_len).max(batch_len));
+
+        // If a strict limit has ended within a large batch, the cost per record is overstated, and would hold back the window.
+        let is_growing = limits.mode == ShareAcquireMode::RECORD_LIMIT && flow.window.was_full();
+        if let Some(shape) = shape.filter(|shape| !(is_growing && shape.is_one_large_batch(batch_len))) {
             let partitions = self.sessions.partition_count(self.socket);
             shape.widen_limits(&mut limits, batch_len, partitions, self.sessions.config().max_bytes);
         }
         limits
+    }
+
+    /// How long the broker may wait for records.
+    fn long_poll_ms(&self, selection: &PartitionSelection) -> u32 {
+        let max_wait_ms = self.sessions.config().max_wait_ms;
+        // A long poll would delay the partitions that were left out of the request.
+        if selection.is_partial() || max_wait_ms == 0 {
+            return 0;
+        }
+        // A longer wait would delay renewals and acknowledgements.
+        if self.sessions.has_locked_records(self.socket, self.brokers.context.now()) {
+            return max_wait_ms;
+        }
+        max_wait_ms.max(self.sessions.long_poll_sizer.min_wait_ms(self.sessions.lock_ms()))
     }
 
     /// Notes that a ShareFetch adds or removes the selected partitions, and carries their acknowledgements.
@@ -216,8 +228,10 @@ impl ShareRequestSender<'_, '_> {
         } else {
             self.next_acquisition_limits()
         };
+        let max_wait_ms = self.long_poll_ms(selection);
         self.mark_share_fetch_as_sent(selection);
         let session = &mut self.sessions.sockets[self.socket];
+        session.wait_ms = max_wait_ms;
         session.set_share_fetch_version(sender.version);
         session.is_awaiting_whole_batches = limits.mode == ShareAcquireMode::BATCH_OPTIMIZED;
         let share_session_epoch = session.take_epoch_for_request(self.brokers.context.now());
@@ -258,9 +272,6 @@ impl ShareRequestSender<'_, '_> {
         );
 
         let config = self.sessions.config();
-        // Do not wait if partitions were left out of this request, because the long poll would delay them.
-        let max_wait_ms = if selection.is_partial() { 0 } else { config.max_wait_ms };
-        self.sessions.sockets[self.socket].is_long_poll = !is_idle_poll && max_wait_ms > 0;
         let request = ShareFetchRequest {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),

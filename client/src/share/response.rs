@@ -143,12 +143,14 @@ fn poll_share_acknowledge(
 /// Reads a Fetch response. If it has no records, as under a quota that never admits the batch, its partitions back off so
 /// that the other partitions can continue.
 fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, request: SentRequest) {
+    let response_len = request.response_len(&brokers.sockets).unwrap_or(0);
     let polled = sessions.fetcher.poll_fetch(brokers, request, None, WhenBufferFull::Skip);
     if polled.is_pending() {
         return;
     }
     sessions.sockets[request.socket()].on_request_finished();
     if sessions.fetcher.response(request.socket()).has_records() {
+        feedback::on_refetch_response(sessions, request.socket(), response_len, brokers.context.now());
         return;
     }
     let retry_at = brokers.context.time_after_ms(sessions.config().client.max_backoff_ms);

@@ -6,6 +6,7 @@
 //! So a request asks for enough bytes to give the busiest partition a larger share, and its record limit bounds the response instead.
 
 use super::acquisition::AcquisitionLimits;
+use super::window::LARGE_BATCH_LEN;
 
 /// A partition's share is this multiple of the most that any partition has contributed to the latest response.
 const SHARE_GROWTH_FACTOR: u32 = 4;
@@ -35,9 +36,9 @@ impl ResponseShape {
         self.records_len.checked_div(self.acquired_count)
     }
 
-    /// Whether the response had only one batch, of `batch_len` bytes.
-    pub fn is_single_batch(&self, batch_len: u32) -> bool {
-        self.records_len == batch_len
+    /// Whether the response had only one batch, of `batch_len` bytes, and that batch is large.
+    pub fn is_one_large_batch(&self, batch_len: u32) -> bool {
+        self.records_len == batch_len && batch_len > LARGE_BATCH_LEN
     }
 
     /// Raises the byte limit of the next request, up to `max_bytes`. The response should still fit into the original limit.

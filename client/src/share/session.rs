@@ -2,11 +2,10 @@
 //!
 //! A session has at most one request in flight, and each request has the next epoch. The session ends with its connection.
 
-use super::quota::QuotaPacer;
 use super::response_shape::ResponseShape;
-use super::window::AcquisitionWindow;
 use crate::cluster::SentRequest;
 use crate::platform::HostOnly;
+use crate::slot::FlowSlot;
 
 /// The client's side of the share session with one broker.
 #[derive(Clone, Copy)]
@@ -23,8 +22,8 @@ pub(super) struct ShareSession {
     pub is_awaiting_whole_batches: bool,
     /// Whether the latest ShareFetch added partitions to the session, and had no room for all of them.
     pub has_more_partitions_to_add: bool,
-    /// Whether the latest ShareFetch lets the broker wait for `max_wait_ms`, and acquires records.
-    pub is_long_poll: bool,
+    /// How long the broker may wait for records for the latest ShareFetch, unless that is an idle poll.
+    pub wait_ms: u32,
     /// The number of the session's partitions that are inactive. The broker's side of the session has all of them.
     inactive_partitions: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
@@ -33,9 +32,7 @@ pub(super) struct ShareSession {
     receipts_expire_at: u64,
     /// The shape of the latest response that has acquired records.
     pub latest_shape: HostOnly<ResponseShape>,
-    pub window: AcquisitionWindow,
-    pub pacer: HostOnly<QuotaPacer>,
-    previous_node: HostOnly<i32>,
+    flow: FlowSlot,
 }
 
 /// Identifies the connection of a session among all connections that its socket has had.
@@ -79,49 +76,27 @@ impl ShareSession {
         is_socket_contended: false,
         is_awaiting_whole_batches: false,
         has_more_partitions_to_add: false,
-        is_long_poll: false,
+        wait_ms: 0,
         inactive_partitions: 0,
         sent_at: 0,
         receipts_expire_at: 0,
         latest_shape: HostOnly::NONE,
-        window: AcquisitionWindow::NEW,
-        pacer: HostOnly::NONE,
-        previous_node: HostOnly::NONE,
+        flow: FlowSlot::FIRST,
     };
 
     pub fn connection(&self) -> Option<SessionConnectionId> {
         self.connection
     }
 
-    /// The broker that the window and the pacer of an ended session belong to.
-    pub fn previous_node(&self) -> Option<i32> {
-        self.previous_node.get().copied()
+    /// The flow of the session's broker.
+    pub fn flow(&self) -> FlowSlot {
+        self.flow
     }
 
-    /// Starts the session, unless it is open already. Another broker's window and pacer are discarded.
-    pub fn open(&mut self, connection: SessionConnectionId) {
-        if self.previous_node().is_some_and(|node| node != connection.node) {
-            *self = ShareSession::NONE;
-        }
-        self.previous_node = HostOnly::NONE;
+    /// Starts the session, unless it is open already.
+    pub fn open(&mut self, connection: SessionConnectionId, flow: FlowSlot) {
         self.connection = Some(connection);
-        if self.pacer.get().is_none() {
-            self.pacer = HostOnly::new(QuotaPacer::default);
-        }
-    }
-
-    /// Ends the session. The window and the pacer stay, because a new connection changes neither the backlog nor the quota.
-    ///
-    /// Brokers that take turns on a socket share them, as all do on a microcontroller. Otherwise each turn would start over.
-    pub fn end(&mut self) {
-        let node = self.connection.filter(|_| !self.is_socket_contended).map(|connection| connection.node);
-        let previous_node = HostOnly::from_option(|| node);
-        *self = ShareSession { window: self.window, pacer: self.pacer, previous_node, ..ShareSession::NONE };
-    }
-
-    /// The earliest time at which the broker's quota allows the next ShareFetch.
-    pub fn next_fetch_at(&self) -> u64 {
-        self.pacer.get().map_or(0, QuotaPacer::next_fetch_at)
+        self.flow = flow;
     }
 
     pub fn is_open(&self) -> bool {

@@ -6,10 +6,11 @@
 use super::acks::MAX_ACK_RANGES;
 use super::application::ApplicationState;
 use super::config::ShareConfig;
+use super::flow::{BrokerFlow, find_or_add_flow};
 use super::locks::LockState;
+use super::long_poll::LongPollSizer;
 use super::partition::SharePartition;
 use super::partitions::SharePartitions;
-use super::quota::QuotaPacer;
 use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeTableSpan};
 use super::receipt::{LOCK_EXPIRED, Receipt, SESSION_LOST};
 use super::session::{SessionConnectionId, ShareRequestKind, ShareSession};
@@ -17,7 +18,7 @@ use crate::cluster::{Brokers, ConnectionKind, Context, TopicCache};
 use crate::error::{Error, Resource};
 use crate::fetched::{Fetcher, LinkFetchSizer, round_up_to_batches};
 use crate::platform::IS_HOST;
-use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
+use crate::slot::{FlowSlot, PartitionSlot, SocketSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 use kafka_view::messages::share_group_heartbeat::AssignmentView;
 
@@ -27,6 +28,7 @@ pub(super) struct ShareSessions<'m> {
     pub partitions: SharePartitions<'m>,
     /// The session on each socket.
     pub sockets: Table<'m, SocketSlot, ShareSession>,
+    flows: Table<'m, FlowSlot, BrokerFlow>,
     pub ranges: AcquiredRangeTable<'m>,
     /// How long a lock lasts, or 0 until a ShareFetch response has stated the duration.
     lock_ms: u32,
@@ -38,6 +40,7 @@ pub(super) struct ShareSessions<'m> {
     /// take turns.
     pub first_socket_to_acquire: usize,
     pub link_sizer: LinkFetchSizer,
+    pub long_poll_sizer: LongPollSizer,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -46,6 +49,7 @@ impl<'m> ShareSessions<'m> {
         config: &'m ShareConfig<'m>,
         partitions: SharePartitions<'m>,
         sockets: Table<'m, SocketSlot, ShareSession>,
+        flows: Table<'m, FlowSlot, BrokerFlow>,
         ranges: AcquiredRangeTable<'m>,
         fetcher: Fetcher<'m>,
     ) -> Self {
@@ -53,12 +57,14 @@ impl<'m> ShareSessions<'m> {
             config,
             partitions,
             sockets,
+            flows,
             ranges,
             lock_ms: 0,
             are_idle_polls_disabled: false,
             are_renewals_refused: false,
             first_socket_to_acquire: 0,
             link_sizer: LinkFetchSizer::NEW,
+            long_poll_sizer: LongPollSizer::NEW,
             fetcher,
         }
     }
@@ -81,22 +87,31 @@ impl<'m> ShareSessions<'m> {
         }
     }
 
+    /// The flow control for the broker of the session on a socket.
+    pub fn flow(&self, socket: SocketSlot) -> &BrokerFlow {
+        &self.flows[self.sockets[socket].flow()]
+    }
+
+    pub fn flow_mut(&mut self, socket: SocketSlot) -> &mut BrokerFlow {
+        &mut self.flows[self.sockets[socket].flow()]
+    }
+
     /// The most bytes that the settings, the link and the broker's quota allow for one response on a socket.
     pub fn max_response_bytes(&self, socket: SocketSlot) -> u32 {
         let batch_len = self.fetcher.store.latest_batch_len();
-        let quota_bytes = self.sockets[socket].pacer.get().and_then(QuotaPacer::max_bytes);
+        let quota_bytes = self.flow(socket).pacer.max_bytes();
         let quota_bytes = quota_bytes.map_or(u32::MAX, |bytes| round_up_to_batches(bytes, batch_len));
         self.config.max_bytes.min(self.link_sizer.max_bytes(batch_len)).min(quota_bytes)
     }
 
     /// The horizon of the session on a socket. It is at most half the lock duration.
     pub fn horizon_ms(&self, socket: SocketSlot) -> u32 {
-        let session = &self.sockets[socket];
         let longest_ms = self.lock_ms / 2;
-        if session.is_socket_contended {
+        if self.sockets[socket].is_socket_contended {
             return longest_ms; // the next fetch has to wait for the other brokers' turns
         }
-        session.window.horizon_ms(self.fetcher.store.latest_batch_len(), self.open_session_count()).min(longest_ms)
+        let batch_len = self.fetcher.store.latest_batch_len();
+        self.flow(socket).window.horizon_ms(batch_len, self.open_session_count()).min(longest_ms)
     }
 
     pub fn has_buffered_records(&mut self) -> bool {
@@ -321,7 +336,8 @@ impl ShareSessions<'_> {
         let metadata = brokers.topics[slot];
         let Some(socket) = brokers.socket_to(metadata.leader, ConnectionKind::Data) else { return };
         let generation = brokers.sockets[socket].connection.generation();
-        self.open_session(socket, SessionConnectionId { node: metadata.leader, generation });
+        let flow = find_or_add_flow(&mut self.flows, metadata.leader);
+        self.sockets[socket].open(SessionConnectionId { node: metadata.leader, generation }, flow);
         self.partitions[slot].attach_to_session(socket, brokers.topics.id(metadata.topic));
     }
 }
@@ -417,12 +433,11 @@ impl ShareSessions<'_> {
             && !self.ranges.iter(&partition.unread).any(|range| range.is_redelivered())
     }
 
-    /// Applies the result and the lock duration of a ShareAcknowledge response to the locks that its request has renewed in a partition.
+    /// Applies a ShareAcknowledge response to the locks that its request has renewed in a partition.
     pub fn update_renewed_locks(&mut self, socket: SocketSlot, slot: PartitionSlot, result: Result<(), Error>) {
         let expires_at = self.sockets[socket].sent_at() + u64::from(self.lock_ms);
         let partition = &mut self.partitions[slot];
-        // Only concurrent jobs rely on renewals, and only a host measures them.
-        if IS_HOST && partition.acks.has_sent_renewal() && (result.is_ok() || result == Err(LOCK_EXPIRED)) {
+        if partition.acks.has_sent_renewal() && (result.is_ok() || result == Err(LOCK_EXPIRED)) {
             self.are_renewals_refused = result.is_err();
         }
         if partition.locks.state() == LockState::Renewing {
@@ -447,20 +462,6 @@ impl ShareSessions<'_> {
 
 /// The sessions themselves.
 impl ShareSessions<'_> {
-    /// Starts a session, unless it is open already. It takes over the window and the pacer that its broker has left on any socket.
-    fn open_session(&mut self, socket: SocketSlot, connection: SessionConnectionId) {
-        if IS_HOST && !self.sockets[socket].is_open() {
-            let previous =
-                self.sockets.slots().find(|other| self.sockets[*other].previous_node() == Some(connection.node));
-            if let Some(previous) = previous {
-                let displaced = self.sockets[socket];
-                self.sockets[socket] = self.sockets[previous];
-                self.sockets[previous] = displaced;
-            }
-        }
-        self.sockets[socket].open(connection);
-    }
-
     #[inline(never)]
     pub fn open_session_count(&self) -> u32 {
         self.sockets.iter().map(|session| u32::from(session.is_open())).sum()
@@ -517,7 +518,7 @@ impl ShareSessions<'_> {
     pub fn end_session(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
         debug!("the share session on socket {:?} ends: {}", socket, cause);
         self.activate_all_partitions();
-        self.sockets[socket].end();
+        self.sockets[socket] = ShareSession::NONE;
         for slot in self.partitions.all_slots() {
             let partition = &mut self.partitions[slot];
             if partition.is_attached_to(socket) {
@@ -599,7 +600,7 @@ mod tests {
         let slot = sessions.find_or_add_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
         sessions.activate_partition(slot);
         sessions.set_lock_ms(1000);
-        sessions.sockets[SOCKET].open(SessionConnectionId { node: 1, generation: 1 });
+        sessions.sockets[SOCKET].open(SessionConnectionId { node: 1, generation: 1 }, FlowSlot::FIRST);
         sessions.sockets[SOCKET].set_share_fetch_version(version);
         let mut free_rows = sessions.free_range_rows(SOCKET);
         let partition = &mut sessions.partitions[slot];
@@ -664,26 +665,6 @@ mod tests {
                 }
                 sessions.renew_or_give_up_locks(&mut Context::at(800), &app, slot);
                 assert_eq!(sessions.partitions[slot].locks.state(), state);
-            });
-        }
-    }
-
-    #[test]
-    #[cfg_attr(kafka_view_small, ignore = "for hosts")]
-    fn the_window_and_the_pacer_follow_their_broker_unless_brokers_take_turns() {
-        for (node, socket_index, is_contended, is_kept) in
-            [(1, 0, false, true), (1, 1, false, true), (2, 0, false, false), (2, 0, true, true)]
-        {
-            with_record(2, |sessions, _| {
-                let session = &mut sessions.sockets[SOCKET];
-                session.window.on_request(100);
-                session.pacer.get_mut().unwrap().on_throttled(100, 0);
-                session.is_socket_contended = is_contended;
-                session.end();
-                let socket = sessions.sockets.slots().nth(socket_index).unwrap();
-                sessions.open_session(socket, SessionConnectionId { node, generation: 2 });
-                assert_eq!(sessions.sockets[socket].window.limit() == 100, is_kept);
-                assert_eq!(sessions.sockets[socket].next_fetch_at() > 0, is_kept);
             });
         }
     }

@@ -340,7 +340,7 @@ fn estimate_lock_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, soc
     let session = &sessions.sockets[socket];
     let wait_ends_at = match session.idle_poll_state() {
         Some(_) => idle_poll::earliest_wait_expiry(brokers, sessions, socket),
-        None => session.sent_at() + u64::from(sessions.config().max_wait_ms),
+        None => session.sent_at() + u64::from(session.wait_ms),
     };
     // The response may have waited in the socket while the application was busy.
     let acquired_at = brokers.context.now().min(wait_ends_at);

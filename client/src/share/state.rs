@@ -330,6 +330,7 @@ impl<'m> ShareConsumer<'m> {
             &mut self.coordinator,
             &mut self.cluster.brokers,
             &mut self.sessions,
+            &self.app,
             intent,
         );
         self.renew_or_give_up_locks();

@@ -45,8 +45,8 @@ pub struct Cluster {
     pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
-    /// One quota for the ShareFetch responses of all members and nodes.
-    pub share_quota: Option<FetchQuota>,
+    /// One quota for the ShareFetch and Fetch responses of all members and nodes.
+    pub fetch_quota: Option<FetchQuota>,
     /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
     pub(crate) has_share_consumers: bool,
     /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
@@ -137,7 +137,7 @@ impl Cluster {
             consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
-            share_quota: None,
+            fetch_quota: None,
             has_share_consumers: false,
             reads_negative_as_unlimited: false,
             requests: Vec::new(),

@@ -61,6 +61,10 @@ impl Cluster {
             self.fetches.suspend(context);
             return Reply::Wait(deadline);
         }
+        if let Some(Err(throttle_time_ms)) = self.fetch_quota.as_mut().map(|quota| quota.admit(total, self.now)) {
+            let session_id = self.fetches.throttled(context);
+            return request.reply(&FetchResponse { throttle_time_ms, session_id, ..Default::default() });
+        }
         let is_incremental = context.is_incremental();
         let mut answers = Vec::new();
         for (wanted, read) in context.partitions.iter_mut().zip(&reads) {

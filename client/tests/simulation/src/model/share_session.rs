@@ -106,7 +106,7 @@ impl Cluster {
             }
         }
         let len = reads.values().map(|read: &Read| read.records.len()).sum();
-        if let Some(Err(throttle_time_ms)) = self.share_quota.as_mut().map(|quota| quota.admit(len, self.now)) {
+        if let Some(Err(throttle_time_ms)) = self.fetch_quota.as_mut().map(|quota| quota.admit(len, self.now)) {
             // The records stay acquired.
             return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
         }

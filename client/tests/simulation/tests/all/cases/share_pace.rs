@@ -31,9 +31,7 @@ fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
 
 #[test]
 fn aborted_records_take_few_fetches() {
-    // A round trip near `max_wait_ms` looks like a long poll. So does half of that on a microcontroller, which does not measure it.
-    let far_ms = if cfg!(kafka_view_small) { 200 } else { 400 };
-    for latency_ms in [2, far_ms] {
+    for latency_ms in [2, 400, 600, 3000] {
         with_workers(1, |fleet, writer| {
             fleet.world.network.latency_ms = latency_ms;
             writer.write(fleet.world, 0, 601);
@@ -62,15 +60,18 @@ fn compacted_offsets_take_few_fetches_however_slow_the_jobs_are() {
 
 #[test]
 fn an_idle_topic_lowers_the_limit() {
-    with_workers(1, |fleet, writer| {
-        fleet.job_ms = vec![5];
-        writer.write_sized(fleet.world, 0, 300, 10);
-        run_jobs(fleet, 300);
-        fleet.run_for(60_000);
-        writer.write(fleet.world, 0, 100);
-        run_jobs(fleet, 1);
-        assert_eq!(fleet.world.cluster.partitions[0].share.acquired.len(), 301);
-    });
+    for latency_ms in [2, 600] {
+        with_workers(1, |fleet, writer| {
+            fleet.world.network.latency_ms = latency_ms;
+            fleet.job_ms = vec![5];
+            writer.write_sized(fleet.world, 0, 300, 10);
+            run_jobs(fleet, 300);
+            fleet.run_for(60_000);
+            writer.write(fleet.world, 0, 100);
+            run_jobs(fleet, 1);
+            assert_eq!(fleet.world.cluster.partitions[0].share.acquired.len(), 301);
+        });
+    }
 }
 
 #[test]
@@ -101,12 +102,11 @@ fn on_a_lan_each_job_waits_for_the_previous_acknowledgement_even_if_the_broker_i
 }
 
 #[test]
-#[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn a_quota_costs_no_job_its_last_deliveries() {
     for (workers, profile) in [(1, Profile::Current), (1, Profile::EarlyShareGroups), (5, Profile::Current)] {
         with_workers(workers, |fleet, writer| {
             fleet.world.cluster.profile = profile;
-            fleet.world.cluster.share_quota = Some(FetchQuota::new(100_000));
+            fleet.world.cluster.fetch_quota = Some(FetchQuota::new(100_000));
             (0..120).for_each(|_| writer.write_sized(fleet.world, 0, 10, 10_000));
             let elapsed_ms = run_jobs(fleet, 1200);
             let deliveries = fleet.jobs.iter().map(|job| job.2).max().unwrap();
@@ -117,19 +117,30 @@ fn a_quota_costs_no_job_its_last_deliveries() {
 }
 
 #[test]
-#[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn a_worker_warns_of_a_quota_and_recovers_when_it_is_lifted() {
     with_workers(1, |fleet, writer| {
         client_simulation::trace::enable();
-        fleet.world.cluster.share_quota = Some(FetchQuota::new(20_000));
+        fleet.world.cluster.fetch_quota = Some(FetchQuota::new(20_000));
         (0..50).for_each(|_| writer.write_sized(fleet.world, 0, 2, 5000));
         run_jobs(fleet, 100);
         let warnings = client_simulation::trace::take_client_log(log::Level::Warn);
         assert!(warnings.iter().any(|line| line.contains("jobs are at risk")), "{warnings:?}");
-        fleet.world.cluster.share_quota = None;
+        fleet.world.cluster.fetch_quota = None;
         (0..450).for_each(|_| writer.write_sized(fleet.world, 0, 2, 5000));
         // At the quota, these would take 225 s.
         let elapsed_ms = run_jobs(fleet, 900);
         assert!(elapsed_ms < 90_000, "{elapsed_ms} ms");
     });
+}
+
+#[test]
+fn a_quota_costs_no_job_its_last_deliveries_if_batches_exceed_the_buffer() {
+    let mut world = world(1);
+    world.network.max_chunk = usize::MAX;
+    world.cluster.fetch_quota = Some(FetchQuota::new(5000));
+    world.cluster.partitions[0].share.delivery_limit = 3;
+    let mut writer = Writer::new(Codec::None);
+    (0..60).for_each(|_| writer.write_sized(&mut world, 0, 10, 500));
+    let config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    Fleet::with(&mut world, &config, 1, 2000, |fleet| fleet.finish());
 }
