@@ -31,7 +31,7 @@ pub(super) fn advance_heartbeats(
         brokers,
         coordinator,
         |response, topics| {
-            sessions.long_poll_sizer.on_heartbeat(elapsed_ms, may_be_delayed);
+            sessions.round_trip.on_heartbeat(elapsed_ms, may_be_delayed);
             let new_assignment = response.assignment.as_ref().filter(|_| response.error_code.is_ok());
             let assignment = apply_assignment(sessions, topics, new_assignment);
             HeartbeatOutcome {

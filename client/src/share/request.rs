@@ -201,7 +201,7 @@ impl ShareRequestSender<'_, '_> {
         if self.sessions.has_locked_records(self.socket, self.brokers.context.now()) {
             return max_wait_ms;
         }
-        max_wait_ms.max(self.sessions.long_poll_sizer.min_wait_ms(self.sessions.lock_ms()))
+        max_wait_ms.max(self.sessions.round_trip.min_wait_ms(self.sessions.lock_ms()))
     }
 
     /// Notes that a ShareFetch adds or removes the selected partitions, and carries their acknowledgements.

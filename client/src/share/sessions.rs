@@ -8,7 +8,7 @@ use super::application::ApplicationState;
 use super::config::ShareConfig;
 use super::flow::{BrokerFlow, find_or_add_flow};
 use super::locks::LockState;
-use super::long_poll::LongPollSizer;
+use super::long_poll::HeartbeatRoundTrip;
 use super::partition::SharePartition;
 use super::partitions::SharePartitions;
 use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeTableSpan};
@@ -40,7 +40,7 @@ pub(super) struct ShareSessions<'m> {
     /// take turns.
     pub first_socket_to_acquire: usize,
     pub link_sizer: LinkFetchSizer,
-    pub long_poll_sizer: LongPollSizer,
+    pub round_trip: HeartbeatRoundTrip,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -64,7 +64,7 @@ impl<'m> ShareSessions<'m> {
             are_renewals_refused: false,
             first_socket_to_acquire: 0,
             link_sizer: LinkFetchSizer::NEW,
-            long_poll_sizer: LongPollSizer::NEW,
+            round_trip: HeartbeatRoundTrip::NEW,
             fetcher,
         }
     }
@@ -563,8 +563,8 @@ impl ShareSessions<'_> {
             return has_queued_acks;
         }
         let connection = &brokers.sockets[socket].connection;
-        connection.is_writing()
-            || (has_queued_acks && !app.job_time.are_jobs_short_for_link(connection.round_trip_ms()))
+        let round_trip_ms = self.round_trip.ms_for(connection);
+        connection.is_writing() || (has_queued_acks && !app.job_time.are_jobs_short_for_link(round_trip_ms))
     }
 }
 

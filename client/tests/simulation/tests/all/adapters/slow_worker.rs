@@ -100,8 +100,8 @@ fn next(worker: &mut Worker<'_, '_>) -> Option<(i64, Receipt)> {
 
 #[test]
 fn accepts_leave_before_the_next_job_unless_jobs_are_short_for_the_link() {
-    // A microcontroller does not measure the round trip, which is 5 ms here.
-    for (job_ms, is_each_sent) in [(0, false), (1, cfg!(kafka_view_small)), (5, true), (7, true), (150, true)] {
+    // The round trip is 5 ms here.
+    for (job_ms, is_each_sent) in [(0, false), (1, false), (5, true), (7, true), (150, true)] {
         with_jobs(
             100,
             |_, _| (),

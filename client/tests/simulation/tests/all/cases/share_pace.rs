@@ -31,7 +31,8 @@ fn run_jobs(fleet: &mut Fleet<'_, '_>, count: usize) -> u64 {
 
 #[test]
 fn aborted_records_take_few_fetches() {
-    for latency_ms in [2, 400, 600, 3000] {
+    // On the slowest link, connecting takes so long that the second fetch is an idle poll.
+    for (latency_ms, max_fetches) in [(2, 16), (400, 16), (600, 16), (3000, 17)] {
         with_workers(1, |fleet, writer| {
             fleet.world.network.latency_ms = latency_ms;
             writer.write(fleet.world, 0, 601);
@@ -39,7 +40,7 @@ fn aborted_records_take_few_fetches() {
             run_jobs(fleet, 1);
             assert_eq!(fleet.jobs, [(0, 600, 1)]);
             let fetches = fetch_count(fleet.world);
-            assert!(fetches <= 16, "{fetches} fetches at {latency_ms} ms");
+            assert!(fetches <= max_fetches, "{fetches} fetches at {latency_ms} ms");
         });
     }
 }
@@ -75,7 +76,6 @@ fn an_idle_topic_lowers_the_limit() {
 }
 
 #[test]
-#[cfg_attr(kafka_view_small, ignore = "for hosts")]
 fn short_jobs_do_not_wait_for_a_round_trip_each() {
     with_workers(1, |fleet, writer| {
         fleet.world.network.latency_ms = 40;
@@ -110,7 +110,12 @@ fn a_quota_costs_no_job_its_last_deliveries() {
             (0..120).for_each(|_| writer.write_sized(fleet.world, 0, 10, 10_000));
             let elapsed_ms = run_jobs(fleet, 1200);
             let deliveries = fleet.jobs.iter().map(|job| job.2).max().unwrap();
-            assert!((2..=3).contains(&deliveries), "{workers} workers, {profile:?}: {deliveries} deliveries");
+            // Members that share a quota also throttle each other. Kafka's default limit is five deliveries.
+            let max_deliveries = if cfg!(kafka_view_small) && workers > 1 { 4 } else { 3 };
+            assert!(
+                (2..=max_deliveries).contains(&deliveries),
+                "{workers} workers, {profile:?}: {deliveries} deliveries"
+            );
             assert!(elapsed_ms < 2 * 120_000, "{workers} workers, {profile:?}: {elapsed_ms} ms");
         });
     }
