@@ -2,18 +2,20 @@
 
 import sys
 import time
+from collections.abc import Callable
+from typing import Any
 
 import confluent_kafka as kafka
 
 VALUE_LEN = 100
 
 
-def log(message):
+def log(message: object) -> None:
     print(message, file=sys.stderr, flush=True)
 
 
-def produce(config, topic, count, pause, values):
-    def delivered(error, _):
+def produce(config: dict[str, Any], topic: str, count: int, pause: int, values: bytes) -> None:
+    def delivered(error: object, _: kafka.Message) -> None:
         if error:
             log(error)
 
@@ -32,7 +34,7 @@ def produce(config, topic, count, pause, values):
     producer.flush()
 
 
-def receive(poll):
+def receive(poll: Callable[[], list[kafka.Message]]) -> None:
     while True:
         try:
             records = poll()
@@ -47,7 +49,7 @@ def receive(poll):
         sys.stdout.flush()
 
 
-def main(role, broker, topic, count, pause, values, ca):
+def main(role: str, broker: str, topic: str, count: str, pause: str, values: str, ca: str) -> None:
     config = {"bootstrap.servers": broker}
     if ca:
         config |= {"security.protocol": "ssl", "ssl.ca.location": ca}

@@ -1,6 +1,7 @@
 """The sweep's program for librdkafka. `driver/attempt.go` describes its arguments and output."""
 
 import functools
+import io
 import struct
 import sys
 import threading
@@ -57,7 +58,7 @@ class Jobs:
         self.failing = failing
         self.output_lock = threading.Lock()
         # Threads would only slow down jobs that take no time.
-        self.map = ThreadPoolExecutor(concurrency).map if pause and concurrency > 1 else map
+        self.map: Any = ThreadPoolExecutor(concurrency).map if pause and concurrency > 1 else map
 
     def run(self, record: kafka.Message) -> bool:
         """Returns whether the job has succeeded."""
@@ -122,6 +123,7 @@ def share(config: Config, topic: str, jobs: Jobs) -> None:
 
 def main(role: str, brokers: str, topic: str, group: str, path: str, codec: str, pause_ms: str, failing_job: str) -> None:
     # With PYTHONUNBUFFERED, each word would cost a system call.
+    assert isinstance(sys.stdout, io.TextIOWrapper)
     sys.stdout.reconfigure(write_through=False)
     config = {"bootstrap.servers": brokers, "client.id": group}
     records = list(read_input(path))

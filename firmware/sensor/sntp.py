@@ -15,7 +15,7 @@ SECONDS_FROM_1900_TO_1970 = 2_208_988_800
 VERSION_4_SERVER = 0x24
 
 
-def response(request, error_seconds=0, stratum=1, reference=b"LOCL"):
+def response(request: bytes, error_seconds: int = 0, stratum: int = 1, reference: bytes = b"LOCL") -> bytes:
     now = int((time.time() + SECONDS_FROM_1900_TO_1970 + error_seconds) * 2**32) % 2**64
     return struct.pack("!BB10x4sQ8sQQ", VERSION_4_SERVER, stratum, reference, now, request[40:48], now, now)
 

@@ -116,7 +116,7 @@ func (p plan) label() string {
 
 func reportMisses(misses []string) bool {
 	if len(misses) == 0 {
-		fmt.Println("\nEvery row of kafka-view meets its targets.")
+		fmt.Println("\nIn this run, every row of kafka-view met its targets.")
 		return true
 	}
 	fmt.Print("\nThese rows miss their targets:\n\n")
