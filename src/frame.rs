@@ -135,18 +135,11 @@ pub fn response_preamble(
     limit: usize,
 ) -> Result<ResponsePreamble, DecodeError> {
     let length = length(bytes, FrameKind::Response, limit)?;
-    let received = bytes.get(PREFIX..).unwrap_or_default();
-    let content = received.get(..length).unwrap_or(received);
     let version = api_key.response_header_version(api_version);
     let version = version.ok_or(DecodeError::new(DecodeErrorKind::UnsupportedVersion, 0))?;
-    let (header, rest) = ResponseHeaderView::decode_prefix(content, version)
-        .map_err(|error| header_error(error, length - content.len()))?;
-    let header_len = content.len() - rest.len();
-    Ok(ResponsePreamble {
-        correlation_id: header.correlation_id,
-        size: PREFIX + header_len,
-        body_len: length - header_len,
-    })
+    let (header, size, body_len) =
+        read_header(bytes, length, |content| ResponseHeaderView::decode_prefix(content, version))?;
+    Ok(ResponsePreamble { correlation_id: header.correlation_id, size, body_len })
 }
 
 /// What comes before the body of a request: the fields of a [`RequestPreamble`], and the sizes of header and body.
@@ -187,26 +180,31 @@ pub struct RequestHead {
 /// [`InvalidLength`](DecodeErrorKind::InvalidLength) if the frame ends in the header.
 pub fn request_head(bytes: &[u8], limit: usize) -> Result<RequestHead, DecodeError> {
     let length = length(bytes, FrameKind::Request, limit)?;
-    let received = bytes.get(PREFIX..).unwrap_or_default();
-    let content = received.get(..length).unwrap_or(received);
-    let (header, rest) =
-        RequestHeaderView::split(content).map_err(|error| header_error(error, length - content.len()))?;
-    let header_len = content.len() - rest.len();
+    let (header, size, body_len) = read_header(bytes, length, RequestHeaderView::split)?;
     Ok(RequestHead {
         api_key: header.request_api_key,
         api_version: header.request_api_version,
         correlation_id: header.correlation_id,
-        size: PREFIX + header_len,
-        body_len: length - header_len,
+        size,
+        body_len,
     })
 }
 
-/// Converts an error in a header into one in its frame, of which `to_come` bytes have not arrived.
-#[inline]
-fn header_error(error: DecodeError, to_come: usize) -> DecodeError {
-    let frame_is_too_short = error.missing as usize > to_come;
-    let error = if frame_is_too_short { error.closed() } else { error };
-    error.shifted(PREFIX)
+/// Reads the header of a frame of this `length`, which may be incomplete. Also returns the body's position and length.
+fn read_header<'a, H>(
+    bytes: &'a [u8],
+    length: usize,
+    decode: impl FnOnce(&'a [u8]) -> Result<(H, &'a [u8]), DecodeError>,
+) -> Result<(H, usize, usize), DecodeError> {
+    let received = bytes.get(PREFIX..).unwrap_or_default();
+    let content = received.get(..length).unwrap_or(received);
+    let (header, rest) = decode(content).map_err(|error| {
+        let frame_is_too_short = error.missing as usize > length - content.len();
+        let error = if frame_is_too_short { error.closed() } else { error };
+        error.shifted(PREFIX)
+    })?;
+    let header_len = content.len() - rest.len();
+    Ok((header, PREFIX + header_len, length - header_len))
 }
 
 /// Writes a request into `buf`, ready to send: frame length, header and body. Returns the number of bytes.
