@@ -120,8 +120,8 @@ impl OpenStructs {
         }
         self.innermost.next_field = end.next_field;
         // `ChunkedEvents` reads the content of bytes and records fields before it asks for the next event.
-        if end.next_field != 0 && !(MODE == CHUNKED && end.content >= PartEnd::RECORDS) {
-            self.open(end.content, end.count);
+        if end.next_field != 0 && !(MODE == CHUNKED && end.content.is_payload()) {
+            self.open(end.struct_id, end.count);
         }
     }
 }

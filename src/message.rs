@@ -51,7 +51,7 @@ mod version;
 mod visitor;
 
 pub use named_error::{NamedDecodeError, NamedEncodeError};
-pub(crate) use part::{CHUNKED, IN_PARTS, PartEnd, PartReader, WHOLE};
+pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, WHOLE};
 pub use part::{MessageStruct, Part, ReadEvent, StructId};
 pub use version::VersionError;
 pub(crate) use version::is_identified;
@@ -71,7 +71,7 @@ use core::ops::RangeInclusive;
 
 /// What the code of a declared struct uses.
 pub(crate) mod emitted {
-    pub(crate) use super::part::has_field;
+    pub(crate) use super::part::{FieldContent, has_field};
     pub(crate) use super::{
         CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, StructId, WHOLE, equal, has_nested_field,
     };

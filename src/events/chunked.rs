@@ -5,7 +5,7 @@
 use super::{OpenStruct, OpenStructs};
 use crate::compression::Decompressor;
 use crate::error::{DecodeError, DecodeErrorKind as Kind, FieldId};
-use crate::message::{CHUNKED, Decode, PartEnd, WithLifetime};
+use crate::message::{CHUNKED, Decode, FieldContent, PartEnd, WithLifetime};
 use crate::read_error::ReadError;
 use crate::records::{BatchEvent, ChunkedRecords};
 use crate::schema::{FieldType, Schema};
@@ -303,7 +303,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.at = input.at();
         match result {
             Ok(()) => {
-                let content_len = if end.content >= PartEnd::RECORDS { end.count as usize } else { 0 };
+                let content_len = if end.content.is_payload() { end.count as usize } else { 0 };
                 self.at += content_len;
                 Ok((Next::Event(event), content_len))
             }
@@ -437,13 +437,12 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         let count = end.count as usize;
         let start = input.at();
         self.content = match end.content {
-            _ if end.next_field == 0 => Content::None,
-            PartEnd::RECORDS if Self::HAS_RECORDS && !self.is_raw => {
+            FieldContent::Records if Self::HAS_RECORDS && !self.is_raw => {
                 self.records = ChunkedRecords::new();
                 Content::Records { start, end: start + count }
             }
-            PartEnd::BYTES | PartEnd::RECORDS => Content::Bytes { end: start + count },
-            _ => Content::None,
+            FieldContent::Bytes | FieldContent::Records => Content::Bytes { end: start + count },
+            FieldContent::Structs => Content::None,
         };
         Ok(Next::Event(event))
     }

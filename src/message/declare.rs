@@ -456,15 +456,15 @@ macro_rules! read_field {
     };
     ($part:ident $r:ident $v:ident $field:ident ([$name:ident, $view:ident] $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field ([$name, $view] $nullable $versions [] $default)
-            MODE != WHOLE, $view::STRUCT_ID, $crate::Array::pending)
+            MODE != WHOLE, FieldContent::Structs, $view::STRUCT_ID, $crate::Array::pending)
     };
     ($part:ident $r:ident $v:ident $field:ident (bytes $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field (bytes $nullable $versions [] $default)
-            MODE == CHUNKED, PartEnd::BYTES, |_| Default::default())
+            MODE == CHUNKED, FieldContent::Bytes, 0, |_| Default::default())
     };
     ($part:ident $r:ident $v:ident $field:ident (records $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field (records $nullable $versions [] $default)
-            MODE == CHUNKED, PartEnd::RECORDS, |_| Default::default())
+            MODE == CHUNKED, FieldContent::Records, 0, |_| Default::default())
     };
     ($part:ident $r:ident $v:ident $field:ident ($t:tt $nullable:tt [$($versions:tt)?] [] $default:tt)) => {
         if $part.is_reading && in_versions!($v $($versions)?) { read_value!($r $v $t $nullable) }
@@ -472,10 +472,10 @@ macro_rules! read_field {
     };
     // A field at which a part may end.
     (@ $part:ident $r:ident $v:ident $field:ident ($t:tt $nullable:tt [$($versions:tt)?] [] $default:tt)
-        $stops:expr, $next:expr, $pending:expr) => { {
+        $stops:expr, $content:expr, $id:expr, $pending:expr) => { {
         let value = if $part.is_reading && in_versions!($v $($versions)?) {
             if $stops {
-                let count = $part.stop_at::<MODE>($r, Number::$field as u8, allows_null!($v $nullable), $next);
+                let count = $part.stop_at::<MODE>($r, Number::$field as u8, allows_null!($v $nullable), $content, $id);
                 not_null!($nullable count.map($pending))
             } else { read_value!($r $v $t $nullable) }
         } else { default!(($t $nullable [] [] $default)) };

@@ -252,17 +252,27 @@ pub const CHUNKED: u8 = 2;
 pub struct PartEnd {
     /// The number of the next field, or 0 at the end of the struct.
     pub next_field: u8,
-    /// What comes before that field: elements of this struct, [`BYTES`](Self::BYTES) or [`RECORDS`](Self::RECORDS).
-    pub content: u8,
+    /// What comes before that field. At the end of the struct, it is an empty array.
+    pub(crate) content: FieldContent,
+    /// The ID of the elements, if the content is an array of structs.
+    pub struct_id: u8,
     /// The number of elements, or of bytes.
     pub count: u32,
 }
 
-impl PartEnd {
-    /// The content of a bytes field.
-    pub const BYTES: u8 = u8::MAX;
-    /// The content of a records field.
-    pub const RECORDS: u8 = u8::MAX - 1;
+/// The content of the field at which a part ends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum FieldContent {
+    Structs,
+    Bytes,
+    Records,
+}
+
+impl FieldContent {
+    /// Whether the content follows in pieces, rather than as events.
+    pub(crate) fn is_payload(self) -> bool {
+        matches!(self, Self::Bytes | Self::Records)
+    }
 }
 
 /// Tracks the part while the fields of a struct are read in order. Fields are numbered from 0.
@@ -272,7 +282,8 @@ pub struct PartReader {
     first: u8,
     // The fields of `PartEnd`. One by one, they stay in registers.
     next_field: u8,
-    content: u8,
+    content: FieldContent,
+    struct_id: u8,
     count: u32,
 }
 
@@ -281,7 +292,14 @@ impl PartReader {
     pub(crate) fn new(first: u8, has_stops: bool) -> Self {
         // A struct without stops has one part, as the compiler sees here. It then removes all tests of `is_reading`.
         let first = if has_stops { first } else { 0 };
-        PartReader { is_reading: first == 0, first, next_field: 0, content: 0, count: 0 }
+        PartReader {
+            is_reading: first == 0,
+            first,
+            next_field: 0,
+            content: FieldContent::Structs,
+            struct_id: 0,
+            count: 0,
+        }
     }
 
     inline_on_hosts! {
@@ -291,12 +309,16 @@ impl PartReader {
             r: &mut Reader<'_>,
             number: u8,
             is_nullable: bool,
-            content: u8,
+            content: FieldContent,
+            struct_id: u8,
         ) -> Option<u32> {
             // In chunks, only the beginning of the elements may be in the buffer yet.
             let count = if MODE == CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
             if let Some(count @ 1..) = count {
-                (self.next_field, self.content, self.count) = (number.wrapping_add(1), content, count);
+                self.next_field = number.wrapping_add(1);
+                self.content = content;
+                self.struct_id = struct_id;
+                self.count = count;
             }
             count
         }
@@ -312,13 +334,12 @@ impl PartReader {
     /// Makes a part of what was read.
     #[inline]
     pub(crate) fn finish<V>(self, fields: V) -> (Part<V>, PartEnd) {
-        let PartReader { first, next_field, content, count, .. } = self;
+        let PartReader { first, next_field, content, struct_id, count, .. } = self;
         let end = match next_field {
             0 => END,
-            // The content of bytes and records follows in pieces.
-            _ if content >= PartEnd::RECORDS => next_field.wrapping_sub(1),
+            _ if content.is_payload() => next_field.wrapping_sub(1),
             _ => next_field,
         };
-        (Part { fields, first, end }, PartEnd { next_field, content, count })
+        (Part { fields, first, end }, PartEnd { next_field, content, struct_id, count })
     }
 }
