@@ -42,15 +42,9 @@ use zerocopy::{Immutable, IntoBytes};
 #[derive(Clone)]
 #[repr(C)] // If `len` came last, the compiler would initialize it with one `memset` of the whole struct.
 pub struct Acknowledgements<const N: usize> {
-    /// The number of slots in use. Unlike the length of `entries`, a `const fn` can read and reset it.
+    /// The number of slots in use. Unlike the length of a vector, a `const fn` can read and reset it.
     len: usize,
-    /// The slots that have ever been used; the others cost no time to initialize. A destructor would keep this type out of
-    /// constant expressions, and entries need none.
-    #[cfg(not(kafka_view_small))]
-    entries: mem::ManuallyDrop<heapless::Vec<Entry, N>>,
-    /// Microcontrollers have few slots, and a plain array of zeros takes less stack to construct.
-    #[cfg(kafka_view_small)]
-    entries: [Entry; N],
+    slots: Slots<N>,
 }
 
 impl<const N: usize> Acknowledgements<N> {
@@ -58,13 +52,7 @@ impl<const N: usize> Acknowledgements<N> {
     #[must_use]
     #[cfg_attr(not(kafka_view_small), inline)]
     pub const fn new() -> Self {
-        Acknowledgements {
-            #[cfg(not(kafka_view_small))]
-            entries: mem::ManuallyDrop::new(heapless::Vec::new()),
-            #[cfg(kafka_view_small)]
-            entries: [const { Entry { types_length: 0, ..Entry::new(0, 0, AcknowledgeType::GAP) } }; N],
-            len: 0,
-        }
+        Acknowledgements { len: 0, slots: Slots::new() }
     }
 
     /// Marks a record as processed.
@@ -126,7 +114,7 @@ impl<const N: usize> Acknowledgements<N> {
     /// Lengthens the last range, if this valid one directly follows it and has its type.
     #[inline(always)]
     pub(super) fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
-        let Some(entry) = self.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
+        let Some(entry) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
         let continues = entry.kind() == kind && entry.last() == first - 1;
         if continues {
             entry.last_offset.set(last);
@@ -136,7 +124,7 @@ impl<const N: usize> Acknowledgements<N> {
 
     inline_on_hosts! {
         fn start_range(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
-            let is_last = self.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);
+            let is_last = self.slots.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);
             is_last && self.push(Entry::new(first, last, kind))
         }
     }
@@ -144,10 +132,9 @@ impl<const N: usize> Acknowledgements<N> {
     /// Puts an entry after the others, if there is room.
     #[inline]
     fn push(&mut self, entry: Entry) -> bool {
-        match self.entries.get_mut(self.len) {
+        match self.slots.entries.get_mut(self.len) {
             Some(slot) => *slot = entry,
-            #[cfg(not(kafka_view_small))]
-            None if self.len < N => _ = self.entries.push(entry),
+            None if self.len < N => self.slots.grow(entry),
             None => return false,
         }
         self.len += 1;
@@ -193,7 +180,7 @@ impl<const N: usize> Acknowledgements<N> {
 
     /// Removes the offsets after `last`.
     pub(super) fn truncate(&mut self, last: i64) {
-        while let Some(entry) = self.entries.get_mut(self.len.wrapping_sub(1)) {
+        while let Some(entry) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) {
             if entry.first() <= last {
                 entry.last_offset.set(entry.last().min(last));
                 break;
@@ -203,7 +190,7 @@ impl<const N: usize> Acknowledgements<N> {
     }
 
     fn entries(&self) -> &[Entry] {
-        self.entries.get(..self.len).unwrap_or_default()
+        self.slots.entries.get(..self.len).unwrap_or_default()
     }
 
     /// Replaces the entries that `new` overlaps or touches. Returns `false`, and changes nothing, if there is no room.
@@ -232,11 +219,11 @@ impl<const N: usize> Acknowledgements<N> {
         }
         self.remove(start, end);
         for entry in [after, Some(new), before].iter().flatten() {
-            self.push(*entry); // the room was checked above
             let mut carried = *entry;
-            for slot in self.entries.get_mut(start..self.len).unwrap_or_default() {
+            for slot in self.slots.entries.get_mut(start..self.len).unwrap_or_default() {
                 mem::swap(slot, &mut carried);
             }
+            self.push(carried); // the room was checked above
         }
         true
     }
@@ -251,7 +238,9 @@ impl<const N: usize> Acknowledgements<N> {
     /// Moves the entry at `position`, which is past the end, to the end.
     #[cfg_attr(kafka_view_small, inline(never))]
     fn keep(&mut self, position: usize) {
-        if let (Some(entry), Some(slot)) = (self.entries.get(position).copied(), self.entries.get_mut(self.len)) {
+        if let (Some(entry), Some(slot)) =
+            (self.slots.entries.get(position).copied(), self.slots.entries.get_mut(self.len))
+        {
             *slot = entry;
             self.len += 1;
         }
@@ -261,7 +250,7 @@ impl<const N: usize> Acknowledgements<N> {
     #[cold]
     fn insert_absorbing_gaps(&mut self, new: Entry) -> bool {
         for position in 0..mem::take(&mut self.len) {
-            if !self.entries.get(position).copied().is_some_and(|entry| self.extend_last(entry)) {
+            if !self.slots.entries.get(position).copied().is_some_and(|entry| self.extend_last(entry)) {
                 self.keep(position);
             }
         }
@@ -271,7 +260,7 @@ impl<const N: usize> Acknowledgements<N> {
 
     /// Joins `next` to the last entry, if possible.
     fn extend_last(&mut self, next: Entry) -> bool {
-        let Some(last) = self.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
+        let Some(last) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
         let Some(joined) = last.join(&next) else { return false };
         *last = joined;
         true
@@ -293,6 +282,41 @@ impl<'a, const N: usize> From<&'a Acknowledgements<N>>
 }
 
 show!([const N: usize] Acknowledgements<N>, |acks| { batches: Items::from(acks) });
+
+/// Room for `N` entries.
+#[derive(Clone)]
+struct Slots<const N: usize> {
+    /// The slots that have ever been used; the others cost no time to initialize. A destructor would keep this type out of
+    /// constant expressions, and entries need none.
+    #[cfg(not(kafka_view_small))]
+    entries: mem::ManuallyDrop<heapless::Vec<Entry, N>>,
+    /// Microcontrollers have few slots, and a plain array of zeros takes less stack to construct.
+    #[cfg(kafka_view_small)]
+    entries: [Entry; N],
+}
+
+#[cfg(not(kafka_view_small))]
+impl<const N: usize> Slots<N> {
+    const fn new() -> Self {
+        Slots { entries: mem::ManuallyDrop::new(heapless::Vec::new()) }
+    }
+
+    /// Uses the next slot for the first time. The caller has checked that there is one.
+    #[inline]
+    fn grow(&mut self, entry: Entry) {
+        _ = self.entries.push(entry);
+    }
+}
+
+#[cfg(kafka_view_small)]
+impl<const N: usize> Slots<N> {
+    const fn new() -> Self {
+        Slots { entries: [const { Entry { types_length: 0, ..Entry::new(0, 0, AcknowledgeType::GAP) } }; N] }
+    }
+
+    /// Does nothing, because all slots exist from the start.
+    fn grow(&mut self, _: Entry) {}
+}
 
 /// An [`AcknowledgementBatch`] of one type in wire format, which is the same in every version.
 #[derive(Clone, Copy, IntoBytes, Immutable)]
