@@ -171,9 +171,13 @@ fn cases() -> &'static [Case] {
             rebuilt.unwrap().size()
         }),
         // The gaps prevent merging, so each acknowledgement scans up to 64 ranges.
-        ("scattered ranges, acquired", scattered_ranges, 500, |bytes, _| acquired(bytes)),
+        ("scattered ranges, acquired", scattered_ranges, 500, |bytes, _| acquired(bytes, &mut [])),
         ("scattered ranges, acquired in chunks", scattered_ranges, 500, |bytes, buffers| {
             acquired_in_chunks(bytes, &mut buffers.window[..100])
+        }),
+        // The reader looks at the record once for each range before it.
+        ("ranges before headers, acquired", ranges_before_headers, 500, |bytes, buffers| {
+            acquired(bytes, &mut buffers.window)
         }),
         ("pieces", zeros, 2000, |bytes, buffers| {
             let partition = |records| PartitionData { records: Some(Records::from(records)), ..Default::default() };
@@ -363,9 +367,9 @@ fn committed(bytes: &[u8]) -> usize {
 }
 
 /// Accepts and counts the acquired records of a ShareFetch response.
-fn acquired(bytes: &[u8]) -> usize {
+fn acquired(bytes: &[u8], memory: &mut [u8]) -> usize {
     let (_, partition) = ShareFetchResponseView::decode(bytes, 1).unwrap().partitions().unwrap().next().unwrap();
-    let mut decompressor = Decompressor::new(&mut [], 0);
+    let mut decompressor = Decompressor::new(memory, u64::MAX);
     let mut records = partition.acquired(&mut decompressor).unwrap();
     let (mut acks, mut count) = (Acknowledgements::<64>::new(), 0);
     while let Some(record) = records.next_record(&mut acks).unwrap() {
@@ -554,6 +558,18 @@ fn scattered_ranges(n: usize) -> Vec<u8> {
     let records: Vec<_> = offsets.clone().flat_map(|offset| batch_at(offset, 1)).collect();
     let range = |first_offset| AcquiredRecords { first_offset, last_offset: first_offset + 1, ..Default::default() };
     share_fetch_response(&records, &offsets.map(range).collect::<Vec<_>>())
+}
+
+/// A ShareFetchResponse with `n` acquired ranges without records, and then an acquired, compressed record with `n` headers.
+fn ranges_before_headers(n: usize) -> Vec<u8> {
+    let content = [vec![0, 0], varint(n), vec![1, 1], varint(n), b"\0\x01".repeat(n)].concat();
+    let mut records = batch(1, &gzip(&[varint(content.len()), content].concat()));
+    records[22] = 1; // gzip
+    records[23..27].copy_from_slice(&u32::try_from(n).unwrap().to_be_bytes()); // the last offset delta
+    let crc = kafka_view::records::crc32c(&records[21..]);
+    records[17..21].copy_from_slice(&crc.to_be_bytes());
+    let range = |offset| AcquiredRecords { first_offset: offset, last_offset: offset, ..Default::default() };
+    share_fetch_response(&records, &(0..).take(n + 1).map(range).collect::<Vec<_>>())
 }
 
 /// A ShareFetchResponse v1 with one partition.
