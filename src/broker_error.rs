@@ -40,7 +40,7 @@ pub enum ErrorScope {
 
 impl ErrorScope {
     /// Turns any code but `NONE` into an error.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) fn check(self, code: ErrorCode) -> Result<(), BrokerError> {
         if code.is_ok() { Ok(()) } else { Err(BrokerError { code, scope: self }) }
     }

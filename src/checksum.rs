@@ -16,7 +16,7 @@ mod tests;
 /// assert_eq!(kafka_view::records::crc32c(b"123456789"), 0xe306_9283);
 /// ```
 #[must_use]
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 pub fn crc32c(bytes: &[u8]) -> u32 {
     append_crc32c(0, bytes)
 }
@@ -29,7 +29,7 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 /// assert_eq!(crc32c_append(crc32c(b"1234"), b"56789"), crc32c(b"123456789"));
 /// ```
 #[must_use]
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
     append_crc32c(crc, bytes)
 }

@@ -28,7 +28,7 @@ pub enum Codec {
 impl Codec {
     /// The codec with this number.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub const fn from_id(id: u8) -> Self {
         match id {
             0 => Codec::None,
@@ -74,7 +74,7 @@ impl Codec {
     }
 
     /// The codec in the attributes of a batch.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) const fn from_attributes(attributes: i16) -> Self {
         let [_, low] = attributes.to_be_bytes();
         Self::from_id(low & 0b111)

@@ -75,18 +75,17 @@ pub enum DecodeErrorKind {
 }
 
 impl DecodeError {
-    #[cfg_attr(not(kafka_view_small), inline)]
     pub(crate) const fn new(kind: DecodeErrorKind, offset: usize) -> Self {
         DecodeError { kind, offset: clamp(offset), missing: 0 }
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) const fn incomplete(offset: usize, missing: usize) -> Self {
         DecodeError { kind: DecodeErrorKind::Incomplete, offset: clamp(offset), missing: clamp(missing) }
     }
 
     /// The error for input of `len` bytes that needs at least `needed`.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) const fn cut(len: usize, needed: usize) -> Self {
         Self::incomplete(len, needed.saturating_sub(len))
     }
@@ -99,7 +98,7 @@ impl DecodeError {
 
     /// The same error for a larger buffer, in which the input starts at `start`.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub const fn shifted(self, start: usize) -> Self {
         DecodeError { offset: self.offset.saturating_add(clamp(start)), ..self }
     }

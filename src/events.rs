@@ -59,7 +59,7 @@ struct OpenStructs {
 
 impl OpenStructs {
     /// The position before the first event of a message.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn new() -> Self {
         let none = OpenStruct { struct_id: 0, next_field: 0, left: 0 };
         OpenStructs { innermost: OpenStruct { left: 1, ..none }, around: [none; MAX_DEPTH - 1], depth: 1 }
@@ -84,12 +84,10 @@ impl OpenStructs {
     }
 
     /// Gives up the rest of the message.
-    #[inline]
     fn end(&mut self) {
         self.depth = 0;
     }
 
-    #[inline]
     fn has_ended(&self) -> bool {
         self.depth == 0
     }
@@ -107,7 +105,7 @@ impl OpenStructs {
     }
 
     /// Reads the next part, but does not move past it. The result is only valid if the reader has not failed.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline(always)]
     fn read_part<'a, E: ReadEvent<'a>, const MODE: u8>(&self, r: &mut Reader<'a>) -> (E, PartEnd) {
         E::read_event::<MODE>(self.innermost.struct_id, self.innermost.next_field, r)
     }
@@ -142,7 +140,7 @@ impl<'a, M: Decode<'a>> Events<'a, M> {
     ///
     /// # Errors
     /// [`UnsupportedVersion`](crate::DecodeErrorKind::UnsupportedVersion). The iterator returns all other errors.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn new(bytes: &'a [u8], version: i16) -> Result<Self, DecodeError> {
         Ok(Events { r: M::SCHEMA.reader(bytes, version)?, place: OpenStructs::new(), ended: false, of: PhantomData })
     }

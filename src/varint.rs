@@ -128,25 +128,21 @@ short! {
 }
 
 /// Decodes a zigzag-encoded number.
-#[inline]
 pub(crate) const fn unzigzag(value: u32) -> i32 {
     (value >> 1) as i32 ^ ((value & 1) as i32).wrapping_neg()
 }
 
 /// Decodes a zigzag-encoded 64-bit number.
-#[inline]
 pub(crate) const fn unzigzag_long(value: u64) -> i64 {
     (value >> 1) as i64 ^ ((value & 1) as i64).wrapping_neg()
 }
 
 /// Zigzag-encodes a 32-bit number.
-#[inline]
 pub(crate) const fn zigzag(value: i32) -> u32 {
     (value << 1 ^ value >> 31) as u32
 }
 
 /// Zigzag-encodes a 64-bit number.
-#[inline]
 pub(crate) const fn zigzag_long(value: i64) -> u64 {
     (value << 1 ^ value >> 63) as u64
 }

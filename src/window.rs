@@ -50,7 +50,7 @@ impl<'w> Window<'w> {
 
     /// The received bytes that have not been read.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn unread(&self) -> &[u8] {
         self.memory.get(self.start..self.end).unwrap_or_default()
     }
@@ -69,13 +69,13 @@ impl<'w> Window<'w> {
     }
 
     /// Releases the first `n` unread bytes. `n` is capped at their number.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn consume(&mut self, n: usize) {
         self.start += n.min(self.end - self.start);
     }
 
     /// Releases the first `n` unread bytes and returns them.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) fn take(&mut self, n: usize) -> &[u8] {
         let start = self.start;
         self.consume(n);
@@ -249,7 +249,7 @@ fn move_to_front(mut bytes: &mut [u8], from: usize) {
 }
 
 /// Copies as many bytes as fit.
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 pub(crate) fn fill(to: &mut [u8], from: &[u8]) {
     let n = to.len().min(from.len());
     if let (Some(to), Some(from)) = (to.get_mut(..n), from.get(..n)) {

@@ -12,7 +12,6 @@ use crate::{ApiKey, Decode, DecodeError, FieldId, Visit, Visitor, WithLifetime};
 #[doc(hidden)]
 impl ApiVersionsResponseView<'_> {
     #[deprecated = "use `common_version`"]
-    #[inline]
     pub fn highest_common_version(&self, api_key: ApiKey) -> Option<i16> {
         self.common_version(api_key)
     }
@@ -21,7 +20,6 @@ impl ApiVersionsResponseView<'_> {
 #[doc(hidden)]
 impl BatchHeader<'_> {
     #[deprecated = "use `codec`"]
-    #[inline]
     pub fn compression(&self) -> Codec {
         self.codec()
     }
@@ -30,7 +28,6 @@ impl BatchHeader<'_> {
 #[doc(hidden)]
 impl Codec {
     #[deprecated = "use `can_decompress`"]
-    #[inline]
     pub const fn is_available(self) -> bool {
         self.can_decompress()
     }
@@ -39,7 +36,6 @@ impl Codec {
 #[doc(hidden)]
 impl Field {
     #[deprecated = "use `struct_id`"]
-    #[inline]
     pub fn holds(&self) -> Option<u8> {
         self.struct_id()
     }
@@ -48,7 +44,6 @@ impl Field {
 #[doc(hidden)]
 impl FrameKind {
     #[deprecated = "use `min_len`"]
-    #[inline]
     pub const fn least(self) -> usize {
         self.min_len()
     }
@@ -57,13 +52,11 @@ impl FrameKind {
 #[doc(hidden)]
 impl Names {
     #[deprecated = "use `struct_info`"]
-    #[inline]
     pub fn node(&self, node: u8) -> Option<&'static StructInfo> {
         self.struct_info(node)
     }
 
     #[deprecated = "use `field_info`"]
-    #[inline]
     pub fn info(&self, id: FieldId) -> Option<&'static FieldInfo> {
         self.field_info(id)
     }
@@ -72,7 +65,6 @@ impl Names {
 #[doc(hidden)]
 impl RequestHeaderView<'_> {
     #[deprecated = "use `preamble`"]
-    #[inline]
     pub fn peek(bytes: &[u8]) -> Result<RequestPreamble, DecodeError> {
         Self::preamble(bytes)
     }
@@ -81,7 +73,6 @@ impl RequestHeaderView<'_> {
 #[doc(hidden)]
 impl Schema {
     #[deprecated = "use `struct_ids`"]
-    #[inline]
     pub fn nodes(&self) -> impl Iterator<Item = u8> + use<> {
         self.struct_ids()
     }
@@ -103,7 +94,7 @@ macro_rules! of_header {
     ($($name:ident: $type:ty,)+) => { $(
         #[doc = concat!("See [`BatchHeader::", stringify!($name), "`].")]
         #[must_use]
-        #[inline(always)]
+        #[inline]
         pub fn $name(&self) -> $type {
             BatchHeader::$name(self)
         }

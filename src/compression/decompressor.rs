@@ -130,7 +130,6 @@ impl<'w> Decompressor<'w> {
 
     /// The position of the first unread byte in the output.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
     pub fn position(&self) -> u64 {
         self.output.position()
     }
@@ -220,7 +219,7 @@ impl Decompressor<'_> {
     }
 
     /// Same as [`take`](Self::take), for the reader that started the payload.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) fn take_record(&mut self, size: usize) -> &[u8] {
         self.output.take(size)
     }

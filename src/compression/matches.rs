@@ -29,7 +29,7 @@ pub(super) struct Match {
 ///
 /// The search is greedy: it takes the first match that it finds. A table has the last position for each hash of four bytes.
 /// The longer there is no match, the more bytes are skipped, so that incompressible bytes take little time.
-#[inline(always)]
+#[inline]
 pub(super) fn find_matches<'x>(block: &'x [u8], mut write: impl FnMut(&'x [u8], usize, Match)) -> (&'x [u8], usize) {
     // A match may begin where four of these bytes can be read.
     let starts = block.get(..block.len().saturating_sub(LAST_START - MIN_MATCH)).unwrap_or_default();

@@ -36,12 +36,12 @@ impl<'w> Output<'w> {
         (self.total, self.wanted) = (0, 0);
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn unread(&self) -> &[u8] {
         self.window.unread()
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn take(&mut self, n: usize) -> &[u8] {
         self.window.take(n)
     }
@@ -56,7 +56,6 @@ impl<'w> Output<'w> {
     }
 
     /// The position of the first unread byte in the output.
-    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn position(&self) -> u64 {
         self.total - self.unread().len() as u64
     }

@@ -320,8 +320,7 @@ const _: () =
 impl<'a> Iterator for CommittedOffsets<'a> {
     type Item = Result<CommittedOffset<'a>, BrokerError>;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
-    #[cfg_attr(kafka_view_small, inline)]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             if let Some(partition) = self.partitions.next_inlined() {

@@ -98,7 +98,7 @@ impl<'a> RecordBatch<'a> {
 
     /// The bytes covered by the checksum: everything after it.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn crc_bytes(&self) -> &'a [u8] {
         let at = if self.header.fields.is_some() { ATTRIBUTES_AT } else { MAGIC_AT };
         self.as_bytes().get(at..).unwrap_or_default()
@@ -106,7 +106,7 @@ impl<'a> RecordBatch<'a> {
 
     /// Computes the checksum in one pass over the batch: the [CRC-32C](crc32c()) in magic 2, otherwise the [CRC-32](crc32).
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn compute_crc(&self) -> u32 {
         if self.header.fields.is_some() { crc32c(self.crc_bytes()) } else { crc32(self.crc_bytes()) }
     }
@@ -115,7 +115,7 @@ impl<'a> RecordBatch<'a> {
     ///
     /// # Errors
     /// [`CrcMismatch`](Kind::CrcMismatch) at the checksum: byte 17 of the batch, or byte 12 below magic 2.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn verify_crc(&self) -> Result<(), DecodeError> {
         self.verify_crc_with(|_| self.compute_crc())
     }
@@ -222,7 +222,7 @@ impl<'a> RecordBatch<'a> {
     /// # }
     /// # Ok::<(), kafka_view::ReadError>(())
     /// ```
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn records_in<'d>(&self, decompressed: &'d [u8]) -> Result<RecordIter<'d>, DecodeError> {
         let error_at_end = |kind| DecodeError::new(kind, decompressed.len());
         if let Some(fields) = self.header.fields {
@@ -280,7 +280,6 @@ fn records_of<'p>(
 impl<'a> Deref for RecordBatch<'a> {
     type Target = BatchHeader<'a>;
 
-    #[inline]
     fn deref(&self) -> &BatchHeader<'a> {
         &self.header
     }

@@ -108,14 +108,14 @@ impl EntryPrefix {
     }
 
     /// The magic, if this crate does not support that format.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn unsupported(self) -> Option<i8> {
         self.magic.filter(|magic| !(0..=MAGIC).contains(magic))
     }
 }
 
 /// The length field of an entry and the size of the whole entry. `None` if the length is truncated.
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 pub(super) fn entry_size(bytes: &[u8]) -> Option<(i32, usize)> {
     let &[.., a, b, c, d] = bytes.first_chunk::<UNCOUNTED>()?;
     let length = i32::from_be_bytes([a, b, c, d]);
@@ -124,7 +124,7 @@ pub(super) fn entry_size(bytes: &[u8]) -> Option<(i32, usize)> {
 
 /// The size of an entry whose length field has this value.
 #[expect(clippy::arithmetic_side_effects, reason = "the length has 31 bits")]
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 fn size_of_length(length: i32) -> usize {
     UNCOUNTED + usize::try_from(length).unwrap_or(0)
 }
@@ -185,7 +185,7 @@ impl<'a> BatchHeader<'a> {
     /// A compressed message of magic 0 or 1 only states the offset of the *last* message inside it, which is returned here. The
     /// offsets of its records are correct.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn base_offset(&self) -> i64 {
         self.read(|header| header.base_offset.get(), |message| message.offset.get())
     }
@@ -193,42 +193,42 @@ impl<'a> BatchHeader<'a> {
     /// The size of the batch without its first 12 bytes: at least 49, in magic 1 at least 22, in magic 0 at least 14.
     /// [`size`](Self::size) includes them.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn batch_length(&self) -> i32 {
         self.read(|header| header.batch_length.get(), |message| message.length.get())
     }
 
     /// The epoch of the leader that appended the batch; -1 from a producer and below magic 2. Not covered by the checksum.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn partition_leader_epoch(&self) -> i32 {
         self.read(|header| header.partition_leader_epoch.get(), |_| -1)
     }
 
     /// The format: 2, or 0 or 1 for older messages.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn magic(&self) -> i8 {
         self.read(|header| header.magic, |message| message.magic)
     }
 
     /// The checksum in the header. [`RecordBatch::verify_crc`](super::RecordBatch::verify_crc) verifies it.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn crc(&self) -> u32 {
         self.read(|header| header.crc.get(), |message| message.crc.get())
     }
 
     /// The flags: 16 bits, or 8 below magic 2. Bits 7 to 15 are unused.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn attributes(&self) -> i16 {
         self.read(|header| header.attributes.get(), |message| message.attributes.into())
     }
 
     /// The offset of the last record minus [`base_offset`](Self::base_offset); 0 below magic 2. Compaction does not change it.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn last_offset_delta(&self) -> i32 {
         self.read(|header| header.last_offset_delta.get(), |_| 0)
     }
@@ -238,7 +238,7 @@ impl<'a> BatchHeader<'a> {
     ///
     /// Below magic 2 it is the same as [`max_timestamp`](Self::max_timestamp), because every message has its own timestamp.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn base_timestamp(&self) -> i64 {
         self.read(|header| header.base_timestamp.get(), MessageFields::timestamp)
     }
@@ -246,21 +246,21 @@ impl<'a> BatchHeader<'a> {
     /// The largest timestamp of the records, in milliseconds since the Unix epoch; -1 in magic 0. With
     /// [`TimestampType::LogAppend`], it applies to all records.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn max_timestamp(&self) -> i64 {
         self.read(|header| header.max_timestamp.get(), MessageFields::timestamp)
     }
 
     /// The ID of an idempotent or transactional producer; -1 for none.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn producer_id(&self) -> i64 {
         self.read(|header| header.producer_id.get(), |_| -1)
     }
 
     /// The producer epoch; -1 for none.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn producer_epoch(&self) -> i16 {
         self.read(|header| header.producer_epoch.get(), |_| -1)
     }
@@ -268,7 +268,7 @@ impl<'a> BatchHeader<'a> {
     /// The sequence number of the first record, which counts the producer's records in the partition; -1 for none, as in
     /// control batches.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn base_sequence(&self) -> i32 {
         self.read(|header| header.base_sequence.get(), |_| -1)
     }
@@ -284,14 +284,14 @@ impl<'a> BatchHeader<'a> {
     /// The number of records according to the header, which is checked when they are read. `None` below magic 2, where headers
     /// have no count.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn records_count(&self) -> Option<i32> {
         self.read(|header| Some(header.records_count.get()), |_| None)
     }
 
     /// The codec that compresses the records.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn codec(&self) -> Codec {
         Codec::from_attributes(self.attributes())
     }
@@ -308,7 +308,7 @@ impl<'a> BatchHeader<'a> {
 
     /// Whether the batch is part of a transaction.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn is_transactional(&self) -> bool {
         self.has(TRANSACTIONAL)
     }
@@ -316,7 +316,7 @@ impl<'a> BatchHeader<'a> {
     /// Whether the records are control records, such as the end of a transaction, which are not meant for applications.
     /// [`Record::control`](super::Record::control) decodes them.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn is_control(&self) -> bool {
         self.has(CONTROL)
     }
@@ -330,14 +330,14 @@ impl<'a> BatchHeader<'a> {
 
     /// The offset of the last record, even if compaction has removed it: base offset + last offset delta, wrapping as in Kafka.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn last_offset(&self) -> i64 {
         self.base_offset().wrapping_add(i64::from(self.last_offset_delta()))
     }
 
     /// The offset at which a consumer continues after this batch, even if it is empty: last offset + 1, wrapping as in Kafka.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn next_offset(&self) -> i64 {
         self.last_offset().wrapping_add(1)
     }
@@ -350,13 +350,13 @@ impl<'a> BatchHeader<'a> {
 
     /// The size of the whole batch in bytes.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn size(&self) -> usize {
         size_of_length(self.batch_length())
     }
 
     /// The codec of the payload. A batch that compaction has emptied keeps its codec in the attributes, but has no payload.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn payload_codec(&self) -> Codec {
         let is_emptied =
             |fields: &HeaderFields| fields.batch_length.get() == MIN_LENGTH_2 && fields.records_count.get() == 0;
@@ -364,12 +364,11 @@ impl<'a> BatchHeader<'a> {
     }
 
     /// An error at byte `at` of the batch.
-    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn error(&self, kind: Kind, at: usize) -> DecodeError {
         DecodeError::new(kind, at).shifted(self.start)
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn has(&self, flag: i16) -> bool {
         self.read(|header| header.attributes.get() & flag != 0, |_| false)
     }

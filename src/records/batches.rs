@@ -11,7 +11,7 @@ use core::iter::FusedIterator;
 impl<'a> Records<'a> {
     /// Iterates over the batches.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub const fn batches(self) -> Batches<'a> {
         Batches::new(self.as_bytes())
     }
@@ -106,7 +106,7 @@ impl<'a> Batches<'a> {
     }
 
     /// Ends the iteration with an error whose offset counts from the current entry.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn end(&mut self, error: DecodeError) -> DecodeError {
         self.next = Next::Nothing;
         error.shifted(self.consumed)
@@ -135,7 +135,7 @@ impl<'a> Batches<'a> {
         Ok(RecordBatch::new(entry.0, start))
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn advance(&mut self, (entry, rest): (&'a [u8], &'a [u8])) {
         self.consumed += entry.len();
         self.rest = rest;

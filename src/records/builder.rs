@@ -52,7 +52,7 @@ pub struct BatchSettings {
 }
 
 impl Default for BatchSettings {
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn default() -> Self {
         BatchSettings {
             base_offset: Some(0),
@@ -111,7 +111,7 @@ impl BatchSettings {
 
     /// Rejects what Kafka's `MemoryRecordsBuilder` and `DefaultRecordBatch.writeHeader` reject, and what no broker accepts: an
     /// incomplete producer or an impossible last offset.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn check(&self) -> Result<(), BuildError> {
         self.check_producer()?;
         let is_below_none = |time: Option<i64>| time.is_some_and(|time| time < -1);
@@ -127,7 +127,7 @@ impl BatchSettings {
     }
 
     /// Rejects an incomplete producer.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn check_producer(&self) -> Result<(), BuildError> {
         let (id, epoch, sequence) = (self.producer_id, self.producer_epoch, self.base_sequence);
         if id < -1 || (id == -1 && (self.is_transactional || epoch != -1 || sequence != -1)) {
@@ -143,7 +143,7 @@ impl BatchSettings {
     }
 
     /// Rejects a last offset that does not fit the base offset.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn check_last(&self, base: i64) -> Result<(), BuildError> {
         match self.last_offset {
             Some(last) if last < base => Err(BuildError::OffsetOrder),
@@ -153,7 +153,7 @@ impl BatchSettings {
     }
 
     /// Rejects the key of a record that the batch cannot contain because it is a control batch.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn check_key(&self, key: Option<&[u8]>) -> Result<(), BuildError> {
         if !self.is_control {
             return Ok(());
@@ -312,12 +312,12 @@ trait Field: Copy {
 }
 
 impl Field for Option<&[u8]> {
-    #[inline(always)]
+    #[inline]
     fn size(self) -> Result<usize, BuildError> {
         self.map_or(Ok(1), |bytes| Ok(varint_size(length(bytes.len())?).wrapping_add(bytes.len())))
     }
 
-    #[inline(always)]
+    #[inline]
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError> {
         w.varint(self.map_or(Ok(-1), |bytes| length(bytes.len()))?);
         w.raw(self.unwrap_or_default());
@@ -640,7 +640,7 @@ impl<'b> RecordBatchBuilder<'b> {
 show!(RecordBatchBuilder<'_>, |builder| { settings, count: builder.count(), size: builder.size() });
 
 impl Totals {
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn new(settings: &BatchSettings) -> Self {
         Totals {
             size: HEADER_LEN,
@@ -699,13 +699,13 @@ impl Totals {
 }
 
 impl Deltas {
-    #[inline(always)]
+    #[inline]
     pub(super) fn numbers_size(&self) -> usize {
         varlong_size(self.timestamp).wrapping_add(varint_size(self.offset)).wrapping_add(1)
     }
 
     /// Writes what comes between the length and the key.
-    #[inline(always)]
+    #[inline]
     pub(super) fn write_numbers(&self, w: &mut Writer<'_>) {
         w.byte(0);
         w.varlong(self.timestamp);
@@ -746,7 +746,7 @@ impl Deltas {
 }
 
 /// The length in the header of a batch.
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 fn batch_length(size: usize) -> Result<i32, BuildError> {
     length(size.saturating_sub(UNCOUNTED))
 }
@@ -758,7 +758,7 @@ pub(super) fn length(n: usize) -> Result<i32, BuildError> {
 }
 
 /// The delta of an offset.
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 fn delta(base: i64, offset: i64) -> Result<i32, BuildError> {
     let delta = offset.checked_sub(base).and_then(|delta| i32::try_from(delta).ok());
     delta.ok_or(BuildError::OffsetRange)
@@ -780,7 +780,7 @@ pub(super) fn seal(
     Ok(RecordBatch::new(batch, 0))
 }
 
-#[cfg_attr(not(kafka_view_small), inline)]
+#[inline]
 fn header_of(batch: &mut [u8]) -> Option<&mut HeaderFields> {
     HeaderFields::mut_from_prefix(batch).ok().map(|(header, _)| header)
 }

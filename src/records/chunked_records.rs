@@ -211,7 +211,7 @@ impl ChunkedRecords {
     /// Extends the checksum to the end of `arrived`, the received bytes of the entry that start at position `at`.
     ///
     /// The checksum runs ahead of the records, because it is much faster on long pieces.
-    #[inline(always)]
+    #[inline]
     fn update_crc(&mut self, arrived: &[u8], at: usize) {
         if let Some(new @ [_, ..]) = arrived.get(self.crc_end.wrapping_sub(at)..) {
             self.crc.update(new);

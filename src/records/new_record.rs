@@ -36,7 +36,7 @@ show!(NewRecord<'_>, |record| {
 
 /// A record without offset, timestamp, key, value and headers.
 impl Default for NewRecord<'_> {
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn default() -> Self {
         NewRecord { offset: None, timestamp: -1, key: None, value: None, headers: NewHeaders::default() }
     }
@@ -62,12 +62,12 @@ pub struct NewHeaders<'a> {
 }
 
 impl<'a> NewHeaders<'a> {
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn len(&self) -> usize {
         self.slice.len().saturating_add(self.read.len())
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn iter(&self) -> impl Iterator<Item = RecordHeader<'a>> + Clone {
         self.read.iter().chain(self.slice.iter().copied())
     }

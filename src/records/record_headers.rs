@@ -17,7 +17,6 @@ pub struct RecordHeaders<'a> {
 
 impl<'a> RecordHeaders<'a> {
     /// Headers that have been checked.
-    #[inline]
     pub(super) const fn new(bytes: &'a [u8], count: usize) -> Self {
         RecordHeaders { bytes, count }
     }
@@ -157,7 +156,6 @@ impl<'a> Iterator for RecordHeaderIter<'a> {
         RecordHeader::read(&mut self.rest).ok()
     }
 
-    #[inline]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.left, Some(self.left))
     }

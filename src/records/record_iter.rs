@@ -54,7 +54,7 @@ impl<'a> RecordIter<'a> {
     }
 
     /// Iterates over the messages of a set.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn of_messages(set: &MessageSet<'a>, base: Base, start: usize) -> Self {
         let count_error = DecodeError::new(Kind::RecordCount, start);
         RecordIter { bytes: set.bytes, at: 0, left: 0, is_legacy: true, base, start, count_error }
@@ -80,7 +80,6 @@ impl<'a> RecordIter<'a> {
     }
 
     /// Moves past the record that [`peek_short`](Self::peek_short) found.
-    #[inline(always)]
     pub(crate) fn pass_short(&mut self, end: Position) {
         self.at = end.at;
         self.left = end.left;

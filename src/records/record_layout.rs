@@ -36,19 +36,17 @@ impl RecordLayout {
         Some(RecordLayout { numbers, key, value, headers: ending_at(r.bytes.len(), headers.as_bytes()), header_count })
     }
 
-    #[inline(always)]
     pub(crate) fn offset(&self) -> i64 {
         self.numbers.offset
     }
 
     /// The size of the record, including its length.
-    #[inline(always)]
     pub(super) fn size(&self) -> usize {
         self.headers.end
     }
 
     /// Returns the record, given the bytes that the layout was read from.
-    #[inline(always)]
+    #[inline]
     pub(super) fn record_in(self, bytes: &[u8]) -> Record<'_> {
         debug_assert_eq!(bytes.len(), self.size());
         let field = |range: Range<usize>| bytes.get(range).unwrap_or_default();
@@ -57,7 +55,6 @@ impl RecordLayout {
     }
 }
 
-#[inline(always)]
 fn ending_at(end: usize, field: &[u8]) -> Range<usize> {
     end.wrapping_sub(field.len())..end
 }

@@ -57,7 +57,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     }
 
     /// A reader that has no batch yet.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(crate) fn idle(decompressor: &'a mut Decompressor<'w>) -> Self {
         let records = RecordsToCome { left: 0, base: Base::ZERO, payload: 0 };
         RecordReader { payload: Input::new(&[], 0), records, decompressor, has_failed: true }
@@ -113,7 +113,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     ///
     /// # Errors
     /// The errors of [`RecordIter`](super::RecordIter) and [`Decompressor::fill`], after all records before the fault.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline]
     pub fn next_record(&mut self) -> Result<Option<Record<'_>>, ReadError> {
         if let Some(layout) = self.peek_layout(|_| true) {
             return Ok(Some(self.take(layout)));
@@ -135,7 +135,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     }
 
     /// Takes the record that [`peek_layout`](Self::peek_layout) found.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn take(&mut self, layout: RecordLayout) -> Record<'_> {
         self.records.left = self.records.left.wrapping_sub(1);
         let bytes = self.decompressor.take_record(layout.size());

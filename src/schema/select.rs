@@ -62,7 +62,7 @@ impl<'a> Select<'a> {
 impl<'a> Iterator for Select<'a> {
     type Item = Result<Selected<'a>, DecodeError>;
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         if self.source.has_failed() {
             return None;

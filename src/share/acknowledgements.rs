@@ -50,7 +50,7 @@ pub struct Acknowledgements<const N: usize> {
 impl<const N: usize> Acknowledgements<N> {
     /// Starts without acknowledgements.
     #[must_use]
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub const fn new() -> Self {
         Acknowledgements { len: 0, slots: Slots::new() }
     }
@@ -59,7 +59,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
-    #[inline(always)]
+    #[inline]
     pub fn accept(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::ACCEPT)
     }
@@ -68,7 +68,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn release(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::RELEASE)
     }
@@ -77,7 +77,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn reject(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::REJECT)
     }
@@ -86,7 +86,7 @@ impl<const N: usize> Acknowledgements<N> {
     ///
     /// # Errors
     /// Same as [`add`](Self::add).
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn renew(&mut self, offset: i64) -> Result<(), ShareError> {
         self.add(offset..=offset, AcknowledgeType::RENEW)
     }
@@ -106,13 +106,13 @@ impl<const N: usize> Acknowledgements<N> {
     }
 
     /// Adds a valid range, if it comes after all others, as nearly all do, and if there is room.
-    #[inline(always)]
+    #[inline]
     pub(super) fn append(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
         self.continue_last(first, last, kind) || self.start_range(first, last, kind)
     }
 
     /// Lengthens the last range, if this valid one directly follows it and has its type.
-    #[inline(always)]
+    #[inline]
     pub(super) fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
         let Some(entry) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
         let continues = entry.kind() == kind && entry.last() == first - 1;
@@ -353,12 +353,10 @@ impl Entry {
         (self.last() == next.first() - 1).then(|| Entry::new(self.first(), next.last(), kind))
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
     const fn first(&self) -> i64 {
         self.first_offset.get()
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
     const fn last(&self) -> i64 {
         self.last_offset.get()
     }

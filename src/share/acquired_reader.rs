@@ -21,7 +21,7 @@ impl<'a> PartitionDataView<'a> {
     ///
     /// # Errors
     /// The partition's `error_code`. Check `acknowledge_error_code` separately: it concerns earlier records.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn acquired<'w>(&self, decompressor: &'a mut Decompressor<'w>) -> Result<AcquiredReader<'a, 'w>, BrokerError> {
         let mut reader = AcquiredReader::idle(decompressor);
         reader.start(self)?;
@@ -149,7 +149,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     }
 
     /// The next acquired offset, if it is in the current range and batch.
-    #[inline(always)]
+    #[inline]
     fn wanted_offset(&self) -> Option<i64> {
         self.range.peek().filter(|wanted| self.state.covers(*wanted))
     }
@@ -190,7 +190,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     }
 
     /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
-    #[inline(always)]
+    #[inline]
     pub(super) fn take_decompressed(&mut self, layout: RecordLayout) -> AcquiredRecord<'_> {
         let delivery_count = self.deliver(layout.offset());
         AcquiredRecord { record: self.records.take_decompressed(layout), delivery_count }
@@ -254,7 +254,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     }
 
     /// Advances past an acquired offset whose record was found, and returns its delivery count.
-    #[inline(always)]
+    #[inline]
     fn deliver(&mut self, offset: i64) -> i16 {
         self.state.missing = AcknowledgeType::GAP;
         self.range.take(offset);
@@ -311,7 +311,6 @@ pub struct AcquiredRecord<'a> {
 impl<'a> Deref for AcquiredRecord<'a> {
     type Target = Record<'a>;
 
-    #[cfg_attr(not(kafka_view_small), inline)]
     fn deref(&self) -> &Record<'a> {
         &self.record
     }

@@ -32,18 +32,17 @@ enum Source<'a> {
 }
 
 impl<'a, 'w> BatchCursor<'a, 'w> {
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn new(decompressor: &'a mut Decompressor<'w>) -> Self {
         BatchCursor { reader: RecordReader::idle(decompressor), source: Source::Empty }
     }
 
     /// Drops the unread records.
-    #[cfg_attr(not(kafka_view_small), inline)]
     pub(super) fn clear(&mut self) {
         self.source = Source::Empty;
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
         match batch.records() {
             Ok(records) => self.source = Source::Plain { records, peeked: None },
@@ -70,13 +69,11 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
     }
 
     /// Whether a batch has been started.
-    #[inline]
     pub(super) fn has_batch(&self) -> bool {
         !matches!(self.source, Source::Empty)
     }
 
     /// The unread records, if they are uncompressed and none has been peeked at.
-    #[inline(always)]
     pub(super) fn plain(&mut self) -> Option<&mut RecordIter<'a>> {
         let Source::Plain { records, peeked: None } = &mut self.source else { return None };
         Some(records)
@@ -90,7 +87,7 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
     }
 
     /// Takes the record that [`peek_decompressed`](Self::peek_decompressed) found.
-    #[inline(always)]
+    #[inline]
     pub(super) fn take_decompressed(&mut self, layout: RecordLayout) -> Record<'_> {
         self.reader.take(layout)
     }

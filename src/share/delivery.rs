@@ -241,7 +241,7 @@ inline_on_hosts! {
     }
 }
 
-#[inline(always)]
+#[inline]
 fn append<const N: usize>(acks: &mut Acknowledgements<N>, first: i64, last: i64, kind: AcknowledgeType) {
     let is_added = acks.append(first, last, kind);
     debug_assert!(is_added, "offsets ascend, and the reader moves only while there is room");

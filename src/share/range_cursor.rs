@@ -19,7 +19,7 @@ impl RangeCursor {
     }
 
     /// Moves on to the next range.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn start(&mut self, range: &AcquiredRecordsView<'_>) -> Result<(), ShareError> {
         // With a `batch_size` of 0, Kafka puts an empty range before the first batch.
         if range.first_offset.checked_sub(1) == Some(range.last_offset) {
@@ -36,26 +36,24 @@ impl RangeCursor {
     }
 
     /// The next offset; `None` at the end of the range.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn peek(&self) -> Option<i64> {
         (self.taken < self.last).then_some(self.taken.wrapping_add(1))
     }
 
     /// Whether the range ends at or after this offset.
-    #[inline]
     pub(super) fn covers(&self, offset: i64) -> bool {
         offset <= self.last
     }
 
     /// Takes the offsets up to and including this one, which is in the range.
-    #[inline]
     pub(super) fn take(&mut self, offset: i64) {
         debug_assert!(self.taken < offset && self.covers(offset));
         self.taken = offset;
     }
 
     /// Takes the offsets up to and including `last`, if the range has any.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub(super) fn take_through(&mut self, last: i64) -> Option<RangeInclusive<i64>> {
         let first = self.peek().filter(|first| *first <= last)?;
         self.taken = last.min(self.last);

@@ -29,7 +29,6 @@ pub struct Array<'a, T> {
 }
 
 impl<'a, T> Array<'a, T> {
-    #[inline]
     pub(super) fn new(bytes: &'a [u8], count: u32, version: i16, flexible: bool) -> Self {
         Array { bytes, count, version, flexible, of: PhantomData }
     }
@@ -66,7 +65,6 @@ impl<'a, T> Array<'a, T> {
     }
 
     /// Reads the elements as another struct, which must have the same layout in this version.
-    #[inline]
     pub(crate) fn cast<U>(self) -> Array<'a, U> {
         Array::new(self.bytes, self.count, self.version, self.flexible)
     }
@@ -101,7 +99,6 @@ impl<T: Fixed> Array<'_, T> {
 impl<T> Copy for Array<'_, T> {}
 
 impl<T> Clone for Array<'_, T> {
-    #[inline]
     fn clone(&self) -> Self {
         *self
     }

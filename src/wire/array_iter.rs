@@ -34,7 +34,6 @@ impl<'a, T: Read<'a>> Iterator for ArrayIter<'a, T> {
         self.next_inlined()
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.left as usize, Some(self.left as usize))
     }

@@ -61,24 +61,21 @@ enum Purpose<'b> {
 }
 
 impl<'b> ElementSink<'b> {
-    #[inline]
     fn new(purpose: Purpose<'b>) -> Self {
         ElementSink { purpose, len: 0 }
     }
 
     /// A pass that only counts. It does not look into the elements, so it runs none of the generators inside them.
-    #[inline]
     pub(crate) fn counting() -> Self {
         ElementSink::new(Purpose::Count)
     }
 
     /// The number of elements so far.
-    #[inline]
     pub(crate) fn len(&self) -> usize {
         self.len
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline(always)]
     pub(crate) fn push(&mut self, element: &impl Write) {
         self.len = self.len.saturating_add(1);
         match &mut self.purpose {

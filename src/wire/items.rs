@@ -130,7 +130,6 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
 impl<T, V> Copy for Items<'_, T, V> {}
 
 impl<T, V> Clone for Items<'_, T, V> {
-    #[inline]
     fn clone(&self) -> Self {
         *self
     }
@@ -139,7 +138,6 @@ impl<T, V> Clone for Items<'_, T, V> {
 impl<T, V> Copy for Elements<'_, T, V> {}
 
 impl<T, V> Clone for Elements<'_, T, V> {
-    #[inline]
     fn clone(&self) -> Self {
         *self
     }

@@ -67,7 +67,6 @@ impl<'a> Reader<'a> {
     }
 
     /// The position, which is past the end after an error.
-    #[inline]
     pub fn position(&self) -> usize {
         self.pos
     }
@@ -99,7 +98,6 @@ impl<'a> Reader<'a> {
     // Errors
 
     /// Whether an error is known. A read past the end may not be known yet.
-    #[inline]
     pub fn failed(&self) -> bool {
         self.pos > self.buf.len()
     }
@@ -143,7 +141,7 @@ impl<'a> Reader<'a> {
         fits
     }
 
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     fn end_error(&self) -> DecodeError {
         DecodeError::incomplete(self.buf.len(), self.pos.wrapping_sub(self.buf.len()))
     }
@@ -170,7 +168,6 @@ impl<'a> Reader<'a> {
     // Bytes
 
     /// Moves over `n` bytes without a check.
-    #[inline]
     pub fn skip_fixed(&mut self, n: usize) {
         self.pos = self.pos.wrapping_add(n);
     }
@@ -238,7 +235,6 @@ impl<'a> Reader<'a> {
 
     /// Continues where a copy of the reader stopped. Bytes and version stay the same, which the compiler would not know
     /// if all of the copy were taken.
-    #[inline]
     pub fn go_on(&mut self, copy: Reader<'a>) {
         self.pos = copy.pos;
         self.error = copy.error;

@@ -38,8 +38,7 @@ impl<'a> From<&'a [u8]> for Records<'a> {
 show!(Records<'_>, |records| { bytes: DebugBytes(records.0) });
 
 impl<'a> Read<'a> for Records<'a> {
-    #[cfg_attr(not(kafka_view_small), inline(always))]
-    #[cfg_attr(kafka_view_small, inline)]
+    #[inline(always)]
     fn read_nullable(r: &mut Reader<'a>, allowed: bool) -> Option<Self> {
         if SMALL {
             return <&[u8]>::read_nullable(r, allowed).map(Records);

@@ -52,13 +52,12 @@ pub trait Write: Sized {
     }
 
     /// Whether this element of an array is, or contains, what `search` looks for.
-    #[inline]
     fn is_found_by(&self, _search: Search) -> bool {
         false
     }
 
     /// Writes the elements of an array.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline(always)]
     fn write_all(values: &[Self], w: &mut Writer<'_>) {
         for value in values {
             value.write(w);
@@ -74,7 +73,7 @@ pub trait Write: Sized {
 
 impl<'b> Writer<'b> {
     /// Starts at the front of `buf`.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn new(buf: &'b mut [u8], version: i16, flexible: bool) -> Self {
         Writer {
             size: buf.len(),
@@ -95,13 +94,11 @@ impl<'b> Writer<'b> {
     }
 
     /// Sets the field that errors name.
-    #[inline]
     pub fn at(&mut self, struct_id: u8, field: u8) {
         self.at = FieldId { struct_id, field };
     }
 
     /// The field that errors name.
-    #[inline]
     pub(super) fn field(&self) -> FieldId {
         self.at
     }
@@ -254,7 +251,7 @@ impl<'b> Writer<'b> {
     }
 
     /// Writes one byte. Unlike [`fixed`](Self::fixed), this takes no calls on a microcontroller.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn byte(&mut self, byte: u8) {
         match core::mem::take(&mut self.free) {
             [first, free @ ..] => (*first, self.free) = (byte, free),
@@ -283,13 +280,13 @@ impl<'b> Writer<'b> {
     }
 
     /// Writes a signed 32-bit varint in its shortest form.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn varint(&mut self, value: i32) {
         self.uvarint(zigzag(value));
     }
 
     /// Writes a signed 64-bit varint in its shortest form.
-    #[cfg_attr(not(kafka_view_small), inline)]
+    #[inline]
     pub fn varlong(&mut self, value: i64) {
         let mut bits = zigzag_long(value);
         while bits >= 0x80 {

@@ -59,14 +59,14 @@ pub(crate) fn update(state: u32, mut bytes: &[u8], table: impl Fn(u32, &[u8]) ->
 }
 
 /// Returns what the step at this position reads and writes, or `None` if the history is full.
-#[inline(always)]
+#[inline]
 fn split(history: &mut [u8], at: usize) -> Option<(&[u8; SPAN], &mut [u8; BLOCK])> {
     let (earlier, free) = history.get_mut(at..)?.split_first_chunk_mut()?;
     Some((earlier, free.first_chunk_mut()?))
 }
 
 /// One step of the long division.
-#[inline(always)]
+#[inline]
 fn divide(block: &[u8; BLOCK], earlier: &[u8; SPAN], next: &mut [u8; BLOCK]) {
     let [a, b, c, d, e] = TAPS;
     let mut at = 0;
@@ -83,17 +83,17 @@ fn divide(block: &[u8; BLOCK], earlier: &[u8; SPAN], next: &mut [u8; BLOCK]) {
 }
 
 /// XOR treats all bytes alike, so their order in the word does not matter.
-#[inline(always)]
+#[inline]
 fn word(bytes: &[u8], at: usize) -> u128 {
     u128::from_ne_bytes(load(bytes, at))
 }
 
-#[inline(always)]
+#[inline]
 fn load<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     *bytes.get(at..).and_then(<[u8]>::first_chunk).unwrap_or(&[0; N])
 }
 
-#[inline(always)]
+#[inline]
 fn store<const N: usize>(bytes: &mut [u8], at: usize, value: [u8; N]) {
     if let Some(place) = bytes.get_mut(at..).and_then(<[u8]>::first_chunk_mut) {
         *place = value;

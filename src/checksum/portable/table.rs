@@ -27,12 +27,12 @@ pub(crate) fn update<const N: usize>(tables: &[[u32; 256]; N], mut state: u32, m
 }
 
 /// Shifts one byte out of the register.
-#[inline(always)]
+#[inline]
 fn shift(table: &[u32; 256], state: u32) -> u32 {
     table[(state & 0xff) as usize] ^ (state >> 8)
 }
 
-#[inline(always)]
+#[inline]
 fn slice_by_16(tables: &[[u32; 256]; 16], state: u32, block: &[u8; 16]) -> u32 {
     let first = (u32::from_le_bytes([block[0], block[1], block[2], block[3]]) ^ state).to_le_bytes();
     tables[0][block[15] as usize]
