@@ -15,12 +15,14 @@ const (
 	// A draw needs at most this long for its bytes, for its round trips, and for its pauses.
 	workTime = 12 * time.Second
 
-	minValueLen   = 10
-	maxValueLen   = 20_000_000
-	maxVolume     = 64_000_000
-	maxRecords    = 50_000
-	maxPartitions = 2_000
-	maxGapOffsets = 5_000
+	minValueLen         = 10
+	maxValueLen         = 20_000_000
+	maxVolume           = 64_000_000
+	maxRecords          = 50_000
+	maxPartitions       = 2_000
+	maxCompactedRecords = 5_000
+	// Kafka 4.4 stops serving a partition that starts with more aborted records than its 2,000 record locks, whatever the client.
+	maxAbortedRecords = 1_900
 	// Brokers need too long to create the replicas of a larger topic.
 	maxReplicatedPartitions = 100
 	// Roughly what a partition costs in metadata, offsets and batch headers.
@@ -125,10 +127,10 @@ func newDraw(seed uint64) draw {
 
 func (d *draw) chooseShareConditions(random *rand.Rand) {
 	d.role = pick(random, shareConsumer, shareServer)
-	d.abortedRecords = pick(random, logUniform(random, 100, maxGapOffsets), 0)
+	d.abortedRecords = pick(random, logUniform(random, 100, maxAbortedRecords), 0)
 	d.hasQuota = pick(random, false, false, true)
 	if d.abortedRecords == 0 && d.valueLimit <= defaultValueLimit {
-		d.compactedRecords = pick(random, logUniform(random, 100, maxGapOffsets), 0, 0)
+		d.compactedRecords = pick(random, logUniform(random, 100, maxCompactedRecords), 0, 0)
 	}
 	if d.compactedRecords > 0 {
 		d.writer = "franz-go"
