@@ -90,7 +90,7 @@ impl fmt::Display for DecompressErrorKind {
                     return write!(f, "memory of the decompressor too small: {needed} bytes are needed");
                 }
                 Kind::Unavailable(codec @ Codec::Unknown(_)) => return write!(f, "{codec} cannot be decompressed"),
-                Kind::Unavailable(codec) => return write!(f, "{codec} needs the feature `{codec}`, which is off"),
+                Kind::Unavailable(codec) => return write!(f, "the feature `{codec}` is needed for the data"),
             })
         })
     }
