@@ -130,6 +130,7 @@ impl RecentBytes {
 
     fn expire(&mut self, now: u64) {
         // A 64-bit division costs a kilobyte of flash. Wrapping only clears the samples, once in 49 days.
+        #[allow(clippy::cast_possible_truncation)]
         let second = now as u32 / 1000;
         for age in 0..second.wrapping_sub(self.latest_second).min(QUOTA_WINDOW_SECONDS) {
             if let Some(sample) = self.sample_mut(second.wrapping_sub(age)) {
