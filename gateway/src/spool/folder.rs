@@ -64,6 +64,12 @@ impl TopicFolder {
         self.0.join("refused")
     }
 
+    /// Whether the folder has refused records, or the backlog of a replaced outbox.
+    pub fn has_records_set_aside(&self) -> bool {
+        let mut paths = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|entry| entry.path());
+        paths.any(|path| path.file_stem().is_some_and(|name| name == "refused" || name == "replaced"))
+    }
+
     /// An unused name for the backlog of a replaced outbox, if the new outbox cannot take it.
     pub fn new_replaced_path(&self) -> PathBuf {
         let mut path = self.0.join("replaced");

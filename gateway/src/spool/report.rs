@@ -152,7 +152,10 @@ impl StatusReporter {
             }
             ForwardingProblem::Obstacle(Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
                 let partitions = config.facts.map(|facts| facts.partitions);
-                let remedy = "create the topic; if only partitions are missing, add them or set repartition = true";
+                let remedy = match partitions {
+                    Some(_) => "if partitions are missing, add them or set repartition = true",
+                    None => "create the topic; if only partitions are missing, add them or set repartition = true",
+                };
                 error!(topic, partitions, "the spool holds its records: {problem}: {remedy}");
             }
             ForwardingProblem::Obstacle(_) => error!(topic, "the spool holds its records: {problem}"),

@@ -147,7 +147,12 @@ impl TopicWorker {
             outbox.machine_mut().handler_mut().refused.size = settings.refused_size;
         } else if outbox.machine().is_empty() && self.queue.is_empty() && self.replaced.is_empty() {
             let dir = self.folder.path().display();
-            info!(topic = self.topic_name, %dir, "no listener has this topic, and its backlog has drained: you can delete its folder");
+            let advice = if self.folder.has_records_set_aside() {
+                "its folder still holds records that were set aside"
+            } else {
+                "you can delete its folder"
+            };
+            info!(topic = self.topic_name, %dir, "no listener has this topic, and its backlog has drained: {advice}");
             return Ok(Some(OutboxCloseReason::Drained));
         }
         Ok(None)

@@ -288,3 +288,12 @@ fn a_new_partition_is_no_error() {
     site.store("readings", "c");
     assert_eq!((words(&site.drain("readings", 3)), site.gateway.count("ERROR")), ("a c b".into(), 0));
 }
+
+#[test]
+fn a_folder_with_refused_records_is_not_called_deletable() {
+    let site = Site::online(BOTH, &[]);
+    site.store("events", "bad");
+    site.drain("events", 1);
+    site.reload(READINGS);
+    assert!(site.gateway.line_with("its backlog has drained").contains("still holds records"));
+}
