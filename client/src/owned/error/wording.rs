@@ -22,6 +22,9 @@ pub(super) fn write_problem(f: &mut Formatter<'_>, kind: ErrorKind, facts: &Erro
     }
     if let Some(reason) = kind.reason() {
         write_consequence(f, kind, facts)?;
+        if facts.give_up_reason == Some(GiveUpReason::DeliveryTimeout) {
+            f.write_str("the delivery timeout passed: ")?;
+        }
         write_cause(f, facts.connection_error.unwrap_or(reason), facts)?;
         if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) {
             f.write_str(", and the producer did not retry, because that can duplicate records with old timestamps or without idempotence")?;
@@ -112,7 +115,7 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
             f.write_str("the member has not been called for so long that its session has probably expired")
         }
         Error::TimedOut if facts.has_expired_without_outage() => {
-            write!(f, "the delivery timeout passed while waiting for {peer}")
+            write!(f, "the producer was still waiting for {peer}")
         }
         Error::Network(NetworkError::Resolve) => write!(f, "cannot resolve the host name of {peer}"),
         Error::Network(NetworkError::Refused) => write!(f, "{peer} refused the connection"),

@@ -276,7 +276,7 @@ fn a_quota_that_outlasts_the_delivery_timeout() {
     producer.send(TOPIC, None, b"first").unwrap();
     producer.flush().unwrap();
     producer.send(TOPIC, None, b"throttled").unwrap();
-    let cause = "the delivery timeout passed while waiting for broker 0";
+    let cause = "the delivery timeout passed: the producer was still waiting for broker 0";
     assert_mentions(&producer.flush().unwrap_err(), &[cause, "quota", "`delivery_timeout_ms`"]);
 }
 
