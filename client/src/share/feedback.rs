@@ -47,7 +47,8 @@ pub(super) fn on_share_fetch_response(
     if supply.is_dropped() && !is_idle_poll {
         warn_if!(
             brokers.admit_broker_warning(socket, THROTTLED),
-            "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery",
+            "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery; \
+             raise consumer_byte_rate, or produce smaller batches",
             brokers.peer_name(socket)
         );
         sessions.flow_mut(socket).pacer.on_throttled(supply.throttle_ms, now);
