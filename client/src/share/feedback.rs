@@ -6,6 +6,7 @@ use super::ranges::AcquiredRange;
 use super::receipt::THROTTLED;
 use super::sessions::ShareSessions;
 use crate::cluster::Brokers;
+use crate::platform::HostOnly;
 use crate::slot::SocketSlot;
 
 /// What a ShareFetch response has supplied.
@@ -94,6 +95,8 @@ fn update_window(
     let flow = sessions.flow_mut(socket);
     if has_ended_early && supply.offset_count == 0 && !supply.has_partition_error {
         flow.window.on_offsets_skipped();
+        // Skipped offsets cost no bytes, so the size of earlier records must not limit their number.
+        sessions.sockets[socket].latest_shape = HostOnly::NONE;
         brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
         return;
     }

@@ -2,7 +2,7 @@
 
 use super::{requests, world};
 use client_simulation::app::Fleet;
-use client_simulation::model::{Fault, FetchQuota, Profile};
+use client_simulation::model::{Fault, FetchQuota, Profile, Topic};
 use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, World};
 use kafka_view::ApiKey;
@@ -43,6 +43,24 @@ fn aborted_records_take_few_fetches() {
             assert!(fetches <= max_fetches, "{fetches} fetches at {latency_ms} ms");
         });
     }
+}
+
+#[test]
+fn aborted_records_take_few_fetches_after_a_large_record_on_a_slow_link() {
+    let mut world = World::new(0, 1);
+    world.cluster.create(Topic::new("t", 10));
+    world.network.max_chunk = usize::MAX;
+    world.network.latency_ms = 600;
+    let mut writer = Writer::new(Codec::None);
+    writer.write_sized(&mut world, 0, 1, 7000);
+    Fleet::on_heap(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 1, 4 << 20, |fleet| {
+        run_jobs(fleet, 1);
+        writer.write_sized(fleet.world, 0, 601, 10);
+        fleet.world.cluster.partitions[0].share.aborted = 1..601;
+        run_jobs(fleet, 1);
+        let fetches = fetch_count(fleet.world);
+        assert!(fetches <= 20, "{fetches} fetches");
+    });
 }
 
 #[test]
