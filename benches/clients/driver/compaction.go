@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 
 	"bench/records"
 
@@ -25,7 +26,7 @@ func (t topic) fillAndCompact(d draw, in input) error {
 		return err
 	}
 	defer client.Close()
-	partitions := t.recordsByPartition(in)
+	partitions := t.recordsByPartition(in[:len(in)-1])
 	compacted := max(in[0].partition, 0)
 	partitions[compacted] = withOutdated(partitions[compacted], d.compactedRecords)
 	promise := kgo.AbortingFirstErrPromise(client)
@@ -37,8 +38,10 @@ func (t topic) fillAndCompact(d draw, in input) error {
 	if err := promise.Err(); err != nil {
 		return err
 	}
-	// An aborted record ends the segment without adding a job.
-	if err := retry(func() error { return t.abortRecords(compacted, 1) }); err != nil {
+	// The last record starts a new segment.
+	last := t.newRecord(in, len(in)-1, compacted)
+	last.Timestamp = time.Now()
+	if err := client.ProduceSync(background, last).FirstErr(); err != nil {
 		return err
 	}
 	return retry(func() error { return t.readAll(refuseOutdated) })
@@ -50,11 +53,14 @@ func (t topic) recordsByPartition(in input) [][]*kgo.Record {
 		if r.partition == anyPartition {
 			r.partition = int32(number % t.partitions)
 		}
-		key := binary.BigEndian.AppendUint64(nil, uint64(number))
-		record := &kgo.Record{Topic: t.name, Partition: r.partition, Timestamp: r.timestamp, Key: key, Value: r.value}
-		partitions[r.partition] = append(partitions[r.partition], record)
+		partitions[r.partition] = append(partitions[r.partition], t.newRecord(in, number, r.partition))
 	}
 	return partitions
+}
+
+func (t topic) newRecord(in input, number int, partition int32) *kgo.Record {
+	key := binary.BigEndian.AppendUint64(nil, uint64(number))
+	return &kgo.Record{Topic: t.name, Partition: partition, Timestamp: in[number].timestamp, Key: key, Value: in[number].value}
 }
 
 // withOutdated spreads count empty records evenly. Each has the key of the next current record.

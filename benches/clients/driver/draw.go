@@ -129,7 +129,7 @@ func (d *draw) chooseShareConditions(random *rand.Rand) {
 	d.role = pick(random, shareConsumer, shareServer)
 	d.abortedRecords = pick(random, logUniform(random, 100, maxAbortedRecords), 0)
 	d.hasQuota = pick(random, false, false, true)
-	if d.abortedRecords == 0 && d.valueLimit <= defaultValueLimit {
+	if d.abortedRecords == 0 && d.valueLimit <= defaultValueLimit && len(d.valueLens) > 1 {
 		d.compactedRecords = pick(random, logUniform(random, 100, maxCompactedRecords), 0, 0)
 	}
 	if d.compactedRecords > 0 {

@@ -176,7 +176,7 @@ func (t topic) abortRecords(partition int32, count int) error {
 	}
 	aborted := make([]*kgo.Record, count)
 	for i := range aborted {
-		aborted[i] = &kgo.Record{Topic: t.name, Partition: partition, Key: []byte{}} // a compacted topic needs keys
+		aborted[i] = &kgo.Record{Topic: t.name, Partition: partition}
 	}
 	if err := client.ProduceSync(background, aborted...).FirstErr(); err != nil {
 		return err
