@@ -62,7 +62,9 @@ enum FetchSessionState {
 struct FetchSessionPartition {
     socket: SocketSlot,
     leader_epoch: i32,
-    fetch_offset: i64,
+    /// It is `None` if the next request has to list the partition again.
+    fetch_offset: Option<i64>,
+    max_bytes: u32,
 }
 
 impl FetchSessions<'_> {
@@ -130,7 +132,8 @@ impl FetchSessions<'_> {
 
     /// Whether a session fetches the right records for the partition, even if the next request does not list it.
     pub fn is_partition_up_to_date(&self, slot: PartitionSlot, cursor: &FetchCursor, now: u64) -> bool {
-        let has_position = self.partitions[slot].is_some_and(|cached| cached.fetch_offset == cursor.position().offset);
+        let has_position =
+            self.partitions[slot].is_some_and(|cached| cached.fetch_offset == Some(cursor.position().offset));
         has_position && cursor.change_since_request() == CursorChange::None && cursor.can_fetch(now)
     }
 
@@ -152,6 +155,25 @@ impl FetchSessions<'_> {
         }
     }
 
+    /// Makes the next request list the partitions with a backlog whose limits in the session are below `batch_len`. A broker exceeds a
+    /// limit only for the first partition of a response, so they would get one batch per Fetch between them.
+    pub fn renew_limits_below(
+        &mut self,
+        batch_len: u32,
+        topics: &TopicCache<'_>,
+        cursors: &FetchCursors<'_>,
+        due: &mut DuePartitions<'_>,
+        socket: SocketSlot,
+    ) {
+        for slot in topics.partition_slots() {
+            let Some(cached) = &mut self.partitions[slot] else { continue };
+            if cached.socket == socket && cached.max_bytes < batch_len && !cursors[slot].is_at_end() {
+                cached.fetch_offset = None;
+                due.insert(slot);
+            }
+        }
+    }
+
     // Requests and responses
 
     /// Records what a Fetch has told the broker: the positions of `selection`, and the partitions to forget.
@@ -162,13 +184,18 @@ impl FetchSessions<'_> {
         socket: SocketSlot,
         selection: &PartitionSelection,
         fields: &FetchSessionFields<'_>,
+        max_partition_bytes: u32,
     ) {
         for &slot in selection.slots() {
             let cursor = &mut cursors[slot];
             cursor.clear_change_since_request();
             let leader_epoch = topics[slot].leader_epoch;
-            self.partitions[slot] =
-                Some(FetchSessionPartition { socket, leader_epoch, fetch_offset: cursor.position().offset });
+            self.partitions[slot] = Some(FetchSessionPartition {
+                socket,
+                leader_epoch,
+                fetch_offset: Some(cursor.position().offset),
+                max_bytes: max_partition_bytes,
+            });
         }
         if let Some(forgotten) = fields.forgotten {
             for &slot in forgotten.slots() {

@@ -99,6 +99,11 @@ impl LeaderRequests<'_> {
         let topics = &brokers.topics;
         let now = brokers.context.now();
         let budget = positions.fetcher.topics_byte_budget();
+        let are_limits_capped = self.caps.get().is_some() && positions.config().max_partition_bytes.is_none();
+        if let Some(sessions) = self.sessions.get_mut().filter(|_| are_limits_capped) {
+            let batch_len = positions.fetcher.store.latest_batch_len();
+            sessions.renew_limits_below(batch_len, topics, &positions.fetcher.cursors, &mut positions.due, socket);
+        }
 
         let forgotten = PartitionSelection::from_candidates(topics, positions.due.iter(), budget / 2, &|slot| {
             if self.should_remove_from_session(positions, slot, socket, now) { FORGOTTEN_PARTITION_LEN } else { 0 }
@@ -160,7 +165,14 @@ impl LeaderRequests<'_> {
     ) -> Option<LeaderRequest> {
         let sent_request = positions.fetcher.send_fetch_in_session(brokers, socket, selection, limits, session)?;
         if let (Some(sessions), Some(fields)) = (self.sessions.get_mut(), session) {
-            sessions.on_request_sent(&brokers.topics, &mut positions.fetcher.cursors, socket, selection, fields);
+            sessions.on_request_sent(
+                &brokers.topics,
+                &mut positions.fetcher.cursors,
+                socket,
+                selection,
+                fields,
+                limits.max_partition_bytes,
+            );
         }
         let sent_at = limits.idle_wait_ms.is_none().then_some(brokers.context.now());
         Some(LeaderRequest { sent_request, api: LeaderApi::Fetch, sent_at })
