@@ -438,8 +438,9 @@ impl ProduceRequestBuilder {
 /// The extra timeout for a large request. Unless one of its batches has timed out before, it leaves time for a retry, because the
 /// connection may be dead.
 fn extra_timeout_ms(accumulator: &RecordAccumulator<'_>, batches: &[SealedBatch]) -> u32 {
+    let wire_len = batches.iter().map(|sealed| sealed.splice.len).sum();
     let batches = || batches.iter().map(|sealed| &accumulator.pool[sealed.batch]);
-    let needed_ms = accumulator.window.extra_timeout_ms(batches().map(|batch| batch.encoded.front.len).sum());
+    let needed_ms = accumulator.window.extra_timeout_ms(batches().map(|batch| batch.encoded.front.len).sum(), wire_len);
     if batches().any(|batch| batch.retries.has_timed_out()) {
         return needed_ms;
     }

@@ -92,15 +92,15 @@ impl SendWindow {
         scale_by_ratio(self.len.max(self.measured_len), ms, self.max_target_ms).max(INITIAL_LEN) as usize
     }
 
-    /// The extra timeout that a request may need if it exceeds the window. It is at most 1 ms per byte, which suits a link of
-    /// 8 kbit/s.
-    pub fn extra_timeout_ms(&self, request_len: usize) -> u32 {
+    /// The extra timeout that a request may need if it exceeds the window. It is at most 1 ms per byte on the wire, which suits a
+    /// link of 8 kbit/s.
+    pub fn extra_timeout_ms(&self, request_len: usize, wire_len: usize) -> u32 {
         let window_len = self.len().max(self.measured_len as usize);
         if request_len <= window_len {
             return 0;
         }
         let windows = saturate_to_u32(request_len.checked_div(window_len).unwrap_or(0) as u64);
-        windows.saturating_mul(self.max_target_ms).min(saturate_to_u32(request_len as u64))
+        windows.saturating_mul(self.max_target_ms).min(saturate_to_u32(wire_len as u64))
     }
 
     pub fn latest_response_ms(&self) -> u32 {
@@ -225,7 +225,7 @@ mod tests {
         let mut window = SendWindow::new(30_000);
         send(&mut window, u64::from(u32::MAX) - 10_000, 10, |len| 600 + len / 8);
         assert!((50_000..60_000).contains(&window.len()), "{}", window.len());
-        assert!((120_000..150_000).contains(&window.extra_timeout_ms(1_000_000)));
+        assert!((120_000..150_000).contains(&window.extra_timeout_ms(1_000_000, 1_000_000)));
     }
 
     #[test]
@@ -242,14 +242,15 @@ mod tests {
     fn a_timeout_restarts_the_window_once_for_all_batches_in_flight() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 5, |_| 10);
-        assert_eq!(window.extra_timeout_ms(1_000_000), 0);
+        assert_eq!(window.extra_timeout_ms(1_000_000, 1_000_000), 0);
         let snapshot = window.snapshot(now);
         for _ in 0..5 {
             window.on_loss(snapshot, AttemptFailure::TimedOut, now);
         }
         window.on_response(snapshot, 1000, now);
         assert_eq!(window.len(), LEN_AFTER_TIMEOUT as usize);
-        assert!(window.extra_timeout_ms(1_000_000) > 125_000);
+        assert!(window.extra_timeout_ms(1_000_000, 1_000_000) > 125_000);
+        assert_eq!(window.extra_timeout_ms(1_000_000, 4000), 4000);
     }
 
     #[test]
