@@ -154,6 +154,19 @@ async fn a_backlog_in_many_partitions_is_fetched_about_once_with_the_default_lim
 
 #[tokio::test]
 #[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
+async fn batches_above_the_first_partition_limit_share_their_fetches() {
+    let stage = Stage::new(600, 0);
+    (0..600).for_each(|partition| stage.write_sized(partition, 20_000));
+    member!(member, stage);
+    stage.serve(&mut member, 100, |_, _| Work::Take(10), stage.until(|| stage.jobs().len() == 600)).await.unwrap();
+    (0..600).for_each(|partition| stage.assert_done_once(partition, 1));
+    let requests = &stage.world.borrow().cluster.requests;
+    let fetches = requests.iter().filter(|request| request.0 == kafka_view::ApiKey::FETCH).count();
+    assert!(fetches < 100, "{fetches} fetches");
+}
+
+#[tokio::test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
 async fn many_partitions_with_large_records_do_not_exceed_the_memory() {
     let stage = Stage::new(120, 0);
     (0..120).for_each(|partition| stage.write_sized(partition, MIB));
