@@ -121,7 +121,8 @@ mod tests {
         let mut window = Window::new(MIN);
         send(&mut window, 20, |len| 100 + len / 40);
         send(&mut window, 1, |len| 100 + len / 10);
-        assert!(send(&mut window, 20, |len| 100 + len / 10) <= 7500);
+        let longest_ms = send(&mut window, 20, |len| 100 + len / 10);
+        assert!(Duration::from_millis(longest_ms) <= 2 * TARGET_TIME, "{longest_ms} ms");
     }
 
     #[test]
