@@ -65,9 +65,13 @@ impl TopicFolder {
     }
 
     /// Whether the folder has refused records, or the backlog of a replaced outbox.
-    pub fn has_records_set_aside(&self) -> bool {
-        let mut paths = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|entry| entry.path());
-        paths.any(|path| path.file_stem().is_some_and(|name| name == "refused" || name == "replaced"))
+    pub fn has_records_set_aside(&self) -> io::Result<bool> {
+        for entry in fs::read_dir(&self.0)? {
+            if entry?.path().file_stem().is_some_and(|name| name == "refused" || name == "replaced") {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// An unused name for the backlog of a replaced outbox, if the new outbox cannot take it.
@@ -300,6 +304,18 @@ mod tests {
         assert_eq!((error.kind(), folder.outbox_path().exists()), (ErrorKind::StorageFull, false));
         folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
         assert_eq!(folder.open_or_create_outbox(u64::MAX).unwrap().size(), FileStorage::MIN_LEN);
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    #[test]
+    fn a_folder_that_cannot_be_listed_does_not_count_as_empty() {
+        let dir = std::env::temp_dir().join(format!("kafka-view-unlisted-spool-{}", std::process::id()));
+        let folder = TopicFolder::new(&dir, "readings");
+        assert_eq!(folder.has_records_set_aside().unwrap_err().kind(), ErrorKind::NotFound);
+        fs::create_dir_all(folder.path()).unwrap();
+        assert!(!folder.has_records_set_aside().unwrap());
+        File::create(folder.refused_path()).unwrap();
+        assert!(folder.has_records_set_aside().unwrap());
         fs::remove_dir_all(dir).unwrap();
     }
 

@@ -147,10 +147,12 @@ impl TopicWorker {
             outbox.machine_mut().handler_mut().refused.size = settings.refused_size;
         } else if outbox.machine().is_empty() && self.queue.is_empty() && self.replaced.is_empty() {
             let dir = self.folder.path().display();
-            let advice = if self.folder.has_records_set_aside() {
-                "its folder still holds records that were set aside"
-            } else {
-                "you can delete its folder"
+            let advice = match self.folder.has_records_set_aside() {
+                Ok(true) => "its folder still holds records that were set aside",
+                Ok(false) => "you can delete its folder",
+                Err(error) => {
+                    &format!("its folder may hold records that were set aside, but cannot be listed: {error}")
+                }
             };
             info!(topic = self.topic_name, %dir, "no listener has this topic, and its backlog has drained: {advice}");
             return Ok(Some(OutboxCloseReason::Drained));
