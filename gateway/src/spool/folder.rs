@@ -114,21 +114,24 @@ impl TopicFolder {
     /// Whether the backlog belongs to a topic other than `topic`, as in a backup folder named `readings.bak`. Forwarding such a
     /// backlog would duplicate its records.
     pub fn holds_other_topics_records(&self, topic: &str) -> bool {
-        let Ok(storage) = FileStorage::open(self.outbox_path(), SpoolTopic::MIN_SIZE) else { return false };
         let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        let Ok(mut contents) = block_on(Contents::open(storage, &mut buffer)) else { return false };
+        let Some(mut contents) = block_on(self.open_contents(&mut buffer)) else { return false };
         block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
     }
 
     /// The status of the outbox's file, unless the file is open, incomplete or unreadable.
     pub async fn read_status(&self) -> Option<Status> {
+        let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
+        Some(self.open_contents(&mut buffer).await?.status())
+    }
+
+    async fn open_contents<'b>(&self, buffer: &'b mut [u8]) -> Option<Contents<'b, FileStorage>> {
         if !self.has_outbox() {
             return None;
         }
         // The size 0 keeps a file that has just vanished from being created.
         let storage = FileStorage::open(self.outbox_path(), 0).ok()?;
-        let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        Some(Box::pin(Contents::open(storage, &mut buffer)).await.ok()?.status())
+        Box::pin(Contents::open(storage, buffer)).await.ok()
     }
 
     /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
