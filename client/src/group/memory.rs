@@ -3,6 +3,7 @@
 use super::config::GroupConfig;
 use super::heartbeats::HeartbeatManager;
 use super::ownership::{OwnedPartitions, PartitionOwnership};
+use crate::cluster::PartitionScope;
 use crate::consumer::{self, Consumer};
 use crate::error::Error;
 #[cfg(feature = "alloc")]
@@ -43,13 +44,16 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         self.consumer.offer_sockets(sockets)
     }
 
-    /// Divides the memory among the parts of a consumer.
+    /// Divides the memory among the parts of a consumer, and adds its topics.
     pub(super) fn divide(
         &'m mut self,
         config: &'m GroupConfig<'m>,
         entropy: [u8; 32],
     ) -> Result<(Consumer<'m>, OwnedPartitions<'m>, HeartbeatManager<'m>), Error> {
         let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
+        for topic in config.topics {
+            consumer.brokers().topics.find_or_add_topic(topic, PartitionScope::Selected)?;
+        }
         let partitions = self.partitions.table(consumer.context().invalid_slot_flag())?;
         let heartbeats = HeartbeatManager::new(config, self.indexes.list(), consumer.context());
         Ok((consumer, OwnedPartitions::new(partitions), heartbeats))

@@ -12,7 +12,7 @@ use super::long_jobs::LongJobDetector;
 use super::markers::Marker;
 use super::memory::Memory;
 use super::ownership::OwnedPartitions;
-use crate::cluster::{Context, PartitionScope};
+use crate::cluster::Context;
 use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Consumer, Fetched, PartitionStatus, Start, TopicName};
 use crate::coordination::MembershipIntent;
@@ -75,10 +75,7 @@ impl<'m> GroupConsumer<'m> {
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
         config.validate()?;
-        let (mut consumer, ownership, heartbeats) = memory.divide(config, entropy)?;
-        for topic in config.topics {
-            consumer.brokers().topics.find_or_add_topic(topic, PartitionScope::Selected)?;
-        }
+        let (consumer, ownership, heartbeats) = memory.divide(config, entropy)?;
         Ok(GroupConsumer {
             record_gate: RecordDeliveryGate::EventsUnchecked,
             wants_records: false,

@@ -51,7 +51,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         Memory {
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(FetchCursor::NEW),
-            partitions: TableStorage::from_fn(SharePartition::new),
+            // Copying a constant takes less stack than building each row.
+            partitions: TableStorage::from_fn(|| const { SharePartition::new() }),
             active_partitions: TableStorage::filled(PartitionQueueLink::NONE),
             sessions: TableStorage::from_fn(|| ShareSession::NONE),
             flows: TableStorage::filled(BrokerFlow::UNUSED),
