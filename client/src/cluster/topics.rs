@@ -195,8 +195,7 @@ impl TopicCache<'_> {
         self.topics.get_mut(slot.index())
     }
 
-    #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
+    #[inline]
     pub fn name(&self, slot: TopicSlot) -> &str {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }
@@ -245,7 +244,6 @@ impl TopicCache<'_> {
         self.topic(slot).is_none_or(|topic| topic.is_retired)
     }
 
-    #[cfg_attr(target_os = "none", inline(never))]
     pub fn find_by_name(&self, name: &[u8]) -> Option<TopicSlot> {
         self.topics_by_name.find_row(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
     }
@@ -269,7 +267,7 @@ impl TopicCache<'_> {
     }
 
     /// The slow path of `add`. It also puts a retired topic back into use.
-    #[cfg_attr(not(target_os = "none"), inline(never))]
+    #[inline(never)]
     fn find_or_insert(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
         let Some(slot) = self.find_by_name(name.as_bytes()) else { return self.insert(name, scope) };
         self.last_found_topic = slot;

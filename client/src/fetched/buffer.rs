@@ -145,7 +145,7 @@ impl<'m> RecordBuffer<'m> {
     ///
     /// A record is invalid if it is malformed, outside its batch, or below `min_offset`. All buffered records of its partition
     /// are then discarded, and the error includes the last offset of the batch.
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[inline(always)]
     pub(crate) fn pop_record(&mut self, min_offset: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
         let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
         // The record counts as invalid until it has passed all checks.

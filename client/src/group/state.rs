@@ -299,7 +299,7 @@ impl GroupConsumer<'_> {
     }
 
     /// Returns the record or the error that [`poll_record_ready`](Self::poll_record_ready) has found.
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[inline(always)]
     pub(crate) fn take_record(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         self.check_not_closing()?;
         self.committer.on_record_started(&mut self.consumer);

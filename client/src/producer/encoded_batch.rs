@@ -200,7 +200,6 @@ impl EncodedBatch {
 
     /// Adds a record if it fits into `memory` and the batch stays within `limit` bytes. Returns the bytes into which the caller
     /// has to write the record's content.
-    #[cfg_attr(target_os = "none", inline(never))]
     pub fn push_record<'b>(&mut self, memory: &'b mut [u8], limit: usize, record: &RecordInfo) -> Option<&'b mut [u8]> {
         let BatchFront { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);

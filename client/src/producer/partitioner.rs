@@ -133,7 +133,6 @@ impl<'m> Partitioner<'m> {
 
     /// Chooses the explicit partition, or else the one for the key's hash, or else the sticky one. The result has no slot yet.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    #[cfg_attr(target_os = "none", inline(never))]
     fn choose_partition(
         &mut self,
         brokers: &mut Brokers<'_>,

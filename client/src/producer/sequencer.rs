@@ -104,7 +104,6 @@ impl PartitionSequencer {
     }
 
     /// The oldest batch that is neither stored nor awaits its successor.
-    #[cfg_attr(target_os = "none", inline(never))]
     pub fn head(&self, pool: &BatchPool<'_>) -> Option<BatchSlot> {
         let mut batches = pool.iter_queue_from(self.queue.first());
         batches.find(|(_, batch)| !batch.is_stored() && !batch.awaits_successor()).map(|(slot, _)| slot)

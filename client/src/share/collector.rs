@@ -315,7 +315,7 @@ fn acknowledge_offsets_internally(
 
 /// Issues a receipt for a partition's first unread range, up to and including `last`, and counts the start of a job. The
 /// application has to acknowledge the receipt.
-#[cfg_attr(target_pointer_width = "64", inline(always))]
+#[inline(always)]
 fn issue_receipt_and_start_job(
     brokers: &Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
@@ -333,7 +333,7 @@ fn issue_receipt_and_start_job(
 }
 
 /// Removes the offsets of a partition's first unread range, up to and including `last`, and returns their receipt.
-#[cfg_attr(target_pointer_width = "64", inline(always))]
+#[inline(always)]
 fn take_unread_as_receipt(
     topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,

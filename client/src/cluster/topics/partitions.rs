@@ -81,7 +81,6 @@ impl<'m> TopicCache<'m> {
         PartitionName { topic: self.name(partition.topic), index: partition.index }
     }
 
-    #[cfg_attr(target_os = "none", inline(never))]
     pub fn find_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         // The partitions of a topic usually have consecutive slots.
         let likely_slot = Slot::at(self.topic(topic)?.first_partition_row.wrapping_add(index as usize));
@@ -92,7 +91,7 @@ impl<'m> TopicCache<'m> {
         }
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(never))]
+    #[inline(never)]
     fn find_partition_in_index(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         let has_key =
             |row: &Option<PartitionInfo>| row.is_some_and(|partition| partition.has_topic_and_index(topic, index));
