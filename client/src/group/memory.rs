@@ -51,6 +51,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Consumer<'m>, OwnedPartitions<'m>, HeartbeatManager<'m>), Error> {
         let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
+        // Adding the topics in the caller would keep another copy of the consumer on the stack.
         for topic in config.topics {
             consumer.brokers().topics.find_or_add_topic(topic, PartitionScope::Selected)?;
         }

@@ -125,6 +125,7 @@ impl TopicFolder {
         Some(self.open_contents(&mut buffer).await?.status())
     }
 
+    /// Opens the outbox's file for reading, unless it is in use, incomplete or unreadable.
     async fn open_contents<'b>(&self, buffer: &'b mut [u8]) -> Option<Contents<'b, FileStorage>> {
         if !self.has_outbox() {
             return None;
