@@ -27,7 +27,7 @@ const TOPIC: &str = "telemetry";
 /// The receive window, which must hold a compressed block of lz4, and the record buffer. They get what the codecs leave.
 /// Larger records are read in pieces.
 const BUFFER_LENS: (usize, usize) = match (cfg!(feature = "gzip"), cfg!(feature = "lz4")) {
-    (true, _) => (6 << 10, 1536),
+    (true, _) => (6 << 10, 1 << 10),
     (false, true) => (6 << 10, 6 << 10),
     (false, false) => (1 << 10, 40 << 10),
 };
