@@ -20,7 +20,7 @@ use super::window::SendWindow;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid, NetworkError};
-use crate::platform::HostOnly;
+use crate::platform::StdOnly;
 use crate::slot::{BatchSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ErrorCode};
@@ -330,7 +330,7 @@ impl RecordAccumulator<'_> {
         let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();
         if has_timed_out || (is_idle && !PartitionSequencer::is_safe_to_send(&self.pool, head, clock)) {
             let reason = if has_timed_out { GiveUpReason::DeliveryTimeout } else { GiveUpReason::UnsafeToResend };
-            self.pool[head].give_up_reason = HostOnly::new(|| reason);
+            self.pool[head].give_up_reason = StdOnly::new(|| reason);
             self.give_up_head(brokers, slot, head);
             return;
         }

@@ -11,7 +11,7 @@ use super::retry::RetryHistory;
 use super::window::{MIN_WINDOW_LEN, SendWindowSnapshot};
 use crate::cluster::SentRequest;
 use crate::error::Error;
-use crate::platform::HostOnly;
+use crate::platform::StdOnly;
 use crate::slot::BatchSlot;
 use core::num::NonZeroU32;
 use kafka_view::records::TimestampType;
@@ -30,7 +30,7 @@ pub(super) struct ProducerBatch {
     doubt_scope: DoubtScope,
     pub retries: RetryHistory,
     /// It explains the outcome in the errors of the owned producers.
-    pub give_up_reason: HostOnly<GiveUpReason>,
+    pub give_up_reason: StdOnly<GiveUpReason>,
     /// Whether the batch has just been queued again, so that a backoff has to come first.
     needs_backoff: bool,
     /// Whether the delivery timeout has been restarted because the application did not drive the producer.
@@ -93,7 +93,7 @@ impl ProducerBatch {
             sequence: None,
             doubt_scope: DoubtScope::None,
             retries: RetryHistory::NEW,
-            give_up_reason: HostOnly::NONE,
+            give_up_reason: StdOnly::NONE,
             needs_backoff: false,
             has_restarted_timeout: false,
             queued_at,
@@ -377,7 +377,7 @@ impl ProducerBatch {
         self.sequence = None;
         self.doubt_scope = DoubtScope::None;
         self.retries = RetryHistory::NEW;
-        self.give_up_reason = HostOnly::NONE;
+        self.give_up_reason = StdOnly::NONE;
         self.needs_backoff = false;
     }
 

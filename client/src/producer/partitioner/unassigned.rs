@@ -7,7 +7,7 @@ use super::{NO_SUCH_PARTITION, Partitioner};
 use crate::bytes::copy_within;
 use crate::cluster::Brokers;
 use crate::error::Error;
-use crate::platform::HostOnly;
+use crate::platform::StdOnly;
 use crate::producer::accumulator::{AppendContext, RecordAccumulator};
 use crate::producer::encoded_batch::{BatchedRecord, InPlaceRecordFilter};
 use crate::producer::outcome::GiveUpReason;
@@ -240,7 +240,7 @@ fn keep_waiting_or_refuse_batch(
         );
         let had_grace_period = !brokers.topics.has_existed(topic) && !brokers.context.config().create_topics;
         if error == NO_SUCH_PARTITION && had_grace_period {
-            accumulator.pool[batch].give_up_reason = HostOnly::new(|| GiveUpReason::MissingTopic);
+            accumulator.pool[batch].give_up_reason = StdOnly::new(|| GiveUpReason::MissingTopic);
         }
         accumulator.pool.give_up(batch, error);
         brokers.context.wake_now();
