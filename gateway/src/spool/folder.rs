@@ -44,11 +44,21 @@ impl TopicFolder {
         TopicFolder(dir.join(topic))
     }
 
-    /// The topics that have an outbox in a spool's `dir`.
-    pub fn topics_in(dir: &Path) -> impl Iterator<Item = String> {
-        let names =
-            fs::read_dir(dir).into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        names.filter(move |name| is_topic_name(name) && TopicFolder::new(dir, name).has_outbox())
+    /// The topics that have an outbox in a spool's `dir`. A folder that cannot be read only causes a warning, because it must not
+    /// stop the other topics.
+    pub fn topics_in(dir: &Path) -> Vec<String> {
+        let mut topics = Vec::new();
+        for entry in warn_if_unreadable(dir, fs::read_dir(dir)).into_iter().flatten() {
+            let Some(entry) = warn_if_unreadable(dir, entry) else { break };
+            let name = entry.file_name();
+            let Some(topic) = name.to_str().filter(|name| is_topic_name(name)) else { continue };
+            let folder = TopicFolder::new(dir, topic);
+            let file = warn_if_unreadable(folder.path(), folder.outbox_path().metadata());
+            if file.is_some() && folder.has_outbox() {
+                topics.push(topic.to_owned());
+            }
+        }
+        topics
     }
 
     pub fn path(&self) -> &Path {
@@ -203,6 +213,18 @@ pub fn check_room_for(path: &Path, size: u64) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns what was read in `dir`. A path that does not exist hides no backlog, so it causes no warning.
+fn warn_if_unreadable<T>(dir: &Path, result: io::Result<T>) -> Option<T> {
+    match result {
+        Ok(value) => Some(value),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => None,
+        Err(error) => {
+            warn!(dir = %dir.display(), "the spool cannot search a folder for a backlog: {error}");
+            None
+        }
+    }
+}
+
 fn remove_if_present(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -249,7 +271,7 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         if spool.expects_expansion() {
             // Release `c303e06` used a path with `~` or a variable literally. If it has left an outbox there, the path is
             // accepted so that the backlog can drain.
-            if TopicFolder::topics_in(&dir).next().is_none() {
+            if TopicFolder::topics_in(&dir).is_empty() {
                 return Err(DiskError::Unexpanded(spool.dir.clone()));
             }
             let path = std::path::absolute(&dir).map_err(|error| DiskError::Io(dir.clone(), error))?;

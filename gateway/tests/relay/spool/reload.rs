@@ -69,6 +69,17 @@ fn a_copy_of_a_topics_folder_is_not_forwarded() {
 }
 
 #[test]
+fn a_folder_that_cannot_be_searched_is_warned_of() {
+    let site = Site::offline(READINGS);
+    site.store("readings", "a");
+    // Unlike missing permissions, a link to itself also stops root.
+    std::os::unix::fs::symlink("events", site.path("events")).unwrap();
+    site.reload(READINGS);
+    assert!(site.gateway.line_with("cannot search a folder for a backlog").contains("events"));
+    assert_eq!(words(&site.drain("readings", 1)), "a");
+}
+
+#[test]
 fn a_new_size_takes_effect_once_the_backlog_fits() {
     let mut site = Site::offline(READINGS);
     let mebibytes = |site: &Site| site.path("readings/outbox").metadata().unwrap().len() >> 20;
