@@ -4,7 +4,7 @@ use super::outbox_file::{FileId, OutboxFile, file_id};
 use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
 use kafka_view_client::adapters::{FileStorage, block_on};
-use kafka_view_client::outbox::{Contents, Status};
+use kafka_view_client::outbox::{Contents, OutboxError, Status};
 use rustix::fs::{Access, access, statvfs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -123,26 +123,31 @@ impl TopicFolder {
 
     /// Whether the backlog belongs to a topic other than `topic`, as in a backup folder named `readings.bak`. Forwarding such a
     /// backlog would duplicate its records.
-    pub fn holds_other_topics_records(&self, topic: &str) -> bool {
+    pub fn holds_other_topics_records(&self, topic: &str) -> Result<bool, OutboxError<io::Error>> {
         let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        let Some(mut contents) = block_on(self.open_contents(&mut buffer)) else { return false };
-        block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
+        let Some(mut contents) = block_on(self.open_contents(&mut buffer))? else { return Ok(false) };
+        let first = block_on(contents.next_record())?;
+        Ok(first.is_some_and(|record| record.topic != topic))
     }
 
     /// The status of the outbox's file, unless the file is open, incomplete or unreadable.
     pub async fn read_status(&self) -> Option<Status> {
         let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        Some(self.open_contents(&mut buffer).await?.status())
+        let contents = self.open_contents(&mut buffer).await.ok()?;
+        contents.map(|contents| contents.status())
     }
 
-    /// Opens the outbox's file for reading, unless it is in use, incomplete or unreadable.
-    async fn open_contents<'b>(&self, buffer: &'b mut [u8]) -> Option<Contents<'b, FileStorage>> {
+    /// Opens the outbox's file for reading, unless it is missing or incomplete.
+    async fn open_contents<'b>(
+        &self,
+        buffer: &'b mut [u8],
+    ) -> Result<Option<Contents<'b, FileStorage>>, OutboxError<io::Error>> {
         if !self.has_outbox() {
-            return None;
+            return Ok(None);
         }
         // The size 0 keeps a file that has just vanished from being created.
-        let storage = FileStorage::open(self.outbox_path(), 0).ok()?;
-        Box::pin(Contents::open(storage, buffer)).await.ok()
+        let storage = FileStorage::open(self.outbox_path(), 0).map_err(OutboxError::Storage)?;
+        Box::pin(Contents::open(storage, buffer)).await.map(Some)
     }
 
     /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
@@ -342,6 +347,18 @@ mod tests {
         assert!(!folder.has_records_set_aside().unwrap());
         File::create(folder.refused_path()).unwrap();
         assert!(folder.has_records_set_aside().unwrap());
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_read_does_not_count_as_the_topics_own() {
+        let dir = std::env::temp_dir().join(format!("kafka-view-locked-spool-{}", std::process::id()));
+        let folder = TopicFolder::new(&dir, "readings");
+        let locked = folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
+        let result = folder.holds_other_topics_records("readings");
+        assert!(matches!(result, Err(OutboxError::Storage(error)) if error.kind() == ErrorKind::WouldBlock));
+        drop(locked);
+        assert!(!folder.holds_other_topics_records("readings").unwrap());
         fs::remove_dir_all(dir).unwrap();
     }
 

@@ -151,13 +151,7 @@ impl TopicWorker {
             if config.role == TopicRole::Stopping || is_abandoned {
                 return self.replaced.set_aside().await;
             }
-            let is_retired = config.role == TopicRole::Retired && self.replaced.is_empty();
-            let result = if is_retired && !self.has_own_backlog() {
-                Ok(OutboxCloseReason::Drained)
-            } else {
-                self.open_and_serve(&config).await
-            };
-            match result {
+            match self.open_and_serve(&config).await {
                 Ok(OutboxCloseReason::Reopen | OutboxCloseReason::Resized) => {}
                 Ok(OutboxCloseReason::Drained) => {
                     self.metrics.spools().remove(self.folder.spool_dir(), &self.topic_name);
@@ -178,15 +172,15 @@ impl TopicWorker {
     }
 
     /// Whether the folder of a retired topic has an outbox that may be forwarded.
-    fn has_own_backlog(&self) -> bool {
+    fn has_own_backlog(&self) -> Result<bool, FileOutboxError> {
         if !self.folder.has_outbox() {
-            return false;
+            return Ok(false);
         }
-        let is_foreign = self.folder.holds_other_topics_records(&self.topic_name);
+        let is_foreign = self.folder.holds_other_topics_records(&self.topic_name)?;
         if is_foreign {
             warn!(dir = %self.folder.path().display(), "the spool ignores a folder with another topic's records");
         }
-        !is_foreign
+        Ok(!is_foreign)
     }
 
     /// Refuses all batches for a time, or until the configuration changes.
@@ -218,6 +212,10 @@ impl TopicWorker {
 
     /// Opens the outbox's file, and serves the outbox until it has to be closed. `run` calls this again after a failure.
     async fn open_and_serve(&mut self, config: &WorkerConfig) -> ServeResult {
+        let is_retired = config.role == TopicRole::Retired && self.replaced.is_empty();
+        if is_retired && !self.has_own_backlog()? {
+            return Ok(OutboxCloseReason::Drained);
+        }
         let mut file =
             self.folder.open_or_create_outbox(file_sizes(config.role).outbox).map_err(OutboxError::Storage)?;
         // A crash during a resize may have left an unfinished copy, or a rename that is not yet durable.
