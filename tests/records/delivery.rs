@@ -94,6 +94,18 @@ fn a_corrupt_batch_is_reported_and_the_others_are_acknowledged() {
 }
 
 #[test]
+fn an_invalid_batch_length_releases_the_rest_of_its_partition() {
+    // A length beyond the partition's end looks like a truncated batch.
+    for (batch_length, reports) in [(-1_i32, 1), (3, 1), (100_000, 0)] {
+        let mut batches = three_batches(Codec::None);
+        batches[1][8..12].copy_from_slice(&batch_length.to_be_bytes());
+        let run = accept_all(&with_partitions(&[partition(0, &batches.concat(), &[(0, 8)]), healthy(1)]));
+        assert_eq!(run.acks, [(0, 0..=2, Type::ACCEPT), (0, 3..=8, Type::RELEASE), (1, 0..=2, Type::ACCEPT)]);
+        assert_eq!((run.reported.len(), run.failure), (reports, None), "{batch_length}");
+    }
+}
+
+#[test]
 fn full_acknowledgements_are_sent() {
     let outcome = |offset| if offset % 4 == 3 { Type::REJECT } else { Type::ACCEPT };
     for codec in [Codec::None, Codec::Lz4] {
