@@ -53,8 +53,7 @@ impl TopicFolder {
             let name = entry.file_name();
             let Some(topic) = name.to_str().filter(|name| is_topic_name(name)) else { continue };
             let folder = TopicFolder::new(dir, topic);
-            let file = warn_if_unreadable(folder.path(), folder.outbox_path().metadata());
-            if file.is_some() && folder.has_outbox() {
+            if warn_if_unreadable(folder.path(), folder.try_has_outbox()) == Some(true) {
                 topics.push(topic.to_owned());
             }
         }
@@ -115,6 +114,15 @@ impl TopicFolder {
         FileStorage::is_created(self.outbox_path())
     }
 
+    /// Like `has_outbox`, but fails if the folder cannot be searched.
+    pub fn try_has_outbox(&self) -> io::Result<bool> {
+        match self.outbox_path().metadata() {
+            Ok(_) => Ok(self.has_outbox()),
+            Err(error) if is_missing(&error) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
     /// A value that changes when the outbox's file is written to or replaced.
     pub fn outbox_version(&self) -> Option<OutboxVersion> {
         let file = self.outbox_path().metadata().ok()?;
@@ -125,29 +133,28 @@ impl TopicFolder {
     /// backlog would duplicate its records.
     pub fn holds_other_topics_records(&self, topic: &str) -> Result<bool, OutboxError<io::Error>> {
         let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        let Some(mut contents) = block_on(self.open_contents(&mut buffer))? else { return Ok(false) };
+        let mut contents = block_on(self.open_contents(&mut buffer))?;
         let first = block_on(contents.next_record())?;
         Ok(first.is_some_and(|record| record.topic != topic))
     }
 
     /// The status of the outbox's file, unless the file is open, incomplete or unreadable.
     pub async fn read_status(&self) -> Option<Status> {
+        if !self.has_outbox() {
+            return None;
+        }
         let mut buffer = vec![0; CONTENTS_BUFFER_LEN];
-        let contents = self.open_contents(&mut buffer).await.ok()?;
-        contents.map(|contents| contents.status())
+        Some(self.open_contents(&mut buffer).await.ok()?.status())
     }
 
-    /// Opens the outbox's file for reading, unless it is missing or incomplete.
+    /// Opens the outbox's file for reading. The caller has checked that the file is complete.
     async fn open_contents<'b>(
         &self,
         buffer: &'b mut [u8],
-    ) -> Result<Option<Contents<'b, FileStorage>>, OutboxError<io::Error>> {
-        if !self.has_outbox() {
-            return Ok(None);
-        }
+    ) -> Result<Contents<'b, FileStorage>, OutboxError<io::Error>> {
         // The size 0 keeps a file that has just vanished from being created.
         let storage = FileStorage::open(self.outbox_path(), 0).map_err(OutboxError::Storage)?;
-        Box::pin(Contents::open(storage, buffer)).await.map(Some)
+        Box::pin(Contents::open(storage, buffer)).await
     }
 
     /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
@@ -222,12 +229,16 @@ pub fn check_room_for(path: &Path, size: u64) -> io::Result<()> {
 fn warn_if_unreadable<T>(dir: &Path, result: io::Result<T>) -> Option<T> {
     match result {
         Ok(value) => Some(value),
-        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => None,
+        Err(error) if is_missing(&error) => None,
         Err(error) => {
             warn!(dir = %dir.display(), "the spool cannot search a folder for a backlog: {error}");
             None
         }
     }
+}
+
+fn is_missing(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
 }
 
 fn remove_if_present(path: &Path) -> io::Result<()> {
@@ -354,10 +365,13 @@ mod tests {
     fn a_file_that_cannot_be_read_does_not_count_as_the_topics_own() {
         let dir = std::env::temp_dir().join(format!("kafka-view-locked-spool-{}", std::process::id()));
         let folder = TopicFolder::new(&dir, "readings");
-        let locked = folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
+        let _locked = folder.open_or_create_outbox(FileStorage::MIN_LEN).unwrap();
         let result = folder.holds_other_topics_records("readings");
         assert!(matches!(result, Err(OutboxError::Storage(error)) if error.kind() == ErrorKind::WouldBlock));
-        drop(locked);
+
+        // An empty outbox has no foreign records.
+        fs::remove_file(folder.outbox_path()).unwrap();
+        File::create(folder.outbox_path()).unwrap().set_len(FileStorage::MIN_LEN).unwrap();
         assert!(!folder.holds_other_topics_records("readings").unwrap());
         fs::remove_dir_all(dir).unwrap();
     }

@@ -173,7 +173,7 @@ impl TopicWorker {
 
     /// Whether the folder of a retired topic has an outbox that may be forwarded.
     fn has_own_backlog(&self) -> Result<bool, FileOutboxError> {
-        if !self.folder.has_outbox() {
+        if !self.folder.try_has_outbox().map_err(OutboxError::Storage)? {
             return Ok(false);
         }
         let is_foreign = self.folder.holds_other_topics_records(&self.topic_name)?;

@@ -80,6 +80,26 @@ fn a_folder_that_cannot_be_searched_is_warned_of() {
 }
 
 #[test]
+fn a_retired_folder_is_checked_again_until_it_can_be_read() {
+    let site = Site::offline(READINGS);
+    site.store("readings", "a");
+    std::fs::copy(site.path("readings/outbox"), site.path("copy")).unwrap();
+    let outbox = site.path("readings.bak/outbox");
+    std::fs::create_dir(site.path("readings.bak")).unwrap();
+    std::fs::write(&outbox, "too short").unwrap();
+    site.reload(READINGS);
+    site.gateway.wait_for("is not an outbox");
+
+    std::os::unix::fs::symlink("outbox", site.path("loop")).unwrap();
+    std::fs::rename(site.path("loop"), &outbox).unwrap();
+    site.gateway.wait_for("symbolic links");
+
+    std::fs::rename(site.path("copy"), &outbox).unwrap();
+    site.gateway.wait_for("ignores a folder with another topic's records");
+    assert_eq!(words(&site.drain("readings", 1)), "a");
+}
+
+#[test]
 fn a_new_size_takes_effect_once_the_backlog_fits() {
     let mut site = Site::offline(READINGS);
     let mebibytes = |site: &Site| site.path("readings/outbox").metadata().unwrap().len() >> 20;
