@@ -167,8 +167,13 @@ impl Buffer {
             self.share = self.pool.take_now(share(self.message, self.limit)).ok();
         }
         while self.len < self.message && self.share.as_ref().is_some_and(|share| !share.is_wanted()) {
-            let Ok(received) = timeout(OPTIONAL_PATIENCE, self.more(reader)).await else { break };
-            received?;
+            let earlier_len = self.len;
+            match timeout(OPTIONAL_PATIENCE, self.more(reader)).await {
+                Ok(received) => received?,
+                // A read yields to other connections. The time that they take is no pause of the peer.
+                Err(_) if self.len > earlier_len => {}
+                Err(_) => break,
+            }
         }
         self.release();
         Ok(self.len >= self.message)
@@ -544,11 +549,11 @@ mod tests {
     use tokio::io::AsyncWriteExt;
     use tokio::net::TcpStream;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn an_idle_connection_has_no_memory() {
         let (mut client, mut server) = tokio::io::duplex(1 << 10);
         let mut buffer =
-            Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+            Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(600));
         client.write_all(&[7; 300]).await.unwrap();
         assert!(buffer.next(&mut server).await.unwrap());
         buffer.fill(&mut server, 300).await.unwrap();
@@ -571,6 +576,25 @@ mod tests {
         buffer.begin(&mut peer, 200_000, SHORT).await.unwrap();
         buffer.skip(&mut peer).await.unwrap();
         assert!(other.is_finished());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_pause_of_the_peer_ends_optional_buffering() {
+        const LEN: usize = 1 << 20;
+        // Other connections keep the thread busy whenever this one yields.
+        tokio::spawn(async {
+            loop {
+                tokio::time::advance(OPTIONAL_PATIENCE).await;
+            }
+        });
+        for (sent_len, is_buffered) in [(LEN, true), (LEN - 1, false)] {
+            let (mut client, mut server) = tokio::io::duplex(LEN);
+            let pool = Pool::new(share(LEN, LEN));
+            let mut buffer = Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, LEN, pool, Duration::from_secs(600));
+            client.write_all(&vec![7; sent_len]).await.unwrap();
+            buffer.begin(&mut server, LEN, SHORT).await.unwrap();
+            assert_eq!(buffer.try_fill(&mut server).await.unwrap(), is_buffered);
+        }
     }
 
     /// For example, a broker may not say whose the topics in a message are.
@@ -611,9 +635,9 @@ mod tests {
             let traffic = Traffic::default();
             let (mut reader, _open) = split(plain(near));
             let (_also_open, writer) = split(plain(far));
-            let mut writer = Writer::new(writer, Side::Cluster, Duration::from_secs(5), &traffic);
+            let mut writer = Writer::new(writer, Side::Cluster, Duration::from_secs(600), &traffic);
             let mut buffer =
-                Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+                Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(600));
             // Two messages, so that the second one uses the pipe again.
             for len in [3_000_001, 1_999_999] {
                 assert!(buffer.next(&mut reader).await.unwrap());
