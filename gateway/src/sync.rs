@@ -92,6 +92,10 @@ pub fn spawn_vital<T: Send + 'static>(work: impl Future<Output = T> + Send + 'st
 /// The number of threads for slow calculations. The threads that look up hosts are others.
 const WORKERS: usize = 2;
 
+/// All tests share the workers, and a simulated clock jumps ahead while its test waits for one. So those tests take turns.
+#[cfg(test)]
+pub static TURN_WITH_WORKERS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// Runs a slow calculation on another thread, so that it holds up no connection. `None` if it failed.
 pub async fn heavy<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     static FREE: Semaphore = Semaphore::const_new(WORKERS);
@@ -130,6 +134,7 @@ mod tests {
     /// All of them have to wait at once, which they could not if each held a worker.
     #[tokio::test]
     async fn heavy_futures_run_elsewhere_and_wait_without_a_worker() {
+        let _turn = TURN_WITH_WORKERS.lock().await;
         let barrier = Arc::new(tokio::sync::Barrier::new(WORKERS + 1));
         let tasks = [(); WORKERS + 1].map(|()| {
             let barrier = barrier.clone();

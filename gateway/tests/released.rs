@@ -1,7 +1,7 @@
 //! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf` and `f2c9b09`: the crate, flags,
 //! configuration keys, metrics and HTTP routes. It may grow, but nothing here may change.
 
-use crate::support::{Broker, Gateway, Scratch, retry};
+use crate::support::{Broker, Gateway, Scratch, eventually, retry};
 use kafka_view::ErrorCode;
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
@@ -410,8 +410,8 @@ fn routes() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "");
     gateway.wait_for("the node has a new address");
-    assert_eq!(gateway.page("/health"), (200, "ok\n".into()));
-    assert_eq!(gateway.page("/health/upstream"), (200, "ok\n".into()));
+    eventually(|| gateway.page("/health") == (200, "ok\n".into()));
+    eventually(|| gateway.page("/health/upstream") == (200, "ok\n".into()));
     assert_eq!(gateway.page("/no-such-route").0, 404);
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -3,21 +3,26 @@
 use super::*;
 use crate::config::Config;
 use crate::failure::Violation;
+use crate::sync::TURN_WITH_WORKERS;
 use crate::transport::connection::wrapped;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
-use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
 use kafka_view::{ErrorCode, Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-fn listener(settings: &str) -> Arc<Listener> {
+fn config(settings: &str) -> Config {
     let text = format!("[upstream]\nbootstrap = ['127.0.0.1:1']\n[[listener]]\nlisten = '127.0.0.1:9'\n{settings}");
-    Listener::detached(&Config::parse(&text).unwrap())
+    Config::parse(&text).unwrap()
+}
+
+fn listener(settings: &str) -> Arc<Listener> {
+    Listener::detached(&config(settings))
 }
 
 /// Starts a session, and returns its client, its broker and its result.
@@ -180,6 +185,7 @@ async fn old_metadata_requests_create_no_topic() {
 
 #[tokio::test(start_paused = true)]
 async fn a_producer_that_stalls_before_compression_holds_up_no_other() {
+    let _turn = TURN_WITH_WORKERS.lock().await;
     // The pool has room for one large request.
     let listener = listener("prefix = 'a.'\ncompress = 'lz4'\n[limits]\nbuffer = 102400\nmemory = 512000");
     let ((mut stalled, mut its_broker, _), large) = (start(&listener), produce(1, 1, 60_000));
@@ -193,6 +199,32 @@ async fn a_producer_that_stalls_before_compression_holds_up_no_other() {
     }
     stalled.send(&large[50_000..]).await;
     assert!(its_broker.receive().await.unwrap().ends_with(&large[100..]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn tenants_do_not_take_the_memory_of_others() {
+    let config = config("prefix = 'a.'\n[[listener]]\nlisten = '127.0.0.1:200'\nprefix = 'b.'");
+    let greedy = Listener::detached(&config);
+    let other = Listener::new(greedy.shared.clone(), &config, config.listeners[1].clone(), None, &[]);
+    let large = produce(1, 2, 500_000);
+    // Together, these requests need more than the whole pool.
+    let mut stalled = [(); 10].map(|()| start(&greedy));
+    for (client, ..) in &mut stalled {
+        client.send(&large[..100_000]).await;
+    }
+    sleep(Duration::from_millis(1)).await;
+
+    let (mut client, mut broker, _) = start(&other);
+    client.send(&large).await;
+    assert!(broker.receive().await.is_some());
+
+    // None had to be disconnected for that.
+    for (client, ..) in &mut stalled {
+        client.send(&large[100_000..]).await;
+    }
+    for (_, broker, _) in &mut stalled {
+        assert!(broker.receive().await.is_some());
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -316,6 +348,21 @@ async fn seconds_until_frame(peer: &mut Peer, since: Instant) -> u64 {
         sleep(Duration::from_millis(1)).await;
     }
     since.elapsed().as_secs()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_announces_its_pause_and_enforces_it() {
+    let (mut client, mut broker, _) = start(&listener("bytes_per_second = 1000"));
+    let since = Instant::now();
+    client.send(&produce(1, 1, 9000)).await;
+    broker.receive().await.unwrap();
+    broker.send(&response(&ProduceResponse::default(), 9)).await;
+    let answer = client.receive().await.unwrap();
+    let (_, answer) = frame::decode_response::<ProduceRequest>(&answer[PREFIX..], 9).unwrap();
+    // The first 1000 bytes pass at once, and each further one takes a millisecond.
+    assert!((8000..8100).contains(&answer.throttle_time_ms), "{}", answer.throttle_time_ms);
+    client.send(&request(&HeartbeatRequest::default(), 4)).await;
+    assert_eq!(seconds_until_frame(&mut broker, since).await, 8);
 }
 
 #[tokio::test(start_paused = true)]

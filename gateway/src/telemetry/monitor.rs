@@ -151,3 +151,46 @@ fn verdict(result: Result<(), impl Display>) -> (StatusCode, &'static str, Strin
         Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{}\n", OneLine(reason))),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::{ErrorKind, Read, Write};
+    use std::net::TcpStream;
+    use test_support::ports::PortBlock;
+
+    fn send(address: SocketAddr, text: &str) -> TcpStream {
+        let mut stream = TcpStream::connect(address).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(240))).unwrap();
+        stream.write_all(text.as_bytes()).unwrap();
+        stream
+    }
+
+    fn is_open(mut stream: &TcpStream) -> bool {
+        stream.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_connections_do_not_block_the_health_check() {
+        let ports = PortBlock::reserve();
+        let address = SocketAddr::from(([127, 0, 0, 1], ports.first));
+        serve(address, Arc::default(), |_| async { Ok::<_, Infallible>(()) }).await.unwrap();
+        // The simulated clock does not advance during a blocking task, so no connection times out.
+        let clients = tokio::task::spawn_blocking(move || {
+            for start in ["", "GET /health HTTP/1.1\r\n"] {
+                let idle = [(); 100].map(|()| send(address, start));
+                for path in ["/health", "/metrics"] {
+                    let stream = send(address, &format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n"));
+                    assert!(io::read_to_string(stream).unwrap().starts_with("HTTP/1.1 200"));
+                }
+                // Only the oldest have made room.
+                assert!(!idle.iter().take(30).any(is_open));
+                for stream in idle.iter().skip(50) {
+                    stream.set_nonblocking(true).unwrap();
+                    assert!(is_open(stream));
+                }
+            }
+        });
+        clients.await.unwrap();
+    }
+}

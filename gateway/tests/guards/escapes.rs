@@ -87,6 +87,8 @@ fn a_subscription_that_is_shorter_than_its_version_gets_the_prefix() {
 fn passwords_of_one_user_share_no_cached_answers() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "cache_seconds = 600");
+    // Discovery's first list of nodes empties the cache.
+    gateway.wait_for("the node has a new address");
     let asked = [b"\0token\0one", b"\0token\0two", b"\0token\0one"].map(|auth_bytes| {
         let mut client = gateway.client();
         client.call(&SaslHandshakeRequest { mechanism: "PLAIN".into(), ..Default::default() }, 1, |_| ());

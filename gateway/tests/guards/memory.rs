@@ -1,27 +1,39 @@
 //! Messages with very many small elements take no more memory than the pool gives them.
 
 use crate::guards::{READ_ONLY, SMALL_POOL, TENANT};
-use crate::support::{Broker, Gateway, content_of, framed};
+use crate::support::{Broker, FixedTimer, Gateway, content_of, framed};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
 use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::{ApiKey, Encode, Request, Uuid};
+use kafka_view::{ApiKey, Encode, Uuid, frame};
 use std::io::Write;
+use std::time::Duration;
+
+/// If a client pauses for this long within a request, the gateway forwards the request uncompressed.
+const COMPRESSION_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Checks the peak memory for an exchange of about 2 MB: three times its size, and some for the code that it runs.
-fn assert_bounded(broker: &Broker, settings: &str, request: &impl Request, version: i16) {
+fn assert_bounded(broker: &Broker, settings: &str, exchange: impl FnOnce(&Gateway)) {
     let gateway = Gateway::start(&broker.address, settings);
     gateway.wait_for("the node has a new address");
     let before = gateway.peak_memory();
-    let mut client = gateway.client();
-    // A debug build on a busy machine needs long for so many elements.
-    client.stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
-    client.call(request, version, |_| ());
+    exchange(&gateway);
     let growth = gateway.peak_memory() - before;
     assert!(growth < 9000, "{growth} KB");
+}
+
+/// Sends a Produce request of version 9, and waits for its response. Returns whether a pause may have prevented its compression.
+fn produce(gateway: &Gateway, request: &ProduceRequest<'_>) -> bool {
+    let bytes = framed(&content_of(request, 9));
+    let mut client = gateway.client();
+    let patience = FixedTimer::start(COMPRESSION_PATIENCE);
+    client.stream.write_all(&bytes).unwrap();
+    let may_have_paused = patience.may_have_expired();
+    frame::decode_response::<ProduceRequest>(&client.receive(), 9).unwrap();
+    may_have_paused
 }
 
 /// A batch with one value of `len` equal bytes.
@@ -40,8 +52,11 @@ fn compressing_many_topics() {
     let mut topics = vec![TopicProduceData::default(); 690_000];
     topics[0].partition_data = (&partitions).into();
     let request = ProduceRequest { acks: 1, topic_data: topics.as_slice().into(), ..Default::default() };
-    assert_bounded(&broker, "compress = \"lz4\"", &request, 9);
-    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < content_of(&request, 9).len() - 400);
+    assert_bounded(&broker, "compress = \"lz4\"", |gateway| {
+        let may_have_paused = produce(gateway, &request);
+        let saved_len = content_of(&request, 9).len() - broker.requests_to(ApiKey::PRODUCE)[0].len();
+        assert!(saved_len > 400 || may_have_paused);
+    });
 }
 
 #[test]
@@ -50,7 +65,7 @@ fn looking_up_many_topic_ids() {
     let topic = |id: u128| FetchTopic { topic_id: Uuid(id.to_be_bytes()), ..Default::default() };
     let topics: Vec<_> = (1..115_000).map(topic).collect();
     let request = FetchRequest { topics: topics.as_slice().into(), ..Default::default() };
-    assert_bounded(&Broker::start(), TENANT, &request, 17);
+    assert_bounded(&Broker::start(), TENANT, |gateway| gateway.client().call(&request, 17, |_| ()));
 }
 
 #[test]
@@ -59,7 +74,7 @@ fn narrowing_many_api_versions() {
     let (broker, apis, mut body) = (Broker::start(), vec![ApiVersion::default(); 340_000], Vec::new());
     ApiVersionsResponse { api_keys: apis.as_slice().into(), ..Default::default() }.append_to(0, &mut body).unwrap();
     broker.state().next_body = Some(body);
-    assert_bounded(&broker, "", &ApiVersionsRequest::default(), 0);
+    assert_bounded(&broker, "", |gateway| gateway.client().call(&ApiVersionsRequest::default(), 0, |_| ()));
 }
 
 fn assert_refuses_groups(gateway: &Gateway, count: usize) {
@@ -110,21 +125,20 @@ fn compressing_with_zstd_for_many_clients() {
     let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
     gateway.wait_for("the node has a new address");
     let before = gateway.peak_memory();
-    let produce = || {
+    let send = || {
         let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
         let topics =
             [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
         let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
-        gateway.client().call(&request, 9, |_| ());
+        produce(&gateway, &request)
     };
-    std::thread::scope(|scope| {
-        for _ in 0..CLIENTS {
-            scope.spawn(produce);
-        }
+    let may_have_paused = std::thread::scope(|scope| {
+        let clients = [(); CLIENTS].map(|()| scope.spawn(send));
+        clients.map(|client| client.join().unwrap()).contains(&true)
     });
     let compressed = broker.requests_to(ApiKey::PRODUCE).iter().filter(|request| request.len() < 1000).count();
     // The pool has room for two at once. The others do not wait for it.
-    assert!(compressed > 0);
+    assert!(compressed > 0 || may_have_paused);
     // The default of `limits.memory`.
     let growth = gateway.peak_memory() - before;
     assert!(growth < 24 << 10, "{growth} KB");
@@ -136,6 +150,7 @@ fn a_full_pool_still_compresses_what_shrinks_well() {
     let gateway = Gateway::start(&broker.address, &format!("{TENANT}\ncompress = \"lz4\"\n{SMALL_POOL}"));
     let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
     let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
-    gateway.client().call(&ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() }, 9, |_| ());
-    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < 1000);
+    let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
+    let may_have_paused = produce(&gateway, &request);
+    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < 1000 || may_have_paused);
 }

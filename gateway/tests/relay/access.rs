@@ -1,7 +1,7 @@
 //! Which certificates a listener admits, and when their access ends.
 
 use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Client, Gateway, LONG_TIMER, Scratch, Wire, eventually};
+use crate::support::{self, Broker, Client, FixedTimer, Gateway, Scratch, Wire, eventually};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,6 +10,9 @@ use tokio_rustls::rustls::client::ResolvesClientCert;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ClientConfig, HandshakeKind, SignatureScheme};
+
+/// The lifetime of a certificate that expires during a test.
+const SHORT_LIFETIME: Duration = Duration::from_secs(8);
 
 /// A CA, and its files.
 struct Site {
@@ -126,24 +129,29 @@ fn expiry_ends_connections_and_their_sessions() {
     let (site, broker) = (Site::new(), Broker::start());
     let gateway = Gateway::start(&broker.address, &site.mtls);
     let lasting = site.ca.issue(subject("lasting", DAY));
-    let expiring = [
-        site.ca.issue(subject("short", LONG_TIMER)),
-        site.ca.issue(authority("short", LONG_TIMER)).issue(subject("long", DAY)),
-    ];
+    let mut stays = site.connect(gateway.port, &lasting).unwrap();
+    let short_leaf = || site.ca.issue(subject("short", SHORT_LIFETIME));
+    let short_issuer = || site.ca.issue(authority("short", SHORT_LIFETIME)).issue(subject("long", DAY));
+
+    // Each client gets a new certificate, so only its own handshakes count against the lifetime. This one expires first.
+    let lifetime = FixedTimer::start(SHORT_LIFETIME);
+    let renewable = Arc::new(Renewable(short_leaf().certified_key().into()));
+    let mut renewing = site.ca.client(&TLS13, None);
+    Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
+    assert!(connect(gateway.port, &renewing).is_some() || lifetime.may_have_expired());
+
     let mut clients = Vec::new();
-    for identity in &expiring {
+    for has_short_issuer in [false, true] {
         for version in [&TLS12, &TLS13] {
-            let client = site.ca.client(version, Some(identity));
-            let open = [(); 2].map(|()| connect(gateway.port, &client).unwrap());
-            assert_eq!(open.each_ref().map(is_resumed), [false, true]);
+            let lifetime = FixedTimer::start(SHORT_LIFETIME);
+            let identity = if has_short_issuer { short_issuer() } else { short_leaf() };
+            let client = site.ca.client(version, Some(&identity));
+            let open: Vec<_> = (0..2).filter_map(|_| connect(gateway.port, &client)).collect();
+            let resumed: Vec<_> = open.iter().map(is_resumed).collect();
+            assert!(resumed == [false, true] || lifetime.may_have_expired(), "{resumed:?}");
             clients.push((client, open));
         }
     }
-    let renewable = Arc::new(Renewable(expiring[0].certified_key().into()));
-    let mut renewing = site.ca.client(&TLS13, None);
-    Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
-    connect(gateway.port, &renewing).unwrap();
-    let mut stays = site.connect(gateway.port, &lasting).unwrap();
 
     for (client, open) in clients {
         for mut wire in open {
@@ -166,10 +174,11 @@ fn a_broker_does_not_outlast_its_certificate_by_resumption() {
     let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
     // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
     gateway.wait_for("the node has a new address");
-    node.state().tls = Some(site.ca.issue(subject("broker", LONG_TIMER)).server());
-    assert!(is_served(&mut gateway.client().stream));
+    let lifetime = FixedTimer::start(SHORT_LIFETIME);
+    node.state().tls = Some(site.ca.issue(subject("broker", SHORT_LIFETIME)).server());
+    assert!(is_served(&mut gateway.client().stream) || lifetime.may_have_expired());
     // A certificate is valid through its last second.
-    std::thread::sleep(LONG_TIMER + Duration::from_secs(1));
+    std::thread::sleep(SHORT_LIFETIME + Duration::from_secs(1));
     assert!(!is_served(&mut gateway.client().stream));
     gateway.wait_for("the certificate of the cluster has expired");
     node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());

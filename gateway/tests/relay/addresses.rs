@@ -1,8 +1,7 @@
 //! The addresses that clients learn, and the nodes that they lead to.
 
 use crate::relay::all_topics;
-use crate::support::{Broker, Client, Gateway, NONE, Reply, eventually, ports};
-use kafka_view::Encode;
+use crate::support::{Broker, Client, Gateway, NONE, eventually, ports};
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
@@ -26,8 +25,7 @@ fn clients_learn_only_the_gateway() {
 #[test]
 fn the_port_of_an_unknown_node_leads_to_any_node() {
     let broker = Broker::start();
-    // Discovery gets no answer, so the gateway learns the node from the response to the client.
-    broker.set_handler(|request| (!request.is_from_client).then_some(Reply::Nothing));
+    broker.ignore_discovery();
     let gateway = Gateway::start(&broker.address.replace("127.0.0.1", "localhost"), "nodes = [1]");
     let mut client = Client::connect(gateway.port + 2);
     assert_eq!(client.call(&MetadataRequest::default(), 12, |response| response.brokers.len()), 1);
@@ -72,15 +70,9 @@ fn the_configuration_of_a_broker_has_no_addresses() {
 fn nodes_without_a_port_are_reported_once() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "");
-    // The gateway asks for the nodes itself at the start. Later, that would make all but one of these missing.
     gateway.wait_for("the node has a new address");
-    let nodes: Vec<_> = (0..10)
-        .map(|node_id| MetadataResponseBroker { node_id, host: "broker".into(), port: 1, ..Default::default() })
-        .collect();
-    let mut body = Vec::new();
-    MetadataResponse { brokers: nodes.as_slice().into(), ..Default::default() }.append_to(12, &mut body).unwrap();
+    broker.state().nodes = (0..10).map(|id| (id, broker.address.clone())).collect();
     for _ in 0..3 {
-        broker.state().next_body = Some(body.clone());
         let ports: Vec<_> = gateway.client().call(&all_topics(), 12, |response| {
             response.brokers.iter().map(|node| node.port - i32::from(gateway.port)).collect()
         });

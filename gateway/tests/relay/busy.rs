@@ -1,7 +1,7 @@
 //! The memory of connections that are stuck in both directions, so that all their buffers are full.
 
 use crate::support::pki::{DAY, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Gateway, Reply, Scratch, Wire, poll};
+use crate::support::{self, Broker, Gateway, PATIENCE, Reply, Scratch, Wire, poll};
 use kafka_view::messages::fetch::{
     FetchRequest, FetchRequestView, FetchResponse, FetchableTopicResponse, PartitionData,
 };
@@ -20,9 +20,6 @@ use tokio_rustls::rustls::version::TLS13;
 /// The manual's limits for a connection, in KB. They leave room for the resident set to vary between runs.
 const PLAINTEXT_KB: u32 = 110;
 const TLS_KB: u32 = 150;
-
-/// On a busy machine, an unoptimized gateway needs long to fill all buffers.
-const PATIENCE: Duration = Duration::from_secs(180);
 
 const TENANT: &str = "prefix = 'a.'";
 

@@ -1,7 +1,7 @@
 //! Answers from the cache.
 
 use crate::relay::all_topics;
-use crate::support::{Broker, Client, Gateway};
+use crate::support::{Broker, Client, Gateway, eventually};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
@@ -13,7 +13,9 @@ use kafka_view::{ApiKey, ErrorCode};
 #[test]
 fn repeated_questions_do_not_reach_the_cluster() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "cache_seconds = 60");
+    let gateway = Gateway::start(&broker.address, "cache_seconds = 600");
+    // Discovery's first list of nodes empties the cache.
+    gateway.wait_for("the node has a new address");
     let ask = |client: &mut Client| {
         client.call(&ApiVersionsRequest::default(), 4, |response| assert!(response.api_keys.len() > 50));
         client.call(&all_topics(), 12, |response| response.brokers.iter().next().unwrap().port)
@@ -59,6 +61,5 @@ fn repeated_questions_do_not_reach_the_cluster() {
     assert_eq!([log_in("PLAIN", "alice", good), log_in("PLAIN", "alice", good)], [[4, 5], [4, 5]]);
     assert_eq!([log_in("PLAIN", "bob", good), log_in("GSSAPI", "alice", good)], [[5, 6], [6, 7]]);
     assert_eq!(log_in("PLAIN", "alice", ErrorCode::SASL_AUTHENTICATION_FAILED), [7, 8]);
-    let metrics = gateway.page("/metrics").1;
-    assert!(metrics.contains("api=\"Metadata\"} 12\n"), "{metrics}");
+    eventually(|| gateway.page("/metrics").1.contains("api=\"Metadata\"} 12\n"));
 }

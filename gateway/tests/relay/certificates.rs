@@ -1,9 +1,8 @@
 //! Certificates and keys as OpenSSL and keytool make them. Each error names its cause, and the command in it works.
 
-use crate::support::{Broker, Gateway, Scratch, as_editors_save};
+use crate::support::{Broker, Gateway, PATIENCE, Scratch, as_editors_save};
 use std::net::TcpListener;
 use std::sync::mpsc;
-use std::time::Duration;
 use test_certificates::{Entity, Identity, Key, server_config};
 use tokio_rustls::rustls::{ALL_VERSIONS, ServerConnection};
 
@@ -236,7 +235,7 @@ fn the_suggested_commands_repair_the_brokers_certificate() {
         site.repair(&site.connect(host, "broker.pem", ca).0.line_with(cause));
         site.sh("mv broker.pem.new broker.pem");
         let (_gateway, handshakes) = site.connect(host, "broker.pem", ca);
-        handshakes.recv_timeout(Duration::from_secs(30)).expect(make);
+        handshakes.recv_timeout(PATIENCE).expect(make);
     }
 }
 
@@ -271,7 +270,7 @@ fn a_self_signed_broker_is_trusted_if_it_is_configured_current_and_has_the_right
     install("other.pem", self_signed());
     install("broker.pem", self_signed());
     let (_gateway, handshakes) = site.connect("localhost", "broker.pem", "broker.pem");
-    handshakes.recv_timeout(Duration::from_secs(30)).unwrap();
+    handshakes.recv_timeout(PATIENCE).unwrap();
     site.connect("localhost", "broker.pem", "other.pem").0.wait_for("authority");
     site.connect("127.0.0.1", "broker.pem", "broker.pem").0.wait_for("lacks CN=127.0.0.1");
     let mut expired = self_signed();

@@ -1,10 +1,13 @@
 //! How connections start and end, and how the gateway shuts down.
 
-use crate::support::{Broker, Client, Gateway, LONG_TIMER, eventually, wait_for_exit};
+use crate::support::{Broker, Client, Gateway, eventually, read_frame, wait_for_exit};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{Read, Write};
 use std::time::Duration;
+
+/// A reload sets this once the clients are connected, because connecting may take longer.
+const SHORT_TIMEOUT: &str = "[limits]\nconnect_seconds = 1";
 
 /// Connects a client, and waits until the broker withholds the response to its request.
 fn waiting_client(broker: &Broker, gateway: &Gateway) -> Client {
@@ -19,15 +22,15 @@ fn waiting_client(broker: &Broker, gateway: &Gateway) -> Client {
 #[test]
 fn requests_in_flight_finish_before_the_end() {
     let broker = Broker::start();
-    let limits = format!("[limits]\nconnect_seconds = {}\nshutdown_seconds = 60", LONG_TIMER.as_secs());
-    let mut gateway = Gateway::start(&broker.address, &limits);
+    let mut gateway = Gateway::start(&broker.address, "");
     let mut idle = gateway.client();
     idle.call(&HeartbeatRequest::default(), 4, |_| ());
-    let mut client = waiting_client(&broker, &gateway);
     let _silent = gateway.client();
+    let mut client = waiting_client(&broker, &gateway);
+    gateway.reload(&broker.address, SHORT_TIMEOUT);
     gateway.signal("TERM");
     gateway.wait_for("requests in flight may finish");
-    std::thread::sleep(LONG_TIMER + Duration::from_millis(1500));
+    std::thread::sleep(Duration::from_millis(2500));
     broker.release();
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
     // Clients without a request do not hold up the end.
@@ -37,7 +40,7 @@ fn requests_in_flight_finish_before_the_end() {
 #[test]
 fn a_second_signal_ends_the_gateway_at_once() {
     let broker = Broker::start();
-    let mut gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
+    let mut gateway = Gateway::start(&broker.address, "");
     let _client = waiting_client(&broker, &gateway);
     gateway.signal("TERM");
     gateway.wait_for("requests in flight may finish");
@@ -53,7 +56,7 @@ fn silent_clients_hold_no_place() {
     for start in [&[0][..], &[0, 0, 0, 99, 0, 12]] {
         let mut silent = gateway.client();
         silent.stream.write_all(start).unwrap();
-        assert_eq!(silent.stream.read(&mut [0; 1]).unwrap(), 0);
+        assert_eq!(read_frame(&mut silent.stream), None);
     }
     // A reload keeps the count of connections, and gives the next client more than a second.
     gateway.reload(&broker.address, "[limits]\nconnections = 1");
@@ -63,8 +66,10 @@ fn silent_clients_hold_no_place() {
 #[test]
 fn clients_that_have_left_hold_no_place() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, &format!("[limits]\nconnect_seconds = {}", LONG_TIMER.as_secs()));
-    drop(waiting_client(&broker, &gateway));
+    let gateway = Gateway::start(&broker.address, "");
+    let client = waiting_client(&broker, &gateway);
+    gateway.reload(&broker.address, SHORT_TIMEOUT);
+    drop(client);
     let none = format!("gateway_connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port);
     eventually(|| gateway.page("/metrics").1.contains(&none));
 }

@@ -26,12 +26,12 @@ fn a_refusal_needs_no_broker_but_a_dead_one_is_noticed() {
 #[test]
 fn an_expired_login_is_renewed_before_the_next_request() {
     const LIFETIME: Duration = Duration::from_millis(1200);
-    const CONNECT_SECONDS: u64 = 3;
+    const CONNECT_SECONDS: u64 = 1;
     let broker = Broker::start();
     broker.state().secret = Some(env!("CARGO_PKG_NAME"));
     broker.state().session_lifetime_ms = LIFETIME.as_millis().try_into().unwrap();
     let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
-    let gateway = Gateway::start(&broker.address, &format!("{login}\n[limits]\nconnect_seconds = {CONNECT_SECONDS}"));
+    let gateway = Gateway::start(&broker.address, login);
     let mut client = gateway.client();
     for sent in 1..=3 {
         client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
@@ -45,6 +45,7 @@ fn an_expired_login_is_renewed_before_the_next_request() {
     broker.withhold(ApiKey::PRODUCE);
     client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
     eventually(|| broker.count(ApiKey::PRODUCE) == 4);
+    gateway.reload(&broker.address, &format!("{login}\n[limits]\nconnect_seconds = {CONNECT_SECONDS}"));
     thread::sleep(LIFETIME);
     client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
     thread::sleep(Duration::from_secs(CONNECT_SECONDS + 1));
@@ -58,6 +59,8 @@ fn records_follow_a_node_that_turns_out_to_be_elsewhere() {
     let (first, node) = (Broker::start(), Broker::start());
     let gateway = Gateway::start(&first.address, "nodes = [2]");
     gateway.wait_for("the node has a new address");
+    first.ignore_discovery();
+    node.ignore_discovery();
     let port = node.port.into();
     let brokers = [MetadataResponseBroker { node_id: 2, host: "127.0.0.1".into(), port, ..Default::default() }];
     first.answer_with(&MetadataResponse { brokers: (&brokers).into(), ..Default::default() }, 12);

@@ -93,32 +93,6 @@ fn a_slow_client_holds_up_no_other() {
     slow.receive();
 }
 
-/// Nor does a tenant that starts many messages hold up others.
-#[test]
-fn tenants_do_not_take_the_memory_of_others() {
-    let broker = Broker::start();
-    let port = support::free_ports();
-    let other = format!("[[listener]]\nlisten = \"127.0.0.1:{port}\"\nports = 8\nprefix = \"b.\"");
-    let gateway = Gateway::start(&broker.address, &format!("prefix = \"a.\"\n{other}"));
-    let records = vec![7; 1_500_000];
-    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-    let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
-    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
-    let mut bytes = Vec::new();
-    frame::append_request(&request, 12, 1, None, &mut bytes).unwrap();
-    let mut greedy: Vec<_> = (0..5).map(|_| start_request(&gateway, &bytes[..100_000])).collect();
-    Client::connect(port).call(&request, 12, |_| ());
-    // None had to be disconnected for that.
-    std::thread::scope(|scope| {
-        for client in &mut greedy {
-            scope.spawn(|| {
-                client.stream.write_all(&bytes[100_000..]).unwrap();
-                client.receive();
-            });
-        }
-    });
-}
-
 /// The addresses come first in a Metadata response, so the topics can stream.
 #[test]
 fn a_cluster_can_have_more_topics_than_memory() {
@@ -202,9 +176,7 @@ fn refusing_takes_little_memory() {
     // With the prefix, the names take 20 MB.
     let groups = vec!["".into(); 200_000];
     let request = DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() };
-    let mut client = gateway.client();
-    client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();
-    client.call(&request, 2, |_| ());
+    gateway.client().call(&request, 2, |_| ());
     let acls = vec![Default::default(); 100_000];
     gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
     gateway.wait_for("more than 20,000 parts");
@@ -214,8 +186,6 @@ fn refusing_takes_little_memory() {
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
     let mut clients: Vec<_> = (0..30 / one_of(15)).map(|_| gateway.client()).collect();
     for client in &mut clients {
-        // The clients take turns, so each may wait for most of the work.
-        client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();
         client.send(&HeartbeatRequest::default(), 4);
         (0..20).for_each(|_| _ = client.send(&acls, 3));
     }

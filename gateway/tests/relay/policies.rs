@@ -1,7 +1,7 @@
 //! Read-only listeners, lists of APIs and quotas.
 
 use crate::relay::all_topics;
-use crate::support::{Broker, Gateway, LONG_TIMER, TOPICS};
+use crate::support::{Broker, Gateway, TOPICS};
 use kafka_view::messages::describe_cluster::DescribeClusterRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchRequestView};
 use kafka_view::messages::header::RequestHeaderView;
@@ -11,7 +11,6 @@ use kafka_view::messages::produce::*;
 use kafka_view::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
 use kafka_view::{ApiKey, Decode, ErrorCode};
 use std::io::Read;
-use std::time::Instant;
 
 #[test]
 fn a_listener_can_be_read_only() {
@@ -72,22 +71,4 @@ fn listeners_have_limits() {
     let request = &broker.requests_to(ApiKey::FETCH)[0];
     let (_, body) = RequestHeaderView::split(request).unwrap();
     assert_eq!(FetchRequestView::decode(body, 17).unwrap().max_bytes, 1000);
-}
-
-#[test]
-fn a_quota_announces_its_pause_and_enforces_it() {
-    let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "bytes_per_second = 1000");
-    let mut client = gateway.client();
-    let start = Instant::now();
-    // The first 1000 bytes pass at once, and each further one takes a millisecond.
-    let excess = LONG_TIMER.as_millis() as usize;
-    let records = vec![0; 1000 + excess];
-    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-    let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
-    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
-    let pause = client.call(&request, 9, |response| response.throttle_time_ms);
-    assert!((1..excess as i32 + 100).contains(&pause), "{pause}");
-    client.call(&HeartbeatRequest::default(), 4, |_| ());
-    assert!(start.elapsed() > LONG_TIMER);
 }

@@ -1,7 +1,7 @@
 //! Framing, versions and the order of responses.
 
 use crate::relay::{all_topics, topics_with};
-use crate::support::{Broker, Client, Gateway};
+use crate::support::{Broker, Client, Gateway, eventually};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -43,8 +43,8 @@ fn refused_requests_are_answered_in_their_order() {
     let error = client.call(&DescribeAclsRequest::default(), 3, |response| response.error_code);
     assert_eq!(error, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     assert!(broker.requests_to(ApiKey::DESCRIBE_ACLS).is_empty());
-    let page = gateway.page("/metrics").1;
-    assert!(page.contains("request_seconds_count{listener=\"127.0.0.1:") && page.contains("api=\"DescribeAcls\"} 2\n"));
+    eventually(|| gateway.page("/metrics").1.contains("api=\"DescribeAcls\"} 2\n"));
+    assert!(gateway.page("/metrics").1.contains("request_seconds_count{listener=\"127.0.0.1:"));
 
     // There can be more requests at once than the gateway remembers.
     broker.state().delay = Duration::from_millis(1);

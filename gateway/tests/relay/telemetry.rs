@@ -1,12 +1,14 @@
 //! The log and the metrics.
 
 use crate::relay::all_topics;
-use crate::support::{self, Broker, Client, Gateway, eventually, wait_for_exit};
+use crate::support::{self, Broker, Client, Gateway, PATIENCE, Scratch, eventually, numbers_after, wait_for_exit};
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use openmetrics_parser::openmetrics::parse_openmetrics;
+use std::io::{BufRead, BufReader};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
 
 /// For example, the program that reads the log has ended.
 #[test]
@@ -40,7 +42,7 @@ fn an_unread_log_stops_nothing_and_accounts_for_every_line() {
         (0..50).for_each(|_| _ = client.send(&HeartbeatRequest::default(), 4));
         (0..50).for_each(|_| _ = client.receive());
     }
-    let log = gateway.stop();
+    let log = gateway.stop_after("log lines were dropped");
     let dropped = numbers_after("total=", &log).last().expect("no line was dropped");
     // The few lines about the start may be among the dropped ones.
     let lines = log.matches("api=Heartbeat").count() + dropped;
@@ -82,13 +84,12 @@ fn assert_outage_is_summarized(broker: SocketAddr) {
         client.send(&HeartbeatRequest::default(), 4);
         assert_eq!(support::read_frame(&mut client.stream), None);
     }
-    let log = gateway.stop();
+    let log = gateway.stop_after("clients connect to");
     assert!(log.lines().count() < ATTEMPTS / 4, "{log}");
-    assert_eq!(log.matches("client=").count() + numbers_after("repeats=", &log).sum::<usize>(), ATTEMPTS, "{log}");
-}
-
-fn numbers_after<'a>(field: &'a str, log: &'a str) -> impl Iterator<Item = usize> + 'a {
-    log.lines().filter_map(move |line| line.split_once(field)?.1.parse().ok())
+    // Discovery repeats a warning too, which names no listener.
+    let about_clients = log.lines().filter(|line| line.contains("listener="));
+    let repeats: usize = about_clients.flat_map(|line| numbers_after("repeats=", line)).sum();
+    assert_eq!(log.matches("client=").count() + repeats, ATTEMPTS, "{log}");
 }
 
 /// A gateway whose log is not read while it runs.
@@ -97,8 +98,10 @@ struct Logging(Child);
 impl Logging {
     fn start(broker: &str, level: &str, log: Stdio) -> (Self, u16) {
         let port = support::free_ports();
+        let files = Scratch::new();
+        files.write("gateway.toml", support::configuration(broker, port, ""));
         let mut command = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"));
-        command.args(["--upstream", broker, "--listen", &port.to_string(), "--log", level]).stderr(log);
+        command.arg("--config").arg(files.path("gateway.toml")).args(["--log", level]).stderr(log);
         let mut gateway = Logging(command.spawn().unwrap());
         eventually(|| {
             assert!(gateway.0.try_wait().unwrap().is_none());
@@ -111,13 +114,20 @@ impl Logging {
         assert!(Command::new("kill").arg(self.0.id().to_string()).status().unwrap().success());
     }
 
-    /// Shuts the gateway down, and returns its log.
-    fn stop(mut self) -> String {
+    /// Reads the log up to a text, shuts the gateway down, and returns the whole log. A gateway that exits waits only briefly for
+    /// its reader, so the reader catches up first.
+    fn stop_after(mut self, text: &str) -> String {
+        let stderr = BufReader::new(self.0.stderr.take().unwrap());
+        let (sender, receiver) = mpsc::channel();
+        std::thread::spawn(move || stderr.lines().try_for_each(|line| sender.send(line.unwrap())));
+        let mut lines = Vec::<String>::new();
+        while lines.last().is_none_or(|line| !line.contains(text)) {
+            lines.push(receiver.recv_timeout(PATIENCE).expect(text));
+        }
         self.terminate();
-        let stderr = self.0.stderr.take().unwrap();
-        let reader = std::thread::spawn(|| std::io::read_to_string(stderr).unwrap());
         wait_for_exit(&mut self.0);
-        reader.join().unwrap()
+        lines.extend(receiver);
+        lines.join("\n")
     }
 }
 

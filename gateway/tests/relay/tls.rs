@@ -1,7 +1,7 @@
 //! Listeners with TLS.
 
 use crate::support::pki::install_identity;
-use crate::support::{Broker, Client, Gateway, LONG_TIMER, NONE, Scratch};
+use crate::support::{Broker, Client, Gateway, NONE, Scratch};
 use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
@@ -103,29 +103,34 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
     }
 }
 
-/// Starts a gateway with TLS and these `[limits]`. Also returns a TLS client that trusts it.
-fn start_with_limits(broker: &Broker, limits: &str) -> (Gateway, ClientConnection) {
+/// Returns the settings of a listener with TLS, and a client that trusts it.
+fn listener_and_client(files: &Scratch) -> (String, ClientConnection) {
     let identity = Identity::for_hosts(&["gateway.test"]);
-    let files = Scratch::new();
-    let settings = install_identity(&identity, &files) + "[limits]\n" + limits;
     let config = identity.client(&version::TLS13, None);
     let connection = ClientConnection::new(config, "gateway.test".try_into().unwrap()).unwrap();
-    (Gateway::start(&broker.address, &settings), connection)
+    (install_identity(&identity, files), connection)
 }
 
 #[test]
 fn a_slow_handshake_outlasts_a_silent_client_and_counts_as_a_connection() {
     let broker = Broker::start();
-    let limits = format!("connections = 2\nconnect_seconds = {}\nhandshake_seconds = 600", LONG_TIMER.as_secs());
-    let (gateway, mut connection) = start_with_limits(&broker, &limits);
+    let files = Scratch::new();
+    let (tls, mut connection) = listener_and_client(&files);
+    let limits = "[limits]\nconnections = 2\nconnect_seconds = 2\nhandshake_seconds = 600";
+    let gateway = Gateway::start(&broker.address, &format!("{tls}{limits}"));
+    // The timeouts start when the gateway accepts the connections.
+    gateway.signal("STOP");
     let mut slow = gateway.client().stream;
     connection.write_tls(&mut slow).unwrap();
     let mut silent = gateway.client().stream;
     let _refused = gateway.client();
+    gateway.signal("CONT");
     gateway.wait_for("limits.connections is 2");
 
     assert_eq!(silent.read(&mut [0]).unwrap(), 0);
     sleep(Duration::from_millis(200));
+    // The request gets more time. The handshake keeps the limits that it has started with.
+    gateway.reload(&broker.address, &tls);
     Client::new(StreamOwned::new(connection, slow)).call(&HeartbeatRequest::default(), 4, |_| ());
 }
 
@@ -133,13 +138,19 @@ fn a_slow_handshake_outlasts_a_silent_client_and_counts_as_a_connection() {
 fn progress_does_not_extend_the_deadline_of_a_handshake() {
     let broker = Broker::start();
     for limits in ["handshake_seconds = 1\nconnect_seconds = 600", "connect_seconds = 1"] {
-        let (gateway, mut connection) = start_with_limits(&broker, limits);
+        let files = Scratch::new();
+        let (tls, mut connection) = listener_and_client(&files);
+        let gateway = Gateway::start(&broker.address, &format!("{tls}[limits]\n{limits}"));
         let mut hello = Vec::new();
         connection.write_tls(&mut hello).unwrap();
         let start = Instant::now();
+        // A client whose first byte is late would count as silent.
+        gateway.signal("STOP");
         let mut stream = gateway.client().stream;
-        let sent = hello.chunks(1).try_for_each(|byte| {
-            sleep(Duration::from_millis(100));
+        stream.write_all(&hello[..1]).unwrap();
+        gateway.signal("CONT");
+        let sent = hello[1..].chunks(1).try_for_each(|byte| {
+            sleep(Duration::from_millis(500));
             stream.write_all(byte)
         });
         assert!(sent.is_err(), "{limits}");

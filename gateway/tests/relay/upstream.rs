@@ -43,7 +43,7 @@ fn the_cluster_can_come_later() {
     assert!(status == 503 && reason.contains(&address), "{status} {reason}");
     let _broker = Broker::listen(TcpListener::bind(&address).unwrap());
     gateway.wait_for("the node has a new address");
-    assert_eq!(gateway.page("/health"), (200, "ok\n".into()));
+    eventually(|| gateway.page("/health") == (200, "ok\n".into()));
 }
 
 /// A load balancer, for example, accepts connections although its broker is down.
@@ -79,7 +79,7 @@ fn is_served(gateway: &Gateway) -> bool {
 fn a_silent_first_address_is_passed_over() {
     let (silent, live) = (Broker::minimal(), Broker::minimal());
     silent.state().fault = Some(Fault::Silent);
-    let gateway = Gateway::start(&format!("{},{}", silent.address, live.address), "[limits]\nconnect_seconds = 100");
+    let gateway = Gateway::start(&format!("{},{}", silent.address, live.address), "");
     gateway.wait_for("the node has a port");
     assert!((0..3).all(|_| is_served(&gateway)));
 }
@@ -92,7 +92,7 @@ fn known_nodes_stand_in_for_the_bootstrap_address() {
     assert_eq!(ports(&mut gateway.client()).len(), 2);
     first.state().fault = Some(Fault::HangsUp);
     eventually(|| is_served(&gateway));
-    assert_eq!(gateway.page("/health").0, 200);
+    eventually(|| gateway.page("/health").0 == 200);
 }
 
 #[test]

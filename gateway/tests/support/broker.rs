@@ -54,6 +54,8 @@ pub struct State {
     /// The number of requests that the broker has hung up on, because they lack a login or are unsupported.
     pub violations: usize,
 
+    /// The responses that wait for a release.
+    pub withheld_responses: usize,
     /// The API of each request, including the gateway's own.
     apis: Vec<ApiKey>,
     withheld: Option<ApiKey>,
@@ -115,6 +117,11 @@ impl Broker {
     /// Lets a function reply to requests. Where it returns `None`, the broker replies as usual.
     pub fn set_handler(&self, handler: impl Fn(&Request<'_>) -> Option<Reply> + Send + Sync + 'static) {
         self.state().handler = Some(Arc::new(handler));
+    }
+
+    /// Leaves the gateway's own requests unanswered, so that it learns only from the responses to clients.
+    pub fn ignore_discovery(&self) {
+        self.set_handler(|request| (!request.is_from_client).then_some(Reply::Nothing));
     }
 
     /// Sets the next response to a client.
@@ -201,7 +208,10 @@ impl Broker {
             handler.and_then(|handler| handler(&request)).unwrap_or_else(|| self.usual_reply(&request, session))
         };
         thread::sleep(delay);
-        drop(self.released.wait_while(self.state(), |state| state.withheld == Some(request.api)));
+        let mut state = self.state();
+        state.withheld_responses += 1;
+        state = self.released.wait_while(state, |state| state.withheld == Some(request.api)).unwrap();
+        state.withheld_responses -= 1;
         reply
     }
 

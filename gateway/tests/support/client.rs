@@ -1,6 +1,7 @@
 //! A client that sends any request.
 
 use super::frames::{framed, read_frame};
+use super::wait::PATIENCE;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::header::RequestHeader;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -10,7 +11,6 @@ use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ApiKey, Encode, Request, frame};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 pub struct Client<S = TcpStream> {
     pub stream: S,
@@ -20,8 +20,8 @@ pub struct Client<S = TcpStream> {
 impl Client {
     pub fn connect(port: u16) -> Self {
         let stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-        stream.set_write_timeout(Some(Duration::from_secs(60))).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_write_timeout(Some(PATIENCE)).unwrap();
         stream.set_nodelay(true).unwrap();
         Client::new(stream)
     }

@@ -1,7 +1,7 @@
 //! The gateway as a process.
 
 use super::client::Client;
-use super::wait::poll;
+use super::wait::{FixedTimer, PATIENCE, poll};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -9,6 +9,9 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 use test_support::ports::PortBlock;
+
+/// The time after which the gateway closes an HTTP connection.
+const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The gateway under test. The variable `GATEWAY` selects another build.
 pub fn program() -> std::ffi::OsString {
@@ -54,13 +57,17 @@ impl Gateway {
     #[track_caller]
     pub fn wait_for(&self, text: &str) {
         let error = format!("no {text:?} in the log");
-        poll(Duration::from_secs(60), || if self.count(text) > 0 { Ok(()) } else { Err(&error) });
+        poll(PATIENCE, || if self.count(text) > 0 { Ok(()) } else { Err(&error) });
     }
 
     /// Waits for a text in the log, and returns its line.
     pub fn line_with(&self, text: &str) -> String {
         self.wait_for(text);
         self.log.lock().unwrap().lines().find(|line| line.contains(text)).unwrap().into()
+    }
+
+    pub fn log(&self) -> String {
+        self.log.lock().unwrap().clone()
     }
 
     /// How often the log has a text.
@@ -83,12 +90,19 @@ impl Gateway {
 
     /// The status and the body of a page of the gateway, such as `/metrics`.
     pub fn page(&self, path: &str) -> (u16, String) {
-        let mut stream = Client::connect(self.port + 9).stream;
-        write!(stream, "GET {path} HTTP/1.1\r\nhost: x\r\n\r\n").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-        (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
+        let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n");
+        poll(PATIENCE, || {
+            let timeout = FixedTimer::start(HTTP_TIMEOUT);
+            let mut stream = Client::connect(self.port + 9).stream;
+            let mut answer = String::new();
+            let result = stream.write_all(request.as_bytes()).and_then(|()| stream.read_to_string(&mut answer));
+            if answer.is_empty() && timeout.may_have_expired() {
+                return Err("the request times out");
+            }
+            result.unwrap();
+            let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+            Ok((head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned()))
+        })
     }
 
     /// Maximum memory that the process has used so far, in KB.
@@ -107,6 +121,11 @@ impl Gateway {
     pub fn client(&self) -> Client {
         Client::connect(self.port)
     }
+}
+
+/// The values of a field that ends some lines of a log.
+pub fn numbers_after<'a>(field: &'a str, log: &'a str) -> impl Iterator<Item = usize> + 'a {
+    log.lines().filter_map(move |line| line.split_once(field)?.1.parse().ok())
 }
 
 /// The tests hold more sockets than the 256 that macOS allows by default.
@@ -128,7 +147,7 @@ fn spawn(config: &std::path::Path) -> (Child, Arc<Mutex<String>>) {
 }
 
 pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
-    let listener = with_long_connect_timeout(listener);
+    let listener = with_long_timeouts(listener);
     let metrics = port + 9;
     let brokers: Vec<_> = broker.split(',').collect();
     format!(
@@ -137,14 +156,16 @@ pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
     )
 }
 
-/// Raises `connect_seconds`, unless the test sets it. On a busy machine, a client can need more than the default to encode its
-/// first request.
-fn with_long_connect_timeout(settings: &str) -> String {
-    if settings.contains("connect_seconds") {
-        return settings.into();
-    }
+/// Raises the timeouts that a busy machine could reach, unless the test sets them.
+fn with_long_timeouts(settings: &str) -> String {
     let (before, limits) = settings.split_once("[limits]").unwrap_or((settings, ""));
-    format!("{before}\n[limits]\nconnect_seconds = 600\n{limits}")
+    let mut raised = format!("{before}\n[limits]\n");
+    for key in ["connect_seconds", "shutdown_seconds"] {
+        if !limits.contains(key) {
+            raised += &format!("{key} = 600\n");
+        }
+    }
+    raised + limits
 }
 
 impl Drop for Gateway {

@@ -14,12 +14,12 @@ mod wire;
 pub use broker::{Broker, Fault, Reply};
 pub use client::{Client, ask, log_in, ports};
 pub use frames::{body_of, content_of, framed, read_frame, respond};
-pub use gateway::{Gateway, configuration};
+pub use gateway::{Gateway, configuration, numbers_after};
 pub use request::{Request, TOPICS};
 pub use rows::{Row, defaults, rows};
 pub use scratch::{Scratch, as_editors_save};
 pub use test_support::ports::free_ports;
-pub use wait::{LONG_TIMER, eventually, poll, retry, wait_for_exit};
+pub use wait::{FixedTimer, PATIENCE, eventually, poll, retry, wait_for_exit};
 pub use wire::Wire;
 
 use kafka_view::{ErrorCode, Uuid};

@@ -6,30 +6,29 @@ use std::process::{Child, ExitStatus};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Less than the minute between the gateway's routine probes, so that a test cannot pass because of one.
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The setting for a timer of the gateway that must not end during a test's first steps. Those take a fraction of a second, so only
-/// a stall exceeds it.
-pub const LONG_TIMER: Duration = Duration::from_secs(8);
+/// The limit of a wait. Only a failing test reaches it.
+///
+/// It is less than the five minutes after which a spool refreshes its topics, and than the timeouts in the tests' configurations.
+/// So a test cannot pass because of those timers.
+pub const PATIENCE: Duration = Duration::from_secs(240);
 
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// Waits for a condition.
 #[track_caller]
 pub fn eventually(mut is_true: impl FnMut() -> bool) {
-    poll(TIMEOUT, || is_true().then_some(()).ok_or("the condition stays false"));
+    poll(PATIENCE, || is_true().then_some(()).ok_or("the condition stays false"));
 }
 
 /// Asks until there is no error.
 #[track_caller]
 pub fn retry<T>(ask: impl FnMut() -> Result<T, ErrorCode>) -> T {
-    poll(TIMEOUT, ask)
+    poll(PATIENCE, ask)
 }
 
 #[track_caller]
 pub fn wait_for_exit(process: &mut Child) -> ExitStatus {
-    poll(TIMEOUT, || process.try_wait().unwrap().ok_or("the process does not exit"))
+    poll(PATIENCE, || process.try_wait().unwrap().ok_or("the process does not exit"))
 }
 
 /// Repeats an attempt until it succeeds. After the timeout, panics with the last error.
@@ -42,5 +41,24 @@ pub fn poll<T, E: Display>(timeout: Duration, mut attempt: impl FnMut() -> Resul
             Err(error) => assert!(start.elapsed() < timeout, "{error}"),
         }
         thread::sleep((start.elapsed() / 4).clamp(Duration::from_millis(2), MAX_PAUSE));
+    }
+}
+
+/// Follows a timer of the gateway that no setting can lengthen.
+///
+/// A stalled machine can outlast any such timer, and the gateway is then right to act on it. A test accepts that outcome only if the
+/// time has really passed.
+pub struct FixedTimer {
+    earliest_expiry: Instant,
+}
+
+impl FixedTimer {
+    /// Call this before the step that starts the gateway's timer.
+    pub fn start(duration: Duration) -> Self {
+        FixedTimer { earliest_expiry: Instant::now() + duration }
+    }
+
+    pub fn may_have_expired(&self) -> bool {
+        Instant::now() >= self.earliest_expiry
     }
 }

@@ -146,9 +146,9 @@ fn the_listeners_settings_apply() {
     assert_eq!(error, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     assert_eq!(site.metadata("plant.readings"), Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
 
-    let (sent, request) = ([large("a", 20_000)], ProduceRequest { acks: 1, ..Default::default() });
+    let (sent, request) = ([large("a", 600_000)], ProduceRequest { acks: 1, ..Default::default() });
     let (error, pause) = site.produce_with(request, "readings", 0, &batch(&sent, PLAIN, Codec::None));
-    assert!(error == NONE && (1..20_000).contains(&pause), "{error} {pause}");
+    assert!(error == NONE && (1..600_000).contains(&pause), "{error} {pause}");
     assert_eq!(site.forward("plant.readings", 1), sent);
     assert_eq!(site.cluster.state().codecs["plant.readings"], Codec::Zstd);
     assert!(site.path("plant.readings/outbox").is_file());

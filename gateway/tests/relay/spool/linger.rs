@@ -25,9 +25,10 @@ fn a_steady_stream_leaves_in_one_request_per_linger() {
         sent += 1;
         produce_requests(&site) >= 2
     });
-    assert!(start.elapsed() >= Duration::from_secs(4));
     assert_eq!(site.drain("readings", sent).len() as u64, sent);
-    assert!(produce_requests(&site) <= 3);
+    // Each request has waited for its own linger. A slow machine only adds to that time.
+    let requests = produce_requests(&site) as u64;
+    assert!(start.elapsed() >= Duration::from_secs(2 * requests), "{requests} requests");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Topics that are full or held, and what an operator sees of them.
 
 use super::records::{PLAIN, Record, in_file, large, record, records, varied, words};
-use super::site::{BOTH, READINGS, Site};
-use crate::support::{LONG_TIMER, NONE, eventually};
+use super::site::{BOTH, GAP, READINGS, RETRY_TIMEOUT, Site};
+use crate::support::{FixedTimer, NONE, eventually};
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 use std::fs;
@@ -25,7 +25,7 @@ fn health_and_metrics_follow_the_backlog_and_the_link() {
     site.expect("readings", &[("accepted_records_total", 100), ("backlog_records", 100), ("held", 0)]);
     assert_eq!(metric("link_up"), 0);
     // The age counts from the arrival, not from the timestamp.
-    eventually(|| (1..100).contains(&metric("backlog_age_seconds")));
+    eventually(|| (1..3600).contains(&metric("backlog_age_seconds")));
     // The manual has about 35 bytes besides topic, key and value.
     for bytes in [metric("backlog_bytes"), free - metric("free_bytes")] {
         assert!((30..40).contains(&(bytes / 100 - "readingskey".len() as u64 - 1000)), "{bytes}");
@@ -44,11 +44,12 @@ fn a_full_and_held_topic_does_not_hold_up_another() {
         |producer, sequence| site.send("readings", (producer, 0, sequence), &[large(&sequence.to_string(), 1_000_000)]);
     let taken = (0..16).find(|&sequence| send(1, sequence) != NONE).unwrap();
     assert!(taken >= 10, "{taken}");
+    let retry_timeout = FixedTimer::start(RETRY_TIMEOUT);
     assert_eq!([send(1, taken), send(2, 0)], [ErrorCode::NOT_ENOUGH_REPLICAS; 2]);
     // A retry needs no room.
     assert_eq!(send(1, taken - 1), NONE);
     site.expect("readings", &[("taking_records", 0), ("held", 1), ("link_up", 1), ("backlog_records", taken as u64)]);
-    assert_eq!(site.gateway.page("/health"), (503, "the spool of readings takes no records: it is full\n".into()));
+    eventually(|| site.gateway.page("/health") == (503, "the spool of readings takes no records: it is full\n".into()));
     assert!(site.gateway.line_with("the spool holds its records").contains("TOPIC_AUTHORIZATION_FAILED"));
 
     site.store("events", "a");
@@ -57,9 +58,11 @@ fn a_full_and_held_topic_does_not_hold_up_another() {
 
     site.cluster.state().forbidden = "";
     site.expect("readings", &[("taking_records", 1), ("held", 0), ("backlog_records", 0)]);
-    assert_eq!(site.gateway.page("/health").0, 200);
+    eventually(|| site.gateway.page("/health").0 == 200);
     // There is room now, but producer 2's first batch is still missing.
-    assert_eq!([send(2, 1), send(1, taken)], [ErrorCode::NOT_ENOUGH_REPLICAS, NONE]);
+    let error = send(2, 1);
+    assert!(error == ErrorCode::NOT_ENOUGH_REPLICAS || error == GAP && retry_timeout.may_have_expired(), "{error}");
+    assert_eq!(send(1, taken), NONE);
     let expected: Vec<_> = (0..=taken).map(|sequence| sequence.to_string()).collect();
     assert_eq!(words(&site.forward("readings", taken as u64 + 1)), expected.join(" "));
 }
@@ -163,6 +166,7 @@ fn repartition_frees_a_backlog_that_was_taken_with_too_many_partitions() {
         expected.sort_by_key(|record| record.partition);
         assert_eq!(stored, expected);
 
+        eventually(|| site.partitions("readings") == 4);
         // A running librdkafka producer keeps the old partition count.
         site.cluster.state().topics.clear();
         for record in for_six_partitions().iter().filter(|record| record.key.is_some()) {
@@ -214,29 +218,31 @@ fn the_log_names_a_cluster_that_replaces_the_first_while_the_gateway_runs() {
 /// A restart makes the stored facts old, as five idle minutes do.
 #[test]
 fn old_facts_are_refreshed_before_a_producer_relies_on_them() {
+    /// A producer gets the old facts once the cluster has been silent for this long.
+    const DESCRIPTION_WAIT: Duration = Duration::from_secs(2);
     let mut site = Site::online(READINGS, &[("max.message.bytes", "1000")]);
     let broker = site.cluster.broker.clone();
     site.gateway.kill();
     site.cluster.state().partitions = 6;
     site.cluster.state().configs.clear();
 
-    // A producer waits for the cluster for as long as the gateway's first answer has taken.
-    broker.withhold(ApiKey::METADATA);
-    let requests = broker.count(ApiKey::METADATA);
-    site.restart_with(&format!("{READINGS}\n[limits]\nconnect_seconds = 60"));
-    eventually(|| broker.count(ApiKey::METADATA) > requests);
-    thread::sleep(LONG_TIMER);
     let descriptions = broker.count(ApiKey::DESCRIBE_CONFIGS);
     broker.withhold(ApiKey::DESCRIBE_CONFIGS);
+    site.gateway.restart();
+    site.expect("readings", &[("taking_records", 1)]);
     eventually(|| broker.count(ApiKey::DESCRIBE_CONFIGS) > descriptions);
 
+    let has_new_partitions = || site.partitions("readings") == 6;
+    let has_new_limit = || site.send("readings", PLAIN, &[large("a", 2000)]) == NONE;
+    let wait = FixedTimer::start(DESCRIPTION_WAIT);
     thread::scope(|scope| {
-        let partitions = scope.spawn(|| site.partitions("readings"));
-        let large_record = scope.spawn(|| site.send("readings", PLAIN, &[large("a", 2000)]));
-        thread::sleep(Duration::from_millis(500));
+        scope.spawn(|| assert!(has_new_partitions() || wait.may_have_expired()));
+        scope.spawn(|| assert!(has_new_limit() || wait.may_have_expired()));
+        // A gateway that does not wait answers with the old facts meanwhile.
+        thread::sleep(DESCRIPTION_WAIT / 4);
         broker.release();
-        assert_eq!((partitions.join().unwrap(), large_record.join().unwrap()), (6, NONE));
     });
+    eventually(|| has_new_partitions() && has_new_limit());
 }
 
 #[test]

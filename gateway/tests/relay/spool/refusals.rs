@@ -4,13 +4,13 @@ use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
 use crate::relay::topics_with;
-use crate::support::{NONE, Scratch, content_of, framed, wait_for_exit};
+use crate::support::{FixedTimer, NONE, Scratch, content_of, eventually, framed, numbers_after, wait_for_exit};
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::*;
 use kafka_view::{ErrorCode, Uuid, frame};
 use std::fs;
 use std::io::Write;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -33,6 +33,7 @@ fn timestamps_are_judged_by_the_clusters_clock_and_not_by_the_gateways() {
 
 #[test]
 fn each_kind_of_refusal_is_logged_for_each_topic_and_repeats_are_counted() {
+    let summary_interval = FixedTimer::start(Duration::from_secs(30));
     let mut site = Site::offline(BOTH);
     let good = batch(&records("a"), PLAIN, Codec::None);
     let mut damaged = good.clone();
@@ -56,9 +57,16 @@ fn each_kind_of_refusal_is_logged_for_each_topic_and_repeats_are_counted() {
     // The log has its summary at the end.
     site.gateway.signal("TERM");
     wait_for_exit(&mut site.gateway.process);
-    assert!(site.gateway.line_with("repeats=15").contains("for readings with CORRUPT_MESSAGE"));
+    let repeated = "for readings with CORRUPT_MESSAGE";
+    // A slow run also gets the periodic summaries, which split the count.
+    eventually(|| {
+        let log = site.gateway.log();
+        let lines = log.lines().filter(|line| line.contains(repeated));
+        lines.map(|line| numbers_after("repeats=", line).next().unwrap_or(1)).sum::<usize>() == 20
+    });
+    site.gateway.wait_for("requests in flight may finish");
+    assert!(site.gateway.count(repeated) == 6 || summary_interval.may_have_expired());
     for (text, count) in [
-        ("for readings with CORRUPT_MESSAGE", 6),
         ("for events with CORRUPT_MESSAGE", 1),
         ("for readings with UNKNOWN_TOPIC_OR_PARTITION", 1),
         ("for readings with INVALID_RECORD", 2),

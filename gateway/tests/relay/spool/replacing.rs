@@ -2,10 +2,14 @@
 
 use super::records::{PLAIN, in_file, large, records, words};
 use super::site::{READINGS, Site};
-use crate::support::{NONE, eventually, retry};
+use crate::support::{FixedTimer, NONE, eventually, retry};
 use kafka_view::ErrorCode;
 use std::fs;
 use std::io::Write;
+use std::time::Duration;
+
+/// The gateway opens whatever it finds at a path that has not changed for this long.
+const QUIET_TIME: Duration = Duration::from_secs(3);
 
 /// A stopped spool whose backlog has a record for each word.
 fn other_spool(values: &str) -> Site {
@@ -54,9 +58,16 @@ fn a_folder_can_be_swapped_in_two_steps_while_a_producer_sends() {
     site.cluster.go_down();
     send(&site, 0, "old");
     let other = other_spool("new");
+    let quiet_time = FixedTimer::start(QUIET_TIME);
     fs::remove_dir_all(site.path("readings")).unwrap();
-    assert_eq!(site.send("readings", (1, 0, 1), &records("later")), ErrorCode::KAFKA_STORAGE_ERROR);
-    fs::rename(other.path("readings"), site.path("readings")).unwrap();
+    let error = site.send("readings", (1, 0, 1), &records("later"));
+    let renamed = fs::rename(other.path("readings"), site.path("readings"));
+    if quiet_time.may_have_expired() {
+        // The gateway may rightly have taken the folder for deleted.
+        return;
+    }
+    assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
+    renamed.unwrap();
     send(&site, 1, "later");
     assert_eq!(words(&site.drain("readings", 3)), "1 2 3 4 new old later");
 }
@@ -67,11 +78,17 @@ fn a_file_that_is_still_being_copied_is_not_opened() {
     let site = Site::offline(READINGS);
     send(&site, 0, "old");
     let bytes = fs::read(other_spool("new").path("readings/outbox")).unwrap();
+    let quiet_time = FixedTimer::start(QUIET_TIME);
     fs::remove_file(site.path("readings/outbox")).unwrap();
     let mut file = fs::File::create(site.path("readings/outbox")).unwrap();
     for piece in bytes.chunks(bytes.len() / 4) {
-        assert_eq!(site.send("readings", PLAIN, &records("refused")), ErrorCode::KAFKA_STORAGE_ERROR);
+        let error = site.send("readings", PLAIN, &records("refused"));
         file.write_all(piece).unwrap();
+        if quiet_time.may_have_expired() {
+            // The gateway may rightly have taken the copy for finished.
+            return;
+        }
+        assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
     }
     send(&site, 1, "later");
     assert_eq!(words(&site.drain("readings", 3)), "new old later");

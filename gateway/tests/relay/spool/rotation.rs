@@ -56,6 +56,7 @@ fn memory_threads_and_descriptors_stay_flat() {
         )
     };
     let site = Site::start(cluster, Scratch::new(), &settings(0));
+    site.expect("day0", &[("taking_records", 1)]);
     let process = std::path::PathBuf::from(format!("/proc/{}", site.gateway.process.id()));
     let count = |name| process.join(name).read_dir().unwrap().count();
     let resident_kib = || {

@@ -2,13 +2,11 @@
 
 use super::cluster::Cluster;
 use super::records::{Record, large, record, records, words};
-use super::site::{READINGS, Site};
-use crate::support::{NONE, Scratch, eventually};
+use super::site::{GAP, READINGS, RETRY_TIMEOUT, Site};
+use crate::support::{FixedTimer, NONE, Scratch, eventually};
 use kafka_view::ErrorCode;
 use kafka_view::messages::init_producer_id::InitProducerIdRequest;
 use kafka_view::messages::metadata::*;
-
-const GAP: ErrorCode = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
 
 #[test]
 fn it_starts_without_a_link_and_recognizes_retries_after_a_crash() {
@@ -76,6 +74,7 @@ fn a_batch_that_the_disk_has_failed_is_not_passed() {
     let scratch = Scratch::new();
     scratch.write("readings", "a file in the folder's place");
     let site = Site::start(Cluster::start(), scratch, READINGS);
+    let retry_timeout = FixedTimer::start(RETRY_TIMEOUT);
     assert_eq!(site.send("readings", (1, 0, 0), &records("a")), ErrorCode::KAFKA_STORAGE_ERROR);
     assert_eq!(site.metadata("readings"), Err(ErrorCode::LEADER_NOT_AVAILABLE));
     assert_eq!(site.gateway.page("/health").0, 503);
@@ -84,7 +83,9 @@ fn a_batch_that_the_disk_has_failed_is_not_passed() {
     std::fs::remove_file(site.path("readings")).unwrap();
     eventually(|| site.gateway.page("/health").0 == 200);
     let send = |(sequence, value)| site.send("readings", (1, 0, sequence), &records(value));
-    assert_eq!([(1, "b"), (0, "a"), (1, "b")].map(send), [ErrorCode::KAFKA_STORAGE_ERROR, NONE, NONE]);
+    let error = send((1, "b"));
+    assert!(error == ErrorCode::KAFKA_STORAGE_ERROR || error == GAP && retry_timeout.may_have_expired(), "{error}");
+    assert_eq!([(0, "a"), (1, "b")].map(send), [NONE; 2]);
     assert_eq!(words(&site.forward("readings", 2)), "a b");
 }
 

@@ -10,11 +10,16 @@ use kafka_view::messages::produce::*;
 use kafka_view::{ErrorCode, Uuid};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The cluster has more partitions, which shows when the gateway has seen it.
 pub const READINGS: &str = "spool.topics.readings = { size = '16MiB', partitions = 2 }";
 pub const BOTH: &str = "spool.topics.readings = { size = '16MiB', partitions = 2 }
                         spool.topics.events = { size = '16MiB', partitions = 2 }";
+
+/// For this long after a refusal, a producer's later batches get the same error. After that, they count as a gap.
+pub const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+pub const GAP: ErrorCode = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
 
 pub struct Site {
     pub gateway: Gateway,

@@ -6,7 +6,7 @@ use super::site::{BOTH, READINGS, Site};
 use crate::support::{Broker, Fault, NONE, Scratch, eventually};
 use kafka_view::ApiKey;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 #[test]
 fn an_idle_spool_keeps_one_connection_and_warns_of_wrong_topics_once() {
@@ -74,7 +74,10 @@ fn link_up_follows_the_forwarding_after_an_outage() {
     // Discovery then pauses for four seconds.
     eventually(|| site.gateway.count("the cluster cannot be reached") >= 3);
     site.drain("readings", 1);
-    assert_eq!((site.metric("readings", "link_up"), site.gateway.page("/health/upstream").0), (Some(1), 200));
+    assert_eq!(site.metric("readings", "link_up"), Some(1));
+    // The worker publishes its state after its metrics, but before it takes the next batch.
+    site.store("readings", "b");
+    assert_eq!(site.gateway.page("/health/upstream").0, 200);
 }
 
 #[test]
@@ -88,15 +91,17 @@ fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
     );
     let cluster = Cluster::with_broker(node.clone());
     let site = Site::start(cluster, Scratch::new(), &settings);
+    site.gateway.wait_for("the cluster cannot be reached");
     for topic in ["readings", "events"] {
         site.store(topic, "a");
         site.expect(topic, &[("held", 1), ("link_up", 0)]);
     }
-    let probes = || site.gateway.count("the cluster cannot be reached");
-    let (logins, first) = (node.state().connections, probes());
+    // From now on, each attempt gets stuck on its connection. Only discovery may make one.
+    node.withhold(ApiKey::API_VERSIONS);
+    let connections = node.state().connections;
     sleep(Duration::from_millis(2500));
-    // A probe may be under way at either end.
-    assert!(node.state().connections - logins <= probes() - first + 1);
+    assert!(node.state().connections <= connections + 1);
+    node.release();
 
     files.write("password", "right");
     site.reload(&settings);
@@ -114,10 +119,14 @@ fn the_kept_connection_renews_its_login() {
     let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n{login}"));
     site.gateway.wait_for("does not have the spool's topic");
 
+    // The session must not end between a renewal and its request.
+    node.withhold(ApiKey::METADATA);
+    eventually(|| node.state().withheld_responses == 1);
     // This ends the session. The next question for the missing topic finds the login due.
     node.state().secret = Some("view-gateway");
     let second = Broker::minimal();
     node.state().nodes.push((2, second.address.clone()));
+    node.release();
     site.gateway.wait_for(&second.address);
     let state = node.state();
     assert_eq!((state.connections, state.violations), (1, 0));
@@ -130,17 +139,19 @@ fn many_topics_connect_and_send_a_few_at_a_time() {
     let cluster = Cluster::start();
     cluster.come_up();
     cluster.state().forbidden = "t0";
-    cluster.broker.withhold(ApiKey::PRODUCE);
+    cluster.broker.withhold(ApiKey::API_VERSIONS);
     let site = Site::start(cluster, Scratch::new(), &settings.collect::<String>());
-    let started = Instant::now();
     for topic in &topics {
         assert_eq!(site.send(topic, PLAIN, &vec![large("a", 1000); 50]), NONE);
     }
+    // Until a handshake has ended, no turn is added and none is overdue. So only discovery and four topics connect.
+    let handshakes = || site.cluster.broker.count(ApiKey::API_VERSIONS);
+    eventually(|| handshakes() >= 5);
+    sleep(Duration::from_millis(500));
+    assert_eq!(handshakes(), 5);
+
+    site.cluster.broker.withhold(ApiKey::PRODUCE);
     eventually(|| site.cluster.broker.count(ApiKey::PRODUCE) >= 4);
-    // Four topics have a turn at once. A round that gets no answer frees its turn after a second.
-    let connected = site.cluster.state().producers as u64;
-    let turns = 4 * (1 + started.elapsed().as_secs());
-    assert!((4..=turns).contains(&connected), "{connected} topics connected in {turns} turns");
     // Only the first topic found the link unused, and was free to send more.
     let large_rounds = site.cluster.state().batches.values().filter(|records| **records > 11).count();
     assert!(large_rounds <= 1, "{large_rounds} large rounds");
@@ -166,9 +177,12 @@ fn a_topic_closes_its_connections_after_the_idle_time() {
 fn an_outbox_obeys_connect_seconds_and_a_timeout_lengthens_the_next_attempt() {
     let cluster = Cluster::start();
     cluster.broker.state().fault = Some(Fault::Silent);
-    let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n[limits]\nconnect_seconds = 1"));
+    let mut site = Site::start(cluster, Scratch::new(), READINGS);
+    // The timeout would also apply to this request.
     site.store("readings", "a");
-    site.gateway.wait_for("no answer in 2 s");
+    site.restart_with(&format!("{READINGS}\n[limits]\nconnect_seconds = 1"));
+    // The outbox can double the timeout twice before discovery logs it.
+    eventually(|| site.gateway.count("no answer in 2 s") + site.gateway.count("no answer in 4 s") > 0);
     site.gateway.wait_for("the spool cannot forward its records");
     site.cluster.broker.state().delay = Duration::from_millis(1200);
     assert_eq!(words(&site.forward("readings", 1)), "a");
