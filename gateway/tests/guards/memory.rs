@@ -15,14 +15,14 @@ use std::time::Duration;
 /// If a client pauses for this long within a request, the gateway forwards the request uncompressed.
 const COMPRESSION_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Checks the peak memory for an exchange of about 2 MB: three times its size, and some for the code that it runs.
+/// Checks the peak memory for an exchange of about 2 MB: at most four times its size.
 fn assert_bounded(broker: &Broker, settings: &str, exchange: impl FnOnce(&Gateway)) {
     let gateway = Gateway::start(&broker.address, settings);
     gateway.wait_for("the node has a new address");
-    let before = gateway.peak_memory();
+    let before = gateway.peak_data_memory();
     exchange(&gateway);
-    let growth = gateway.peak_memory() - before;
-    assert!(growth < 9000, "{growth} KB");
+    let growth = gateway.peak_data_memory().saturating_sub(before);
+    assert!(growth < 8000, "{growth} KB");
 }
 
 /// Sends a Produce request of version 9, and waits for its response. Returns whether a pause may have prevented its compression.
@@ -124,7 +124,7 @@ fn compressing_with_zstd_for_many_clients() {
     let (broker, batch) = (Broker::start(), batch(2_000_000));
     let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
     gateway.wait_for("the node has a new address");
-    let before = gateway.peak_memory();
+    let before = gateway.peak_data_memory();
     let send = || {
         let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
         let topics =
@@ -140,7 +140,7 @@ fn compressing_with_zstd_for_many_clients() {
     // The pool has room for two at once. The others do not wait for it.
     assert!(compressed > 0 || may_have_paused);
     // The default of `limits.memory`.
-    let growth = gateway.peak_memory() - before;
+    let growth = gateway.peak_data_memory().saturating_sub(before);
     assert!(growth < 24 << 10, "{growth} KB");
 }
 

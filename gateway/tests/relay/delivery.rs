@@ -1,6 +1,6 @@
 //! When a session needs its broker, and what happens to records with acks=0 meanwhile.
 
-use crate::support::{Broker, Client, Gateway, NONE, eventually, free_ports, read_frame, retry};
+use crate::support::{Broker, Client, Gateway, NONE, PASSWORD, eventually, free_ports, read_frame, retry};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -28,9 +28,9 @@ fn an_expired_login_is_renewed_before_the_next_request() {
     const LIFETIME: Duration = Duration::from_millis(1200);
     const CONNECT_SECONDS: u64 = 1;
     let broker = Broker::start();
-    broker.state().secret = Some(env!("CARGO_PKG_NAME"));
+    broker.state().secret = Some(PASSWORD);
     broker.state().session_lifetime_ms = LIFETIME.as_millis().try_into().unwrap();
-    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'PASSWORD'";
     let gateway = Gateway::start(&broker.address, login);
     let mut client = gateway.client();
     for sent in 1..=3 {

@@ -1,7 +1,7 @@
 //! Large messages and slow clients.
 
 use crate::relay::{all_topics, topics_with};
-use crate::support::{self, Broker, Client, Gateway, TOPICS};
+use crate::support::{self, Broker, Client, FixedTimer, Gateway, TOPICS};
 use kafka_view::messages::create_acls::CreateAclsRequest;
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint};
@@ -14,7 +14,7 @@ use std::io::Write;
 use std::time::Duration;
 use test_support::cases::one_of;
 
-/// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
+/// A message of 40 MB passes, also with a changed name, and takes less memory than a sixth of it.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn messages_can_be_larger_than_memory() {
@@ -32,8 +32,8 @@ fn messages_can_be_larger_than_memory() {
         assert_eq!(request.topic_data.iter().next().unwrap().name, name);
         assert!(body.ends_with(&[&records[..], &[0; 3]].concat()));
 
-        let peak = gateway.peak_memory();
-        assert!(peak < 20_000, "{peak} KB");
+        let peak = gateway.peak_data_memory();
+        assert!(peak < 6000, "{peak} KB");
     }
 }
 
@@ -44,19 +44,20 @@ fn large_messages_share_memory() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
     let records = vec![7; 900_000];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
+    let request =
+        support::content_of(&ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() }, 12);
+    // The gateway disconnects a client that holds contended memory for this long, or waits for it even longer.
+    let max_hold = FixedTimer::start(Duration::from_secs(20));
     std::thread::scope(|scope| {
         for _ in 0..20 {
-            scope.spawn(|| {
-                let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-                let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
-                let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
-                gateway.client().call(&request, 12, |_| ());
-            });
+            scope.spawn(|| assert!(gateway.client().survives(&request) || max_hold.may_have_expired()));
         }
     });
-    assert_eq!(broker.requests_to(ApiKey::PRODUCE).len(), 20);
-    let peak = gateway.peak_memory();
-    assert!(peak < 32_000, "{peak} KB");
+    assert!(broker.count(ApiKey::PRODUCE) == 20 || max_hold.may_have_expired());
+    let peak = gateway.peak_data_memory();
+    assert!(peak < 16_000, "{peak} KB");
 }
 
 /// Sends the start of a request, and returns when the gateway has turned to it.
@@ -190,6 +191,6 @@ fn refusing_takes_little_memory() {
         (0..20).for_each(|_| _ = client.send(&acls, 3));
     }
     clients.iter_mut().for_each(|client| (0..21).for_each(|_| _ = client.receive()));
-    let peak = gateway.peak_memory();
-    assert!(peak < 24_000, "{peak} KB");
+    let peak = gateway.peak_data_memory();
+    assert!(peak < 8000, "{peak} KB");
 }

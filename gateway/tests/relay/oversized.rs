@@ -53,8 +53,8 @@ fn a_backlog_of_several_topics_passes_in_little_memory() {
         assert_eq!(batches.filter(|batch| batch.as_bytes() == records).count(), 36);
         broker.state().requests.clear();
     }
-    let peak = gateway.peak_memory();
-    assert!(peak < 20_000, "{peak} KB");
+    let peak = gateway.peak_data_memory();
+    assert!(peak < 6000, "{peak} KB");
 }
 
 /// The gateway has not seen any of the IDs before.

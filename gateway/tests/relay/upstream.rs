@@ -62,7 +62,7 @@ fn an_address_that_only_hangs_up_is_no_longer_the_first() {
 fn the_gateway_logs_in_before_it_relays() {
     let broker = Broker::start();
     let start = |mechanism| {
-        let login = format!("[upstream.login]\nmechanism = '{mechanism}'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'");
+        let login = format!("[upstream.login]\nmechanism = '{mechanism}'\nuser = 'a'\npassword_env = 'PASSWORD'");
         Gateway::start(&broker.address, &login)
     };
     assert_eq!(start("PLAIN").client().call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);

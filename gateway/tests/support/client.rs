@@ -20,8 +20,9 @@ pub struct Client<S = TcpStream> {
 impl Client {
     pub fn connect(port: u16) -> Self {
         let stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        stream.set_write_timeout(Some(PATIENCE)).unwrap();
+        // A debug build needs seconds of CPU time for the largest requests, which can take minutes on a busy machine.
+        stream.set_read_timeout(Some(2 * PATIENCE)).unwrap();
+        stream.set_write_timeout(Some(2 * PATIENCE)).unwrap();
         stream.set_nodelay(true).unwrap();
         Client::new(stream)
     }

@@ -10,6 +10,9 @@ use std::thread;
 use std::time::Duration;
 use test_support::ports::PortBlock;
 
+/// The value of the gateway's environment variable `PASSWORD`.
+pub const PASSWORD: &str = "changeit";
+
 /// The time after which the gateway closes an HTTP connection.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -57,7 +60,15 @@ impl Gateway {
     #[track_caller]
     pub fn wait_for(&self, text: &str) {
         let error = format!("no {text:?} in the log");
-        poll(PATIENCE, || if self.count(text) > 0 { Ok(()) } else { Err(&error) });
+        poll(PATIENCE, || {
+            // The thread that collects the log has the other reference.
+            let has_ended = Arc::strong_count(&self.log) == 1;
+            if self.count(text) > 0 {
+                return Ok(());
+            }
+            assert!(!has_ended, "the gateway has exited with {error}");
+            Err(&error)
+        });
     }
 
     /// Waits for a text in the log, and returns its line.
@@ -107,10 +118,20 @@ impl Gateway {
 
     /// Maximum memory that the process has used so far, in KB.
     pub fn peak_memory(&self) -> u32 {
+        self.memory_status("VmHWM:")
+    }
+
+    /// The same without the program's code. The page cache decides how much of that is resident, and a debug build has over 20 MB.
+    pub fn peak_data_memory(&self) -> u32 {
+        let code = self.memory_status("RssFile:");
+        self.peak_memory().saturating_sub(code)
+    }
+
+    fn memory_status(&self, field: &str) -> u32 {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("this test needs Linux");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap().trim();
-        peak.strip_suffix(" kB").unwrap().parse().unwrap()
+        let value = status.lines().find_map(|line| line.strip_prefix(field)).unwrap().trim();
+        value.strip_suffix(" kB").unwrap().parse().unwrap()
     }
 
     pub fn signal(&self, name: &str) {
@@ -137,7 +158,9 @@ fn raise_open_files_limit() {
 
 /// Starts a process, and collects its log.
 fn spawn(config: &std::path::Path) -> (Child, Arc<Mutex<String>>) {
-    let mut process = Command::new(program()).arg("--config").arg(config).stderr(Stdio::piped()).spawn().unwrap();
+    let mut command = Command::new(program());
+    command.arg("--config").arg(config).env("PASSWORD", PASSWORD);
+    let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
     let log = Arc::<Mutex<String>>::default();
     let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
     thread::spawn(move || {

@@ -14,7 +14,7 @@ mod wire;
 pub use broker::{Broker, Fault, Reply};
 pub use client::{Client, ask, log_in, ports};
 pub use frames::{body_of, content_of, framed, read_frame, respond};
-pub use gateway::{Gateway, configuration, numbers_after};
+pub use gateway::{Gateway, PASSWORD, configuration, numbers_after};
 pub use request::{Request, TOPICS};
 pub use rows::{Row, defaults, rows};
 pub use scratch::{Scratch, as_editors_save};

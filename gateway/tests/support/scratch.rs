@@ -31,7 +31,7 @@ impl Scratch {
         let output = Command::new("sh")
             .args(["-ec", &format!("gateway() {{ \"$0\" \"$@\"; }}\n{script}")])
             .arg(super::gateway::program())
-            .env("PASSWORD", "changeit")
+            .env("PASSWORD", super::PASSWORD)
             .current_dir(&self.0)
             .output()
             .unwrap();

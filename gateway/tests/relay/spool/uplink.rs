@@ -3,7 +3,7 @@
 use super::cluster::Cluster;
 use super::records::{PLAIN, large, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::support::{Broker, Fault, NONE, Scratch, eventually};
+use crate::support::{Broker, Fault, NONE, PASSWORD, Scratch, eventually};
 use kafka_view::ApiKey;
 use std::thread::sleep;
 use std::time::Duration;
@@ -112,9 +112,9 @@ fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
 #[test]
 fn the_kept_connection_renews_its_login() {
     let node = Broker::minimal();
-    node.state().secret = Some("kafka-view-gateway");
+    node.state().secret = Some(PASSWORD);
     node.state().session_lifetime_ms = 1;
-    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'PASSWORD'";
     let cluster = Cluster::with_broker(node.clone());
     let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n{login}"));
     site.gateway.wait_for("does not have the spool's topic");
@@ -123,7 +123,7 @@ fn the_kept_connection_renews_its_login() {
     node.withhold(ApiKey::METADATA);
     eventually(|| node.state().withheld_responses == 1);
     // This ends the session. The next question for the missing topic finds the login due.
-    node.state().secret = Some("view-gateway");
+    node.state().session_epoch += 1;
     let second = Broker::minimal();
     node.state().nodes.push((2, second.address.clone()));
     node.release();
