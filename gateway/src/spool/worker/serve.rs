@@ -147,14 +147,14 @@ impl TopicWorker {
             outbox.machine_mut().handler_mut().refused.size = settings.refused_size;
         } else if outbox.machine().is_empty() && self.queue.is_empty() && self.replaced.is_empty() {
             let dir = self.folder.path().display();
-            let advice = match self.folder.has_records_set_aside() {
-                Ok(true) => "its folder still holds records that were set aside",
-                Ok(false) => "you can delete its folder",
+            let warning = match self.folder.has_records_set_aside() {
+                Ok(true) => ": its folder still holds records that were set aside",
+                Ok(false) => "",
                 Err(error) => {
-                    &format!("its folder may hold records that were set aside, but cannot be listed: {error}")
+                    &format!(": its folder may hold records that were set aside, but cannot be listed: {error}")
                 }
             };
-            info!(topic = self.topic_name, %dir, "no listener has this topic, and its backlog has drained: {advice}");
+            info!(topic = self.topic_name, %dir, "no listener has this topic, and its backlog has drained{warning}");
             return Ok(Some(OutboxCloseReason::Drained));
         }
         Ok(None)

@@ -303,3 +303,12 @@ fn a_folder_with_refused_records_is_not_called_deletable() {
     site.reload(READINGS);
     assert!(site.gateway.line_with("its backlog has drained").contains("still holds records"));
 }
+
+#[test]
+fn a_folder_with_a_backup_is_not_called_deletable() {
+    let site = Site::online(BOTH, &[]);
+    site.store("events", "a");
+    fs::copy(site.path("events/outbox"), site.path("events/outbox~")).unwrap();
+    site.reload(READINGS);
+    assert!(!site.gateway.line_with("its backlog has drained").contains("delete"));
+}
