@@ -237,7 +237,7 @@ fn warn_if_unreadable<T>(dir: &Path, result: io::Result<T>) -> Option<T> {
     }
 }
 
-fn is_missing(error: &io::Error) -> bool {
+pub fn is_missing(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
 }
 

@@ -1,5 +1,6 @@
 //! A topic's open `outbox` file, which notices when an operator deletes, replaces or overwrites it.
 
+use super::folder::is_missing;
 use kafka_view_client::adapters::FileStorage;
 use kafka_view_client::outbox::{Geometry, Storage};
 use std::fs::{File, Metadata};
@@ -30,6 +31,8 @@ pub enum FileState {
     Replaced,
     /// Another program has written into the file, as `cp` does.
     Overwritten,
+    /// The path cannot be followed, for example for lack of a permission. The file may still be there.
+    Unreadable(io::ErrorKind),
 }
 
 /// The device and the inode.
@@ -62,6 +65,7 @@ impl OutboxFile {
     pub fn state(&self) -> FileState {
         match id_and_len(&self.path) {
             Ok((id, _)) if id != self.id => FileState::Replaced,
+            Err(error) if !is_missing(&error) => FileState::Unreadable(error.kind()),
             Ok((_, 0)) | Err(_) => FileState::Gone,
             Ok(_) if self.is_overwritten() => FileState::Overwritten,
             Ok(_) => FileState::Current,

@@ -227,12 +227,13 @@ impl TopicWorker {
         if is_resized || file.state() == FileState::Current {
             return result;
         }
-        self.wait_until_path_is_quiet(&closed.status).await;
+        let state = self.wait_for_final_state(&file, &closed.status).await;
         let topic = &self.topic_name;
         let dir = self.folder.path().display();
         let records = closed.status.records;
-        match file.state() {
-            FileState::Current => return result,
+        match state {
+            // A reload during the wait may have brought a drained topic back.
+            FileState::Current | FileState::Unreadable(_) => return result.map(|_| OutboxCloseReason::Reopen),
             FileState::Replaced => {
                 info!(topic, %dir, records, "the spool's file has been replaced, and the new one is opened");
                 self.replaced.push(file, closed);
@@ -246,6 +247,29 @@ impl TopicWorker {
         // The counters come from the file, so they start again.
         self.metrics.spools().remove_counters(self.folder.spool_dir(), topic);
         Ok(OutboxCloseReason::Reopen)
+    }
+
+    /// Refuses batches until it is clear what has become of the file, or the gateway stops. The file stays open meanwhile, because
+    /// it may have lost its name.
+    async fn wait_for_final_state(&mut self, file: &OutboxFile, old: &Status) -> FileState {
+        let mut is_quiet = false;
+        loop {
+            let state = file.state();
+            let is_stopping = self.config_updates.borrow().role == TopicRole::Stopping;
+            match state {
+                FileState::Unreadable(kind) if !is_stopping => {
+                    let error = io::Error::new(kind, format!("its file cannot be read: {kind}"));
+                    self.report_failure(&OutboxError::Storage(error));
+                    self.refuse_batches_for(TICK_INTERVAL).await;
+                    is_quiet = false;
+                }
+                FileState::Gone | FileState::Replaced | FileState::Overwritten if !is_quiet => {
+                    self.wait_until_path_is_quiet(old).await;
+                    is_quiet = true;
+                }
+                _ => return state,
+            }
+        }
     }
 
     /// Logs what another program has done to the file. A mere `touch` looks like a write until the file has been read again.

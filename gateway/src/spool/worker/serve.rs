@@ -35,7 +35,7 @@ impl TopicWorker {
         loop {
             match file_state_after_sync.take().unwrap_or_else(|| outbox.machine().storage().state()) {
                 FileState::Current => {}
-                FileState::Replaced | FileState::Gone => {
+                FileState::Replaced | FileState::Gone | FileState::Unreadable(_) => {
                     // The records of the open round would otherwise be sent again from the new file.
                     if let Some(timeout) = forwarding.settle_timeout(&outbox.status()) {
                         outbox.settle(timeout).await?;

@@ -187,3 +187,29 @@ fn touching_the_file_is_no_error() {
     site.gateway.wait_for("has touched the spool's file");
     assert_eq!((words(&site.drain("readings", 1)), site.gateway.count("ERROR")), ("a".into(), 0));
 }
+
+#[test]
+fn an_unreadable_file_is_not_gone_and_keeps_its_backlog() {
+    for (is_replaced, expected) in [(false, "old later"), (true, "new old later")] {
+        let site = Site::offline(READINGS);
+        send(&site, 0, "old");
+        let outbox = site.path("readings/outbox");
+        let next = site.path("next");
+        if is_replaced {
+            fs::rename(other_spool("new").path("readings/outbox"), &next).unwrap();
+        } else {
+            fs::hard_link(&outbox, &next).unwrap();
+        }
+        // Unlike missing permissions, a link to itself also stops root.
+        std::os::unix::fs::symlink("outbox", site.path("loop")).unwrap();
+        fs::rename(site.path("loop"), &outbox).unwrap();
+        site.gateway.wait_for("its file cannot be read");
+        assert_eq!(site.send("readings", PLAIN, &records("refused")), ErrorCode::KAFKA_STORAGE_ERROR);
+        site.expect("readings", &[("taking_records", 0), ("held", 1), ("backlog_records", 1)]);
+
+        fs::rename(&next, &outbox).unwrap();
+        send(&site, 1, "later");
+        assert_eq!(words(&site.drain("readings", 2 + u64::from(is_replaced))), expected);
+        assert_eq!(site.gateway.count("is gone"), 0);
+    }
+}
