@@ -1,7 +1,7 @@
 //! The paths and files of a topic's folder, and the check that the disk has room for them.
 
 use super::outbox_file::{FileId, OutboxFile, file_id};
-use crate::config::{Config, SpoolTopic, is_topic_name};
+use crate::config::{Config, SpoolTopic, is_same_dir, is_topic_name};
 use bytesize::ByteSize;
 use kafka_view_client::adapters::{FileStorage, block_on};
 use kafka_view_client::outbox::{Contents, OutboxError, Status};
@@ -64,6 +64,11 @@ impl TopicFolder {
         &self.0
     }
 
+    /// Whether both are the same topic's folder in the same place, perhaps under different paths.
+    pub fn is_same_as(&self, other: &TopicFolder) -> bool {
+        self.0.file_name() == other.0.file_name() && is_same_dir(&self.0, &other.0)
+    }
+
     /// The spool's `dir`.
     pub fn spool_dir(&self) -> &Path {
         self.0.parent().unwrap_or(&self.0)
@@ -94,7 +99,7 @@ impl TopicFolder {
         path
     }
 
-    fn outbox_path(&self) -> PathBuf {
+    pub fn outbox_path(&self) -> PathBuf {
         self.0.join("outbox")
     }
 

@@ -58,6 +58,11 @@ impl OutboxFile {
         Ok(OutboxFile { storage, path, id: file_id(&metadata), witness })
     }
 
+    /// Changes the path at which the file is expected.
+    pub fn set_path(&mut self, path: PathBuf) {
+        self.path = path;
+    }
+
     pub fn size(&self) -> u64 {
         self.storage.size()
     }

@@ -68,10 +68,21 @@ impl Spools {
         workers.drained.retain(|folder, version| folder.outbox_version().as_ref() == Some(version));
         let wanted = wanted_topics(config)?;
         let mut started = BTreeMap::new();
+        let mut renamed = Vec::new();
         for (folder, topic) in &wanted {
             let is_drained = topic.role == TopicRole::Retired && workers.drained.contains_key(folder);
-            if !is_drained && !workers.running.contains_key(folder) {
+            if is_drained || workers.running.contains_key(folder) {
+                continue;
+            }
+            if let Some(old) = workers.running.keys().find(|old| old.is_same_as(folder)) {
+                renamed.push((old.clone(), folder.clone()));
+            } else {
                 started.insert(folder.clone(), self.start_worker(folder, topic, upstream, metrics)?);
+            }
+        }
+        for (old, new) in renamed {
+            if let Some(handle) = workers.running.remove(&old) {
+                workers.running.insert(new, handle);
             }
         }
         for (folder, handle) in &mut workers.running {
@@ -85,7 +96,7 @@ impl Spools {
                      keep the gateway running until that backlog has drained"
                 );
             }
-            handle.reconfigure(wanted.get(folder), upstream);
+            handle.reconfigure(folder, wanted.get(folder), upstream);
         }
         workers.running.append(&mut started);
 
@@ -96,7 +107,9 @@ impl Spools {
             let mut topics = ListenerTopics::new();
             for (name, _) in listener.spooled_topics() {
                 upstream.spooled.add(&name);
-                let handle = workers.running.get(&TopicFolder::new(&dir, &name));
+                let own = TopicFolder::new(&dir, &name);
+                let folder = wanted.keys().find(|folder| folder.is_same_as(&own));
+                let handle = folder.and_then(|folder| workers.running.get(folder));
                 topics.extend(handle.map(|handle| (name, handle.topic.clone())));
             }
             listeners.insert(listener.listen, Arc::new(topics));
@@ -113,6 +126,7 @@ impl Spools {
         metrics: &Arc<AllMetrics>,
     ) -> io::Result<WorkerHandle> {
         let (config, config_updates) = watch::channel(WorkerConfig {
+            folder: folder.clone(),
             upstream: upstream.clone(),
             forwarding: wanted.forwarding.clone(),
             role: wanted.role,
@@ -122,7 +136,6 @@ impl Spools {
         let workers = self.workers.clone();
         let topic = worker::spawn(worker::Setup {
             topic_name: wanted.name.clone(),
-            folder: folder.clone(),
             config_updates,
             metrics: metrics.clone(),
             link_budget: self.link_budget.clone(),
@@ -201,9 +214,10 @@ impl Workers {
 
 impl WorkerHandle {
     /// Without `wanted`, the topic is retired, and keeps its settings for forwarding.
-    fn reconfigure(&mut self, wanted: Option<&WantedTopic>, upstream: &Upstream) {
+    fn reconfigure(&mut self, folder: &TopicFolder, wanted: Option<&WantedTopic>, upstream: &Upstream) {
         self.found_partitions = None;
         self.config.send_modify(|config| {
+            config.folder = folder.clone();
             config.upstream = upstream.clone();
             config.role = wanted.map_or(TopicRole::Retired, |wanted| wanted.role);
             if let Some(wanted) = wanted {
@@ -213,9 +227,11 @@ impl WorkerHandle {
     }
 }
 
-/// The configured topics, and as retired ones the other topics that have an outbox in a spool's `dir`.
+/// The configured topics, and as retired ones the other topics that have an outbox in a spool's `dir`. A folder with several paths
+/// appears once, under the path of the first listener that has its topic.
 fn wanted_topics(config: &Config) -> io::Result<BTreeMap<TopicFolder, WantedTopic>> {
-    let mut wanted = BTreeMap::new();
+    let mut configured = Vec::new();
+    let mut found = Vec::new();
     for listener in &config.listeners {
         let Some(spool) = &listener.spool else { continue };
         let dir = std::path::absolute(spool.path())?;
@@ -226,10 +242,16 @@ fn wanted_topics(config: &Config) -> io::Result<BTreeMap<TopicFolder, WantedTopi
         };
         let topic = |name, role| WantedTopic { name, forwarding: forwarding.clone(), role };
         for (name, settings) in listener.spooled_topics() {
-            wanted.insert(TopicFolder::new(&dir, &name), topic(name, TopicRole::Configured(*settings)));
+            configured.push((TopicFolder::new(&dir, &name), topic(name, TopicRole::Configured(*settings))));
         }
         for name in TopicFolder::topics_in(&dir) {
-            wanted.entry(TopicFolder::new(&dir, &name)).or_insert_with(|| topic(name, TopicRole::Retired));
+            found.push((TopicFolder::new(&dir, &name), topic(name, TopicRole::Retired)));
+        }
+    }
+    let mut wanted = BTreeMap::new();
+    for (folder, topic) in configured.into_iter().chain(found) {
+        if !wanted.keys().any(|known| folder.is_same_as(known)) {
+            wanted.insert(folder, topic);
         }
     }
     Ok(wanted)

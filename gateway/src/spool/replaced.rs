@@ -55,6 +55,10 @@ impl ReplacedOutboxes {
         ReplacedOutboxes { topic, folder, files: Vec::new(), next_attempt_at: Instant::now() }
     }
 
+    pub fn set_folder(&mut self, folder: TopicFolder) {
+        self.folder = folder;
+    }
+
     pub fn push(&mut self, file: OutboxFile, closed: ClosedOutbox) {
         if closed.has_open_round {
             warn!(topic = self.topic, "the cluster may get the records in flight twice");

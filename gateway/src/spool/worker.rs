@@ -54,7 +54,6 @@ const QUIET_TIME: Duration = Duration::from_secs(3);
 /// What a worker gets from the registry.
 pub struct Setup {
     pub topic_name: String,
-    pub folder: TopicFolder,
     pub config_updates: watch::Receiver<WorkerConfig>,
     pub metrics: Arc<AllMetrics>,
     pub link_budget: Arc<LinkBudget>,
@@ -105,7 +104,8 @@ type ServeResult = Result<OutboxCloseReason, FileOutboxError>;
 /// Starts the worker thread of a topic. The thread ends after [`TopicRole::Stopping`], or once a retired topic has drained. That
 /// closes the handle's `state` channel.
 pub fn spawn(setup: Setup) -> io::Result<TopicHandle> {
-    let Setup { topic_name, folder, config_updates, metrics, link_budget, deregister } = setup;
+    let Setup { topic_name, config_updates, metrics, link_budget, deregister } = setup;
+    let folder = config_updates.borrow().folder.clone();
     let (queue_sender, queue) = queue::channel();
     let (state, state_receiver) = watch::channel(TopicState::default());
     let handle = TopicHandle { queue: queue_sender, state: state_receiver, config: config_updates.clone() };
@@ -146,6 +146,7 @@ impl TopicWorker {
     async fn run(mut self, deregister: Deregister) {
         loop {
             let config = self.config_updates.borrow_and_update().clone();
+            self.update_folder();
             // The registry drops the workers of a configuration that it could not apply.
             let is_abandoned = self.config_updates.has_changed().is_err();
             if config.role == TopicRole::Stopping || is_abandoned {
@@ -168,6 +169,16 @@ impl TopicWorker {
                     self.refuse_batches_for(TICK_INTERVAL).await;
                 }
             }
+        }
+    }
+
+    /// Adopts the folder's path in the newest configuration, and removes the metrics that name the old path.
+    fn update_folder(&mut self) {
+        let folder = self.config_updates.borrow().folder.clone();
+        if folder != self.folder {
+            self.metrics.spools().remove(self.folder.spool_dir(), &self.topic_name);
+            self.replaced.set_folder(folder.clone());
+            self.folder = folder;
         }
     }
 
@@ -227,7 +238,7 @@ impl TopicWorker {
         if is_resized || file.state() == FileState::Current {
             return result;
         }
-        let state = self.wait_for_final_state(&file, &closed.status).await;
+        let state = self.wait_for_final_state(&mut file, &closed.status).await;
         let topic = &self.topic_name;
         let dir = self.folder.path().display();
         let records = closed.status.records;
@@ -251,9 +262,12 @@ impl TopicWorker {
 
     /// Refuses batches until it is clear what has become of the file, or the gateway stops. The file stays open meanwhile, because
     /// it may have lost its name.
-    async fn wait_for_final_state(&mut self, file: &OutboxFile, old: &Status) -> FileState {
+    async fn wait_for_final_state(&mut self, file: &mut OutboxFile, old: &Status) -> FileState {
         let mut is_quiet = false;
         loop {
+            // After a reload, the operator may remove a link that only the old path used.
+            self.update_folder();
+            file.set_path(self.folder.outbox_path());
             let state = file.state();
             let is_stopping = self.config_updates.borrow().role == TopicRole::Stopping;
             match state {

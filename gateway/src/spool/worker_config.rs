@@ -1,5 +1,6 @@
 //! The settings that the registry sends to a topic's worker, whenever the configuration or the cluster changes.
 
+use super::folder::TopicFolder;
 use crate::config::{Compression, SpoolTopic};
 use crate::upstream::{TopicFacts, Upstream};
 use kafka_view::compression::Codec;
@@ -8,6 +9,8 @@ use std::time::Duration;
 /// What the configuration and the cluster say about a topic.
 #[derive(Clone)]
 pub struct WorkerConfig {
+    /// The folder under its configured path. A reload can give the same folder another path.
+    pub folder: TopicFolder,
     pub upstream: Upstream,
     pub forwarding: ForwardingSettings,
     pub role: TopicRole,

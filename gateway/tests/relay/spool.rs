@@ -7,6 +7,7 @@ mod codecs;
 mod golden;
 mod intake;
 mod linger;
+mod links;
 mod operations;
 mod records;
 mod refusals;

@@ -63,6 +63,7 @@ impl TopicWorker {
 
             let settle_timeout = forwarding.settle_timeout(&status);
             let is_outdated = config.forwarding != opened_with.forwarding
+                || config.folder != self.folder
                 || !config.upstream.has_same_access(&opened_with.upstream)
                 || facts.has_append_time != self.has_append_time
                 || self.config_updates.has_changed().is_err();

@@ -48,6 +48,12 @@ impl Site {
         Site { gateway: Gateway::start(&cluster.broker.address, &with_dir(&scratch, listener)), cluster, scratch }
     }
 
+    /// Starts without a link. `listener` has to set the `dir`.
+    pub fn with_own_dir(scratch: Scratch, listener: &str) -> Self {
+        let cluster = Cluster::start();
+        Site { gateway: Gateway::start(&cluster.broker.address, listener), cluster, scratch }
+    }
+
     /// Starts another gateway with the same `dir` and cluster.
     pub fn rival(&self, listener: &str) -> Gateway {
         Gateway::start(&self.cluster.broker.address, &with_dir(&self.scratch, listener))
