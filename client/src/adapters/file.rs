@@ -232,6 +232,13 @@ impl Storage for FileStorage {
 
 impl Blocking for FileStorage {}
 
+impl Drop for FileStorage {
+    fn drop(&mut self) {
+        // Closing is not enough. A child process that another thread is starting shares the lock until it calls `exec`.
+        let _ = flock(&self.file, FlockOperation::Unlock);
+    }
+}
+
 impl AsFd for FileStorage {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.file.as_fd()
@@ -270,6 +277,17 @@ mod tests {
         assert!(fs::read(&path).unwrap().starts_with(&[0; 5]) && fs::read_dir(&folder).unwrap().count() == 1);
         fs::remove_dir_all(folder).unwrap();
         assert_eq!(block_on(storage.sync()).unwrap_err().kind(), ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn a_descriptor_that_a_child_process_inherits_does_not_keep_the_lock() {
+        let folder = folder("inherited-file");
+        let path = folder.join("outbox");
+        let storage = FileStorage::open(&path, FileStorage::MIN_LEN).unwrap();
+        let _inherited = storage.file.try_clone().unwrap();
+        drop(storage);
+        FileStorage::open(&path, FileStorage::MIN_LEN).unwrap();
+        fs::remove_dir_all(folder).unwrap();
     }
 
     #[test]
