@@ -12,17 +12,28 @@ pub(super) struct NonWaitingNetwork<'a, N> {
     pub inner: &'a mut N,
     /// The deadline of `wait`, or 0 if `wait` has not been called.
     pub wake_at: u64,
+    /// From this uptime on, a read or a connect acts like a `wait` with a deadline of 0. That interrupts a loop that never
+    /// runs out of work.
+    pub yield_at: Option<u64>,
 }
 
 impl<'a, N> NonWaitingNetwork<'a, N> {
     pub fn new(inner: &'a mut N) -> Self {
-        NonWaitingNetwork { inner, wake_at: 0 }
+        NonWaitingNetwork { inner, wake_at: 0, yield_at: None }
     }
 
     /// Whether the I/O loop has run out of work and called `wait`. If not, the loop has yielded with work left to do.
     #[cfg(feature = "tokio")]
     pub fn has_reached_wait(&self) -> bool {
         self.wake_at > 0
+    }
+}
+
+impl<N: Network> NonWaitingNetwork<'_, N> {
+    async fn yield_if_due(&mut self) {
+        if self.yield_at.is_some_and(|yield_at| self.inner.now().uptime() >= yield_at) {
+            self.wait(0).await;
+        }
     }
 }
 
@@ -38,6 +49,7 @@ impl<N: Network> Network for NonWaitingNetwork<'_, N> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        self.yield_if_due().await;
         self.inner.connect(socket, address, deadline_ms).await
     }
 
@@ -50,6 +62,7 @@ impl<N: Network> Network for NonWaitingNetwork<'_, N> {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        self.yield_if_due().await;
         self.inner.read(socket, buffer).await
     }
 
@@ -72,5 +85,28 @@ impl<N: Network> Network for NonWaitingNetwork<'_, N> {
     async fn wait(&mut self, deadline_ms: u64) {
         self.wake_at = deadline_ms;
         core::future::pending().await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::adapters::StdNetwork;
+    use core::pin::pin;
+    use core::task::{Context, Waker};
+
+    #[test]
+    fn a_late_read_or_connect_yields_and_asks_for_the_next_turn_at_once() {
+        let mut inner = StdNetwork::new().unwrap();
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
+        let mut context = Context::from_waker(Waker::noop());
+        for (yield_at, is_pending, wake_at) in [(None, false, 7), (Some(u64::MAX), false, 7), (Some(0), true, 0)] {
+            let mut network = NonWaitingNetwork { inner: &mut inner, wake_at: 7, yield_at };
+            let mut buffer = [0];
+            assert_eq!(pin!(network.connect(0, address, u64::MAX)).poll(&mut context).is_pending(), is_pending);
+            assert_eq!(pin!(network.read(0, &mut buffer)).poll(&mut context).is_pending(), is_pending);
+            assert_eq!(network.wake_at, wake_at);
+        }
     }
 }

@@ -30,6 +30,9 @@ use std::vec::Vec;
 /// How long forwarding pauses after an error, which is most likely a failure of the file.
 const FORWARDING_RETRY_MS: u64 = 1000;
 
+/// How long forwarding may keep the thread from answering calls.
+const FORWARDING_TURN_MS: u64 = 100;
+
 pub(super) type FileOutbox<'m, 'n> =
     adapters::Outbox<'m, FileStorage, NonWaitingNetwork<'n, ThreadedDnsNetwork>, RefusalRecorder<'n>>;
 
@@ -221,7 +224,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         }
     }
 
-    /// Forwards until the outbox would wait for the network. Returns the uptime at which to call this again.
+    /// Forwards until the outbox would wait for the network, or its turn ends. Returns the uptime at which to call this again.
     fn forward(&mut self) -> u64 {
         let now = self.now();
         match self.forwarding {
@@ -229,7 +232,10 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
             Forwarding::Failed { retry_at, .. } if now < retry_at => return retry_at,
             _ => self.forwarding = Forwarding::On,
         }
-        let Poll::Ready(Err(error)) = poll_once(self.outbox.run_for(Duration::MAX)) else {
+        self.outbox.network.yield_at = Some(now + FORWARDING_TURN_MS);
+        let result = poll_once(self.outbox.run_for(Duration::MAX));
+        self.outbox.network.yield_at = None;
+        let Poll::Ready(Err(error)) = result else {
             return self.outbox.network.wake_at;
         };
         let retry_at = now + FORWARDING_RETRY_MS;
