@@ -129,3 +129,29 @@ impl Drop for MonitorFeed {
         *self.monitor.snapshot() = MemberSnapshot::of_failed_member(Error::from(Invalid::Closed).into());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::group::{GroupConfig, GroupConsumer, Memory};
+    use crate::machine::Machine;
+    use crate::time::Time;
+
+    #[test]
+    fn a_snapshot_outlasts_the_next_update_however_old_the_heartbeat_is() {
+        let config = GroupConfig::new("bootstrap", "group", &["t"]);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut member = GroupConsumer::new(&config, &mut memory, [0; 32]).unwrap();
+        Machine::advance(&mut member, Time::new(10_000, None));
+        let (feed, monitor) = MonitorFeed::new(&NetworkDiagnostics::without_socket_errors(false), 3000);
+        assert_eq!(feed.update_interval_ms(), 1000);
+        for (heartbeat_sent_at, lifetime_ms) in [(10_000, 3000), (9500, 2500), (0, 2000)] {
+            let lifetime = Duration::from_millis(lifetime_ms);
+            let earliest = Instant::now() + lifetime;
+            feed.update(&member, heartbeat_sent_at, core::iter::empty());
+            let latest = Instant::now() + lifetime;
+            let expires_at = monitor.0.lock().unwrap().expires_at.unwrap();
+            assert!((earliest..=latest).contains(&expires_at));
+        }
+    }
+}

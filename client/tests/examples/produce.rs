@@ -16,6 +16,9 @@ use std::net::{TcpListener, TcpStream};
 #[allow(dead_code, reason = "its `main` reads arguments")]
 mod example;
 
+/// Only a test that hangs takes this long, even on a busy machine.
+const PATIENCE_MS: u32 = 120_000;
+
 /// Answers one request of a connection. Returns the values of the records in it.
 fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
     let mut length = [0; PREFIX];
@@ -112,7 +115,7 @@ fn the_produce_example_sends_records() {
     });
     let produce = |topic, values: &[&str]| {
         let values: Vec<_> = values.iter().map(|value| (*value).to_owned()).collect();
-        example::produce(&address.to_string(), topic, &values).map_err(|error| error.to_string())
+        example::produce(&address.to_string(), topic, &values, PATIENCE_MS).map_err(|error| error.to_string())
     };
     assert_eq!(produce("orders", &["first", "second"]), Ok(42));
     assert_eq!(all.recv().unwrap(), ["first", "second"]);

@@ -129,7 +129,8 @@ mod tests {
         let attempt = ConnectPatience::default().start_attempt(TIMEOUT);
         attempt.step().started_at -= TIMEOUT;
         assert!(attempt.remaining().is_zero());
+        let before = Instant::now();
         attempt.clone().on_progress();
-        assert!(!attempt.remaining().is_zero());
+        assert!(attempt.remaining() + before.elapsed() >= TIMEOUT);
     }
 }

@@ -1,10 +1,9 @@
 //! The clients that a `Client` creates, over real sockets.
 
-use super::deadline::{Deadline, until};
+use super::deadline::{Deadline, patient, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{PASSWORD, TOKEN, Topic, USER};
-use kafka_view::ApiKey;
 use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::consumer::{ConsumerConfig, Fetched, Start};
 use kafka_view_client::group::GroupConfig;
@@ -150,12 +149,12 @@ fn a_properties_file_configures_the_clients_and_code_overrides_it() {
     let ca = TestFile::with_content("builder-ca.pem", certificate);
     let properties = format!(
         "bootstrap.servers=SASL_SSL://{}\nssl.ca.location={}\nsasl.mechanism=PLAIN\nsasl.username={USER}\n\
-         sasl.password=hunter2\nlinger.ms=7\ndelivery.timeout.ms=60000",
+         sasl.password=hunter2\nlinger.ms=7\ndelivery.timeout.ms=600000",
         broker.address,
         ca.0.display()
     );
     let file = TestFile::with_content("builder.properties", properties);
-    let client = Client::from_file(&file.0).unwrap();
+    let client = patient(Client::from_file(&file.0).unwrap());
     assert!(!format!("{client:?}").contains("hunter2"));
     assert!(client.producer().unwrap_err().to_string().contains("rejected the credentials"));
 
@@ -190,7 +189,8 @@ fn one_dead_bootstrap_server_is_no_mistake() {
     let closed = ClosedPort::new();
     // The first server is chosen at random.
     for _ in 0..8 {
-        Client::new(format!("{},{}", closed.address, broker.address)).grace_period(Duration::ZERO).producer().unwrap();
+        let client = patient(Client::new(format!("{},{}", closed.address, broker.address)));
+        client.grace_period(Duration::ZERO).producer().unwrap();
     }
 }
 
@@ -211,7 +211,7 @@ fn the_advertised_address_may_differ_from_the_bootstrap_list() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for ClosedPort")]
 async fn the_grace_period_lets_the_cluster_and_its_topic_appear() {
     let closed = ClosedPort::new();
-    let client = Client::new(&closed.address).grace_period(Duration::MAX).tokio();
+    let client = closed.client().grace_period(Duration::MAX).tokio();
     let mut member = client.lazy().group_consumer("billing", &["late"]).await.unwrap();
     let deadline = Deadline::start();
     while member.last_failure().is_none() {
@@ -230,11 +230,10 @@ async fn the_grace_period_lets_the_cluster_and_its_topic_appear() {
 fn a_dropped_member_leaves_its_group() {
     let broker = TcpBroker::start();
     let member = broker.client().group_consumer("billing", &[TOPIC]).unwrap();
-    let count_heartbeats =
-        || broker.cluster().requests.iter().filter(|(api, ..)| *api == ApiKey::CONSUMER_GROUP_HEARTBEAT).count();
-    let before = count_heartbeats();
+    let member_count = || broker.cluster().consumer_group.members.len();
+    assert_eq!(member_count(), 1);
     drop(member);
-    assert!(count_heartbeats() > before);
+    wait_until(|| member_count() == 0);
 }
 
 #[test]

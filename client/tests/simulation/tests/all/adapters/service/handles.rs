@@ -4,9 +4,9 @@ use super::deadline::{Deadline, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker};
 use crate::adapters::TOPIC;
 use kafka_view::records::RecordHeader;
+use kafka_view_client::OwnedRecord;
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::AcknowledgeType;
-use kafka_view_client::{Client, OwnedRecord};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -62,7 +62,7 @@ async fn a_monitor_shows_the_assignment_and_the_lag_while_jobs_run() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for ClosedPort")]
 async fn a_monitor_shows_an_outage_until_it_ends() {
     let port = ClosedPort::new();
-    let mut worker = Client::new(&port.address).lazy().tokio().share_consumer("workers", &[TOPIC]).await.unwrap();
+    let mut worker = port.client().lazy().tokio().share_consumer("workers", &[TOPIC]).await.unwrap();
     let monitor = worker.monitor();
     let script = async {
         until(|| monitor.last_failure().is_some()).await;
@@ -88,21 +88,20 @@ fn a_monitor_reports_a_member_that_is_not_called_until_it_runs_again() {
     }
 }
 
+/// The member spends more than a session in one call. The monitor's unit test shows that the updates leave no gap.
 #[test]
 fn a_monitor_does_not_report_an_idle_member() {
+    const SESSION_MS: u32 = 3000;
     let broker = TcpBroker::start();
-    let client = broker.client().configure_group(|config| config.session_timeout_ms = 3000);
+    let client = broker.client().configure_group(|config| config.session_timeout_ms = SESSION_MS);
     let mut member = client.group_consumer("billing", &[TOPIC]).unwrap();
     let monitor = member.monitor();
-    let watcher = std::thread::spawn(move || {
-        (0..70).find_map(|_| {
-            std::thread::sleep(Duration::from_millis(50));
-            monitor.last_failure()
-        })
-    });
-    while !watcher.is_finished() {
-        assert!(member.recv_timeout(Duration::from_secs(4)).unwrap().is_none());
-    }
-    let failure = watcher.join().unwrap();
-    assert!(failure.is_none(), "{failure:?}");
+    let receiver = std::thread::spawn(move || member.recv().unwrap().offset);
+    std::thread::sleep(Duration::from_millis((SESSION_MS + 500).into()));
+    wait_until(|| monitor.last_failure().is_none());
+
+    let mut producer = client.producer().unwrap();
+    producer.send(TOPIC, None, b"").unwrap();
+    producer.flush().unwrap();
+    assert_eq!(receiver.join().unwrap(), 0);
 }

@@ -1,7 +1,7 @@
 //! Records and batches that exceed the memory with which a `Client` starts.
 
 use super::allocator::with_max_allocation;
-use super::deadline::PATIENCE;
+use super::deadline::{PATIENCE, patient};
 use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
 use client_simulation::model::Entry;
@@ -148,7 +148,7 @@ fn resident_anonymous_len() -> usize {
 fn decompression_bombs_under_a_memory_cap_are_named_and_memory_is_given_back() {
     const VARIABLE: &str = "KAFKA_VIEW_CAPPED_BROKER";
     if let Ok(address) = std::env::var(VARIABLE) {
-        let mut reader = consumer(&Client::new(address));
+        let mut reader = consumer(&patient(Client::new(address)));
         assert!(skip_error(&mut reader).contains("set `memory_limit`"));
         assert!(skip_error(&mut reader).contains("give the process more memory"));
         let before = resident_anonymous_len();

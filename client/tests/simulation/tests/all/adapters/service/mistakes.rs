@@ -1,6 +1,6 @@
 //! The messages for common mistakes. Each names the cause and the remedy.
 
-use super::deadline::{Deadline, until};
+use super::deadline::{Deadline, HOUR_MS, until};
 use super::tcp_broker::{ClosedPort, HOST, TcpBroker, TestFile, UNKNOWN_HOST, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{Fault, PASSWORD, Profile, Topic, USER};
@@ -26,8 +26,17 @@ fn impatient(client: Client) -> Client {
     client
         .grace_period(Duration::ZERO)
         .outbox_size(8 << 20)
+        .configure(|config| config.connect_timeout_ms = DAY_MS)
         .configure(|config| config.request_timeout_ms = DAY_MS)
         .configure_producer(|config| config.delivery_timeout_ms = Some(DAY_MS))
+}
+
+/// The next attempt erases the details of a failed login. On a busy machine, it could start before they have been reported.
+fn without_retries(client: Client) -> Client {
+    client.configure(|config| {
+        config.backoff_ms = HOUR_MS;
+        config.max_backoff_ms = HOUR_MS;
+    })
 }
 
 fn on_tokio<T>(future: impl Future<Output = T>) -> T {
@@ -110,10 +119,7 @@ fn an_unknown_host() {
 fn a_silent_host() {
     let listener = TcpListener::bind((HOST, 0)).unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let client = Client::new(&address).grace_period(Duration::from_secs(1)).configure(|config| {
-        config.connect_timeout_ms = 50;
-        config.request_timeout_ms = 50;
-    });
+    let client = impatient(Client::new(&address)).configure(|config| config.connect_timeout_ms = 50);
     assert_mentions(&client.producer().unwrap_err(), &[&address, "did not answer in time", "firewall"]);
 }
 
@@ -176,7 +182,7 @@ fn a_certificate_for_another_host() {
 #[test]
 fn a_wrong_password() {
     let broker = broker_with_sasl();
-    let error = error_of_all(broker.client().sasl(Sasl::plain(USER, "hunter2")));
+    let error = error_of_all(without_retries(broker.client()).sasl(Sasl::plain(USER, "hunter2")));
     assert_mentions(
         &error,
         &[&broker.address, r#"the broker says "Wrong\npassword""#, "check the user name and the password"],
@@ -188,7 +194,7 @@ fn a_wrong_password() {
 
 #[test]
 fn a_wrong_mechanism() {
-    let error = error_of_all(broker_with_sasl().client().sasl(Sasl::scram_sha_512(USER, PASSWORD)));
+    let error = error_of_all(without_retries(broker_with_sasl().client()).sasl(Sasl::scram_sha_512(USER, PASSWORD)));
     assert_mentions(&error, &[r#"the broker offers ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"]"#, "sasl.mechanism"]);
 }
 
@@ -270,12 +276,12 @@ fn a_topic_that_is_created_after_the_grace_period() {
 #[test]
 fn a_quota_that_outlasts_the_delivery_timeout() {
     let broker = TcpBroker::start();
-    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::Throttle(600_000)]);
-    let client = broker.client().configure_producer(|config| config.delivery_timeout_ms = Some(5000));
+    broker.cluster().faults.script(ApiKey::INIT_PRODUCER_ID, [Fault::Throttle(600_000)]);
+    let client = broker.client().configure_producer(|config| config.delivery_timeout_ms = Some(2000));
     let mut producer = client.producer().unwrap();
-    producer.send(TOPIC, None, b"first").unwrap();
-    producer.flush().unwrap();
-    producer.send(TOPIC, None, b"throttled").unwrap();
+    // The leader is known before the record's time starts, so nothing has to succeed within the delivery timeout.
+    producer.partition_count(TOPIC).unwrap();
+    producer.send_record(&Record::new(TOPIC, b"throttled").partition(0)).unwrap();
     let cause = "the delivery timeout passed: the producer was still waiting for broker 0";
     assert_mentions(&producer.flush().unwrap_err(), &[cause, "quota", "`delivery_timeout_ms`"]);
 }

@@ -1,6 +1,6 @@
 //! Owned clients and the shared producer, against the model.
 
-use super::deadline::{Deadline, PATIENCE, until};
+use super::deadline::{Deadline, HOUR_MS, PATIENCE, until};
 use crate::adapters::{TOPIC, answer, assert_stored, cluster};
 use client_simulation::model::{Cluster, Connection, PASSWORD, Topic, USER};
 use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
@@ -60,7 +60,9 @@ pub(super) fn record(value: &[u8]) -> Record<'_> {
 }
 
 pub(super) fn config() -> ProducerConfig<'static> {
-    ProducerConfig::new("broker-0")
+    let mut config = ProducerConfig::new("broker-0");
+    config.client.connect_timeout_ms = HOUR_MS;
+    config
 }
 
 #[tokio::test]
@@ -116,7 +118,9 @@ fn dropping_a_client_frees_what_it_owns() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 async fn each_task_gets_the_place_of_its_own_records() {
     let cluster = shared(2);
-    let producer = SharedProducer::connect(network(&cluster), &config(), LEN).await.unwrap();
+    let mut config = config();
+    config.delivery_timeout_ms = Some(HOUR_MS);
+    let producer = SharedProducer::connect(network(&cluster), &config, LEN).await.unwrap();
     let mut tasks = JoinSet::new();
     for task in 0..8u32 {
         let producer = producer.clone();
@@ -163,10 +167,14 @@ async fn a_sender_that_never_waits_lets_its_records_leave() {
 /// Each record comes within the millisecond in which the producer's task has gone to sleep.
 #[tokio::test]
 async fn a_record_that_follows_an_outcome_leaves_without_a_flush() {
-    let producer = SharedProducer::new(network(&shared(1)), &config(), LEN).unwrap();
+    // No other timer may wake the task in time.
+    let mut config = config();
+    config.client.request_timeout_ms = HOUR_MS;
+    config.delivery_timeout_ms = Some(HOUR_MS);
+    let producer = SharedProducer::new(network(&shared(1)), &config, LEN).unwrap();
     for offset in 0..50 {
         let queued = producer.send_record(&record(b"next")).await.unwrap();
-        assert_eq!(timeout(Duration::from_secs(20), queued).await.unwrap().unwrap().offset, Some(offset));
+        assert_eq!(timeout(PATIENCE, queued).await.unwrap().unwrap().offset, Some(offset));
     }
 }
 

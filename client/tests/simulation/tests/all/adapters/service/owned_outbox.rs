@@ -6,7 +6,6 @@ use crate::adapters::TOPIC;
 use client_simulation::model::{Fault, Topic};
 use kafka_view::records::RecordHeader;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::Client;
 use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
 use kafka_view_client::owned::ErrorKind;
 use kafka_view_client::producer::{Flushed, Record};
@@ -23,7 +22,7 @@ const SIZE: u64 = 8 << 20;
 async fn records_of_many_tasks_outlast_an_outage_and_a_restart() {
     let closed = ClosedPort::new();
     let file = TestFile::new("restart.outbox");
-    let client = Client::new(&closed.address).outbox_size(SIZE).tokio();
+    let client = closed.client().outbox_size(SIZE).tokio();
     let values = Vec::from_iter((100..200).map(|number| number.to_string()));
 
     let outbox = client.outbox(&file.0).await.unwrap();
@@ -165,7 +164,7 @@ fn a_topic_that_was_given_up_is_not_blamed_for_later_records() {
 async fn a_disconnect_does_not_strand_a_flush_that_waits() {
     let closed = ClosedPort::new();
     let file = TestFile::new("stranded.outbox");
-    let outbox = Client::new(&closed.address).outbox_size(SIZE).tokio().outbox(&file.0).await.unwrap();
+    let outbox = closed.client().outbox_size(SIZE).tokio().outbox(&file.0).await.unwrap();
     outbox.send(TOPIC, None, b"kept").await.unwrap();
     let disconnect_and_start = async {
         outbox.disconnect().await.unwrap();
@@ -181,7 +180,7 @@ async fn a_disconnect_does_not_strand_a_flush_that_waits() {
 async fn a_canceled_flush_does_not_undo_a_disconnect() {
     let closed = ClosedPort::new();
     let file = TestFile::new("canceled.outbox");
-    let client = Client::new(&closed.address).outbox_size(SIZE).configure(|config| config.max_backoff_ms = 1);
+    let client = closed.client().outbox_size(SIZE).configure(|config| config.max_backoff_ms = 1);
     let outbox = client.tokio().outbox(&file.0).await.unwrap();
     outbox.send(TOPIC, None, b"kept").await.unwrap();
     tokio::time::timeout(Duration::from_millis(20), outbox.flush()).await.unwrap_err();
@@ -296,7 +295,7 @@ fn the_remedy_for_an_oversized_record_works() {
     let closed = ClosedPort::new();
     let file = TestFile::new("oversized.outbox");
     let send_with = |buffer_len| {
-        let client = Client::new(&closed.address).outbox_size(SIZE);
+        let client = closed.client().outbox_size(SIZE);
         let outbox = client.configure_outbox(move |config| config.buffer_len = buffer_len).outbox(&file.0).unwrap();
         outbox.send(TOPIC, None, &[0; 20_000])
     };
@@ -310,7 +309,7 @@ fn the_remedy_for_an_oversized_record_works() {
 fn an_invalid_record_fails_alone_and_a_drop_unlocks_the_file() {
     let closed = ClosedPort::new();
     let file = TestFile::new("invalid.outbox");
-    let client = Client::new(&closed.address).outbox_size(SIZE);
+    let client = closed.client().outbox_size(SIZE);
     let outbox = client.outbox(&file.0).unwrap();
     assert!(outbox.send("no spaces", None, b"").unwrap_err().to_string().contains("a topic name"));
     outbox.send(TOPIC, None, b"").unwrap();
@@ -323,7 +322,7 @@ fn an_invalid_record_fails_alone_and_a_drop_unlocks_the_file() {
 fn a_failure_of_the_file_fails_every_send() {
     let closed = ClosedPort::new();
     let file = TestFile::new("deleted.outbox");
-    let outbox = Client::new(&closed.address).outbox_size(SIZE).outbox(&file.0).unwrap();
+    let outbox = closed.client().outbox_size(SIZE).outbox(&file.0).unwrap();
     std::fs::remove_file(&file.0).unwrap();
     for _ in 0..3 {
         let error = outbox.send(TOPIC, None, b"").unwrap_err();
@@ -337,6 +336,6 @@ fn a_failure_of_the_file_fails_every_send() {
 fn another_file_is_left_alone() {
     let closed = ClosedPort::new();
     let file = TestFile::with_content("notes.txt", "notes");
-    let error = Client::new(&closed.address).outbox(&file.0).unwrap_err();
+    let error = closed.client().outbox(&file.0).unwrap_err();
     assert!(error.to_string().ends_with("notes.txt: a file of 5 bytes is not an outbox"), "{error}");
 }

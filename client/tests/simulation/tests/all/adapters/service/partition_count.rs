@@ -3,7 +3,6 @@
 use super::deadline::{Deadline, until};
 use super::tcp_broker::{ClosedPort, TcpBroker};
 use crate::adapters::TOPIC;
-use kafka_view_client::Client;
 use std::time::Duration;
 
 #[test]
@@ -48,7 +47,7 @@ async fn a_missing_topic_is_named() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux for ClosedPort")]
 async fn an_outage_is_waited_out_until_the_request_timeout() {
     let port = ClosedPort::new();
-    let client = Client::new(&port.address).lazy().grace_period(Duration::ZERO);
+    let client = port.client().lazy().grace_period(Duration::ZERO);
     let impatient = client.clone().configure(|config| config.request_timeout_ms = 500).tokio();
     let mut producer = impatient.producer().await.unwrap();
     // On a busy machine, a call can time out before its connection has been refused.

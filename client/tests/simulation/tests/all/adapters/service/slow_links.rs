@@ -1,16 +1,17 @@
 //! Connecting over a link on which each step takes long, and giving up a connection.
 
-use super::deadline::PATIENCE;
+use super::deadline::{Deadline, PATIENCE};
 use kafka_view_client::adapters::dial::ConnectDeadline;
-use kafka_view_client::adapters::{Network, StdNetwork, Tls, TokioNetwork, block_on};
-use kafka_view_client::{Address, Config, Error};
+use kafka_view_client::adapters::{Connection, Network, StdNetwork, Tls, TokioNetwork, block_on};
+use kafka_view_client::{Address, Config, Error, NetworkError, Time};
 use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 use test_certificates::Identity;
 
-const TIMEOUT_MS: u32 = 100;
+/// No test waits for this timeout. The tests read the deadlines, and end the attempts themselves.
+const TIMEOUT_MS: u64 = 3_600_000;
 
 /// Runs a test on both networks, with a listener that does nothing by itself.
 macro_rules! on_both_networks {
@@ -22,24 +23,92 @@ macro_rules! on_both_networks {
     };
 }
 
-/// Opens one connection, and returns how long it took to fail, and why.
-async fn connect(network: &mut impl Network, listener: &TcpListener) -> (Duration, Error) {
-    let address = listener.local_addr().unwrap().to_string();
-    let mut config = Config::new(&address);
-    config.connect_timeout_ms = TIMEOUT_MS;
-    let mut memory = vec![0; 64 << 10];
-    let start = Instant::now();
-    let mut connection = kafka_view_client::adapters::Connection::new(network, &config, &mut memory).unwrap();
-    let error = connection.ready().await.unwrap_err();
-    (start.elapsed(), error)
+async fn start_connect(network: &mut impl Network, listener: &TcpListener) {
+    let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
+    let deadline_ms = network.now().uptime_ms + TIMEOUT_MS;
+    network.connect(0, address, deadline_ms).await.unwrap();
+}
+
+/// The time that the attempt has left, rounded to a multiple of the configured timeout.
+fn remaining_timeouts(network: &mut impl Network) -> u64 {
+    let remaining_ms = network.connect_deadline_ms(0).unwrap() - network.now().uptime_ms;
+    (remaining_ms + TIMEOUT_MS / 2) / TIMEOUT_MS
+}
+
+/// A network on a simulated clock, whose broker never answers.
+#[derive(Default)]
+struct SilentNetwork {
+    now: u64,
+    has_attempt: bool,
+    /// The deadline once the lookup has ended, after 10 ms. Until then, it is four timeouts.
+    deadline_ms: u64,
+    aborted_at: Option<u64>,
+}
+
+impl Network for SilentNetwork {
+    fn now(&mut self) -> Time {
+        Time::new(self.now, None)
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        [1; 32]
+    }
+
+    async fn connect(&mut self, _: usize, _: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        assert_eq!(deadline_ms, TIMEOUT_MS);
+        self.has_attempt = true;
+        Ok(())
+    }
+
+    fn connect_deadline_ms(&mut self, _: usize) -> Option<u64> {
+        self.has_attempt.then_some(if self.now == 0 { 4 * TIMEOUT_MS } else { self.deadline_ms })
+    }
+
+    async fn write(&mut self, _: usize, pieces: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
+        Ok(pieces[0].len())
+    }
+
+    async fn read(&mut self, _: usize, _: &mut [u8]) -> Result<usize, NetworkError> {
+        Ok(0)
+    }
+
+    fn close(&mut self, _: usize) {}
+
+    fn abort(&mut self, _: usize) {
+        self.aborted_at = Some(self.now);
+    }
+
+    async fn wait(&mut self, deadline_ms: u64) {
+        self.now = if self.now == 0 { 10 } else { deadline_ms };
+    }
+}
+
+#[test]
+fn a_client_aborts_an_attempt_at_the_deadline_of_its_network() {
+    let mut config = Config::new("broker-0");
+    config.connect_timeout_ms = TIMEOUT_MS as u32;
+    for deadline_ms in [TIMEOUT_MS, 2 * TIMEOUT_MS, 4 * TIMEOUT_MS] {
+        let mut network = SilentNetwork { deadline_ms, ..Default::default() };
+        let mut memory = vec![0; 64 << 10];
+        let mut connection = Connection::new(&mut network, &config, &mut memory).unwrap();
+        assert_eq!(block_on(connection.ready()).unwrap_err(), Error::TimedOut);
+        assert_eq!(connection.into_network().aborted_at, Some(deadline_ms));
+    }
 }
 
 #[test]
 fn a_timeout_resets_the_connection_and_gives_the_next_one_longer() {
     async fn test(mut network: impl Network, listener: TcpListener) {
         for factor in [1, 2, 4] {
-            let (elapsed, error) = connect(&mut network, &listener).await;
-            assert!(error == Error::TimedOut && elapsed.as_millis() >= (factor * TIMEOUT_MS * 9 / 10).into());
+            start_connect(&mut network, &listener).await;
+            let deadline = Deadline::start();
+            while network.write(0, &[b"?"], u64::MAX).await.unwrap() == 0 {
+                deadline.check();
+                let soon = network.now().uptime_ms + 5;
+                network.wait(soon).await;
+            }
+            assert_eq!(remaining_timeouts(&mut network), factor);
+            network.abort(0);
             let mut peer = listener.accept().unwrap().0;
             peer.set_read_timeout(Some(PATIENCE)).unwrap();
             assert_eq!(peer.read_to_end(&mut Vec::new()).unwrap_err().kind(), ErrorKind::ConnectionReset);
@@ -50,12 +119,8 @@ fn a_timeout_resets_the_connection_and_gives_the_next_one_longer() {
 
 #[test]
 fn each_part_of_a_handshake_restarts_the_deadline() {
-    const HOUR_MS: u64 = 3_600_000;
-
     async fn test(mut network: impl Network, listener: TcpListener) {
-        let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
-        let deadline_ms = network.now().uptime_ms + HOUR_MS;
-        network.connect(0, address, deadline_ms).await.unwrap();
+        start_connect(&mut network, &listener).await;
         let accepting = thread::spawn(move || {
             let mut peer: TcpStream = listener.accept().unwrap().0;
             peer.read_exact(&mut [0]).unwrap();
@@ -92,7 +157,6 @@ async fn a_dead_host_gets_the_configured_timeout_after_slow_lookups() {
         attempts += 1;
         async move {
             if attempts > 2 {
-                tokio::time::sleep(Duration::from_millis(10)).await;
                 deadline.on_resolved();
             }
             std::future::pending::<std::io::Result<tokio::net::TcpStream>>().await
@@ -100,11 +164,11 @@ async fn a_dead_host_gets_the_configured_timeout_after_slow_lookups() {
     };
     let mut network = TokioNetwork::with_dialer(dial, |_| ()).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    connect(&mut network, &listener).await;
-    assert!(connect(&mut network, &listener).await.0.as_millis() >= (TIMEOUT_MS * 18 / 10).into());
-    // A busy machine can only make an attempt longer, so one short attempt is proof.
-    let started = Instant::now();
-    while connect(&mut network, &listener).await.0.as_millis() >= (3 * TIMEOUT_MS).into() {
-        assert!(started.elapsed() < PATIENCE);
+    for (before_poll, after_poll) in [(1, 1), (2, 2), (4, 1)] {
+        start_connect(&mut network, &listener).await;
+        assert_eq!(remaining_timeouts(&mut network), before_poll);
+        assert_eq!(network.write(0, &[b"?"], u64::MAX).await, Ok(0));
+        assert_eq!(remaining_timeouts(&mut network), after_poll);
+        network.abort(0);
     }
 }

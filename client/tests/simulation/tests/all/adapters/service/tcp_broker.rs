@@ -1,5 +1,6 @@
 //! The model cluster behind a real socket, on the host's clock.
 
+use super::deadline::{HOUR_MS, patient};
 use crate::adapters::cluster;
 use client_simulation::model::{Cluster, Connection, Served};
 use kafka_view_client::Client;
@@ -45,6 +46,10 @@ impl TcpBroker {
         model.advertised_host = Some(HOST);
         model.nodes[0].port = address.port();
         model.consumer_group.heartbeat_interval_ms = 50;
+        model.consumer_group.session_timeout_ms = HOUR_MS.into();
+        for partition in &mut model.partitions {
+            partition.share.lock_ms = HOUR_MS.into();
+        }
         // The model refuses timestamps that are far ahead of its own date.
         let unix_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
         model.now = u64::try_from(unix_ms - model.unix_ms()).unwrap_or(0);
@@ -68,7 +73,7 @@ impl TcpBroker {
     }
 
     pub fn client(&self) -> Client {
-        Client::new(&self.address)
+        patient(Client::new(&self.address))
     }
 
     pub fn cluster(&self) -> MutexGuard<'_, Cluster> {
@@ -133,6 +138,10 @@ impl ClosedPort {
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = socket.local_addr().unwrap();
         ClosedPort { socket, port: address.port(), address: address.to_string() }
+    }
+
+    pub fn client(&self) -> Client {
+        patient(Client::new(&self.address))
     }
 
     /// Starts a broker on the port. It needs a tokio runtime.

@@ -8,12 +8,15 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Waker};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 const LEN: usize = 1 << 20;
 const PATIENCE: Duration = Duration::from_secs(60);
+
+/// A large record loses its priority once no memory has been freed for a second. This is a little less.
+const STALL: Duration = Duration::from_millis(900);
 
 static SMALL: [u8; 2000] = [0; 2000];
 static LARGE: [u8; 400_000] = [0; 400_000];
@@ -51,8 +54,15 @@ async fn a_large_record_is_not_starved_by_small_ones() {
         let large = record(b"").partition(partition).key(&LARGE);
         fill(&producer, &small);
         let flood = async {
+            let mut accepted_at = Instant::now();
             for _ in 0..5 * LEN / SMALL.len() {
                 producer.send_record(&small).await.unwrap();
+                let now = Instant::now();
+                // To the producer, a stalled machine is a silent broker, so small records may overtake from here on.
+                if now - accepted_at >= STALL {
+                    tokio::time::sleep(PATIENCE).await;
+                }
+                accepted_at = now;
             }
         };
         tokio::select! {
