@@ -1,12 +1,11 @@
 //! Small inputs that expand to large outputs. The command must limit memory, time and lines.
 
 use crate::common::cases::one_of;
-use crate::common::{Output, Temporary, kafka_view, span};
+use crate::common::{Output, Temporary, kafka_view, span, with_work_limit};
 use kafka_view::records::{crc32, crc32c};
 use kafka_view_cli::explain::rows::Row;
 use kafka_view_cli::explain::{StartsWith, What, explain};
 use serde_json::Value;
-use std::time::{Duration, Instant};
 
 /// The smallest record: no key, no value, no headers.
 const RECORD: [u8; 7] = [12, 0, 0, 0, 1, 1, 0];
@@ -69,19 +68,13 @@ fn most_blocks() -> u32 {
     512 / one_of(8)
 }
 
-/// Too long even for an unoptimised build that runs beside other tests.
-const LONG: Duration = Duration::from_secs(120);
-
 #[test]
 fn millions_of_records_are_few_rows() {
     let blocks = most_blocks();
     let records = bomb(blocks);
     assert!(records.len() < 10_000, "{}", records.len());
     let request = produce(&records);
-    let start = Instant::now();
-    let explained = explain(&request, 0, What::Requests, StartsWith::Frame);
-    println!("{} rows in {:?}", explained.rows.len(), start.elapsed());
-    assert!(start.elapsed() < LONG);
+    let explained = with_work_limit(|| explain(&request, 0, What::Requests, StartsWith::Frame));
     assert!(explained.faults.is_empty(), "{:?}", explained.faults);
     assert!(explained.rows.len() < 10_000, "{}", explained.rows.len());
     assert_eq!(named(&explained.rows, "Record[").len(), 1000);
@@ -135,18 +128,16 @@ fn many_messages_are_few_bytes() {
     let blocks: Vec<u8> = (1..=100).flat_map(|i| [2 | u8::from(i == 100), 0, 1 << 4, 0]).collect();
     let bomb = batch(1, &[&[0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3], &blocks[..]].concat());
     let messages = produce(&bomb).repeat(12);
-    let begun = Instant::now();
     for output in [
-        kafka_view(&["explain", "-"], &messages),
-        conversation(&messages),
-        kafka_view(&["records", "--verify", "-"], &bomb.repeat(12)),
+        with_work_limit(|| kafka_view(&["explain", "-"], &messages)),
+        with_work_limit(|| conversation(&messages)),
+        with_work_limit(|| kafka_view(&["records", "--verify", "-"], &bomb.repeat(12))),
     ] {
         assert_eq!(output.status, 1);
         // The first batches are within the limit, but invalid, as these bytes are not records.
         assert!(!output.stderr.lines().next().unwrap().contains("above the limit"), "{}", output.stderr);
         assert!(output.stderr.contains("decompressed data above the limit"), "{}", output.stderr);
     }
-    assert!(begun.elapsed() < LONG, "{:?}", begun.elapsed());
 }
 
 /// A `DeleteTopicsRequest` of version 5 with empty names and empty unknown tagged fields.
@@ -256,18 +247,17 @@ fn little_memory_is_enough() {
         (vec!["explain", "--json", names], 1000),
         (vec!["conversation", "-v", names, none], 1000),
     ] {
-        let start = Instant::now();
-        let output = Command::new("sh")
-            .args(["-c", "ulimit -v 131072; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
-            .args(&args)
-            .output()
-            .unwrap();
-        println!("{args:?} in {:?}", start.elapsed());
+        let output = with_work_limit(|| {
+            Command::new("sh")
+                .args(["-c", "ulimit -v 131072; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
+                .args(&args)
+                .output()
+                .unwrap()
+        });
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code().is_some_and(|code| code < 2), "{args:?} {:?} {errors}", output.status);
         let shown = output.stdout.iter().filter(|&&byte| byte == b'\n').count();
         assert!((lines..lines + 2000).contains(&shown), "{args:?} {shown} {errors}");
-        assert!(start.elapsed() < LONG);
         if args.contains(&"--json") && args[0] == "records" {
             let json: Value = serde_json::from_slice(&output.stdout).unwrap();
             assert_eq!(json["batches"][0]["records"].as_array().unwrap().len(), all);

@@ -3,7 +3,9 @@
 
 use crate::common::cases::one_of;
 use crate::common::rng::Rng;
-use crate::common::{CAPTURES, Output, Temporary, captures, file, golden, in_kafkas_form, kafka_view, lines, streams};
+use crate::common::{
+    CAPTURES, Output, Temporary, captures, file, golden, in_kafkas_form, kafka_view, lines, streams, with_work_limit,
+};
 use kafka_view_cli::conversation::{Conversation, Dir, What};
 use kafka_view_cli::sample::EMPTY_BATCH;
 use serde_json::{Value, json};
@@ -483,9 +485,6 @@ fn a_flood_of_requests() {
     assert!(ok >= 99, "{ok}");
 }
 
-/// Too long even for an unoptimised build that runs beside other tests.
-const LONG: std::time::Duration = std::time::Duration::from_secs(60);
-
 /// A stream in which a message begins every few bytes. Each message is a list of strings that covers half of the
 /// stream, and is one byte shorter than its frame. The strings are the messages that follow.
 fn messages_within_messages(front: &[u8], size: usize) -> Vec<u8> {
@@ -505,27 +504,18 @@ fn a_search_has_limits() {
     let size = (4 << 20) / one_of(4);
     // MetadataRequest 1 with topics.
     let requests = messages_within_messages(&[0, 3, 0, 1, 0, 0, 0, 7, 0xff, 0xff], size);
-    let start = std::time::Instant::now();
-    let found = json_of(&requests, b"");
-    println!("requests: {:?}", start.elapsed());
-    assert!(start.elapsed() < LONG);
+    let found = with_work_limit(|| json_of(&requests, b""));
     assert_eq!(found.iter().map(|line| line["skipped"].as_u64().unwrap_or(0)).sum::<u64>(), requests.len() as u64);
 
     // ListGroupsResponse 0: a group has two strings.
     let responses = messages_within_messages(&[0, 0, 0, 7, 0, 0], size);
-    let start = std::time::Instant::now();
-    let found = json_of(&request(16, 0, 7, &[]), &responses);
-    println!("responses: {:?}", start.elapsed());
-    assert!(start.elapsed() < LONG);
+    let found = with_work_limit(|| json_of(&request(16, 0, 7, &[]), &responses));
     assert!(found.iter().any(|line| line["skipped"].as_u64().unwrap_or(0) > size as u64 / 4), "{found:?}");
 
     // Random bytes are searched to their end.
     let mut stream: Vec<u8> = Rng::new(1).bytes(size).into_iter().map(|byte| byte | 0x80).collect();
     stream.extend(heartbeat(8)[0].repeat(3));
-    let start = std::time::Instant::now();
-    let found = json_of(&stream, b"");
-    println!("noise: {:?}", start.elapsed());
-    assert!(start.elapsed() < LONG);
+    let found = with_work_limit(|| json_of(&stream, b""));
     assert_eq!(found[0]["skipped"], size);
     assert_eq!(found.len(), 4);
 }
@@ -542,13 +532,9 @@ fn one_id_for_all_requests() {
         requests.extend(request(18, version, 7, &[0xff, 0xff, 0]));
     }
     let responses = response(7, &[0, 0, 0]).repeat(20_000 / one_of(10));
-    let start = std::time::Instant::now();
-    let conversation = Conversation::new(&requests, &responses, None).unwrap();
-    println!("{:?}", start.elapsed());
-    assert!(conversation.stream(Dir::S2c).len() > 200_000 / one_of(10));
-    assert!(start.elapsed() < LONG);
-    let read = conversation.take(10_000).count();
-    println!("{:?}", start.elapsed());
-    assert_eq!(read, 10_000);
-    assert!(start.elapsed() < LONG);
+    with_work_limit(|| {
+        let conversation = Conversation::new(&requests, &responses, None).unwrap();
+        assert!(conversation.stream(Dir::S2c).len() > 200_000 / one_of(10));
+        assert_eq!(conversation.take(10_000).count(), 10_000);
+    });
 }

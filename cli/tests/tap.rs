@@ -23,6 +23,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use test_support::capture::Recording;
+use test_support::ports::PortBlock;
 
 /// A running tap.
 struct Tap {
@@ -391,7 +392,8 @@ fn errors() {
     assert_eq!(text.lines().count(), 1);
     fails(&["--upstream", "broker"], 2, "the port is missing");
     fails(&["--upstream", &format!("alice:secret@{address}")], 2, "an address has no user or password");
-    let closed = broker().local_addr().unwrap().to_string();
+    let unused_ports = PortBlock::reserve();
+    let closed = format!("127.0.0.1:{}", unused_ports.first);
     fails(&["--upstream", &closed], 1, &format!("kafka-view: cannot reach the broker {closed}: "));
 
     let tap = Tap::start(&listener, &[]);

@@ -47,6 +47,19 @@ pub fn kafka_view(args: &[&str], stdin: &[u8]) -> Output {
     }
 }
 
+/// Runs `work`, and fails if it takes far too long.
+///
+/// The clock is a loop that runs beside the work, so a slow or busy machine delays both alike.
+pub fn with_work_limit<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    /// About a minute in an unoptimized build on an idle machine.
+    const MAX_TURNS: u64 = 3_000_000_000;
+    std::thread::scope(|scope| {
+        let worker = scope.spawn(work);
+        assert!((0..MAX_TURNS).any(|_| worker.is_finished()), "the input causes too much work");
+        worker.join().unwrap()
+    })
+}
+
 /// Compares a text with a file, or writes the file if `UPDATE_GOLDEN` is set.
 pub fn golden(name: &str, text: &str) {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name);
