@@ -1,4 +1,5 @@
 //! Sets `kafka_view_small` on microcontrollers, where flash and stack matter more than speed.
+//! Also sets `zstd_in_place` if zstd is decompressed in the caller's memory rather than on the heap.
 
 use std::env;
 
@@ -12,5 +13,8 @@ fn main() {
     // 64-bit code without an operating system is a kernel or a hypervisor.
     if EMBEDDED_SYSTEMS.contains(&os.as_str()) && pointer_width != "64" {
         println!("cargo::rustc-cfg=kafka_view_small");
+    }
+    if cfg!(feature = "zstd-decode") && !cfg!(feature = "zstd") {
+        println!("cargo::rustc-cfg=zstd_in_place");
     }
 }

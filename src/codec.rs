@@ -61,16 +61,20 @@ impl Codec {
             Codec::Gzip => cfg!(feature = "gzip"),
             Codec::Snappy => cfg!(feature = "snappy"),
             Codec::Lz4 => cfg!(feature = "lz4"),
-            Codec::Zstd => cfg!(feature = "zstd"),
+            Codec::Zstd => cfg!(feature = "zstd-decode"),
             Codec::Unknown(_) => false,
         }
     }
 
     /// Whether this build can [compress](crate::compression::compress) with it. Unlike decompression, gzip also needs the
-    /// feature `alloc`.
+    /// feature `alloc`, and zstd needs `zstd` rather than `zstd-decode`.
     #[must_use]
     pub const fn can_compress(self) -> bool {
-        self.can_decompress() && (cfg!(feature = "alloc") || !matches!(self, Codec::Gzip))
+        match self {
+            Codec::Gzip => cfg!(all(feature = "gzip", feature = "alloc")),
+            Codec::Zstd => cfg!(feature = "zstd"),
+            _ => self.can_decompress(),
+        }
     }
 
     /// The codec in the attributes of a batch.

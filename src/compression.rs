@@ -27,7 +27,10 @@
 //! |---|---|---|
 //! | `snappy`, `lz4` | without a heap | without a heap |
 //! | `gzip` | without a heap | only with the feature `alloc` |
+//! | `zstd-decode` | without a heap | no |
 //! | `zstd`, `zstd-native` | with a heap | with a heap |
+//!
+//! Cargo merges features, so `zstd` anywhere in a build selects the heap, even if your crate asks only for `zstd-decode`.
 //!
 //! The feature `native`, for hosts, turns on all of them. It uses `zlib-rs` for gzip, which needs a heap, and decompresses snappy
 //! with `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ. `zlib-rs`
@@ -52,7 +55,7 @@
 //!
 //! (Ratios are for one batch of 2,000 JSON events; the ones in brackets are another library's.)
 //!
-//! The feature `zstd` uses `ruzstd`, which has only a fast level, so gzip compresses better. `zstd-native` replaces it with
+//! The feature `zstd` compresses with `ruzstd`, which has only a fast level, so gzip compresses better. `zstd-native` replaces it with
 //! libzstd, under the same limits. For another level, compress the payload yourself and use
 //! [`RecordBatch::with_payload`](crate::records::RecordBatch::with_payload).
 //!
@@ -89,13 +92,16 @@
 //! | snappy, framed | R + a chunk, 32 KiB by default | none |
 //! | lz4, independent blocks | R + a block, which has 64 KiB from Kafka and librdkafka and at most 4 MiB | none |
 //! | lz4, linked blocks | max(64 KiB, R) + a block | none |
-//! | zstd | R + 1 | up to 3 W, or about 2 W with `zstd-native`; and up to 2 MB for a block |
+//! | zstd, with `zstd-decode` | max(W, R) + W / 32 + 128 KiB; in practice, all of the output | none |
+//! | zstd, with `zstd` | R + 1 | grows with the output, up to 2.25 W + 300 KB |
+//! | zstd, with `zstd-native` | R + 1 | up to W + 700 KB |
 //!
-//! W is the frame's window, or the limit if that is smaller, but at least 128 KiB. The decoder's window is W rounded up to a
-//! power of two. `ruzstd` also holds its previous buffer while it grows.
+//! W is the window that the frame declares, or the limit if that is smaller. On the heap, it is rounded up to a power of two of
+//! at least 128 KiB. Java and librdkafka declare 2 MiB even for one record, so `zstd-decode` needs memory for their whole
+//! decompressed batch, and no more.
 //!
-//! Only `zstd-native` reports a failed allocation as [`OutOfMemory`](DecompressErrorKind::OutOfMemory). gzip with `native`
-//! panics instead, and the feature `zstd` panics or aborts.
+//! If the window cannot be allocated, zstd reports [`OutOfMemory`](DecompressErrorKind::OutOfMemory). Its small allocations
+//! abort instead, and gzip with `native` panics.
 //!
 //! `tests/stack/stack.md` in the repository lists the stack that each codec takes to compress and to decompress.
 
@@ -114,7 +120,9 @@ mod payload;
 mod sink;
 #[cfg(feature = "snappy")]
 mod snappy;
-#[cfg(feature = "zstd")]
+#[cfg(any(feature = "gzip", zstd_in_place))]
+mod tables;
+#[cfg(feature = "zstd-decode")]
 mod zstd;
 
 pub use crate::codec::Codec;

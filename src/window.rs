@@ -238,7 +238,7 @@ pub(crate) fn shift(bytes: &mut [u8], from: usize, to: usize, len: usize) {
 /// Moves the bytes after position `from`, which is above 0, to the front.
 ///
 /// This replaces `copy_within`, which contains a panic.
-fn move_to_front(mut bytes: &mut [u8], from: usize) {
+pub(crate) fn move_to_front(mut bytes: &mut [u8], from: usize) {
     while let Some((to, rest)) = bytes.split_at_mut_checked(from) {
         if rest.is_empty() {
             break;

@@ -50,7 +50,8 @@
 //! | `rustls` | `std`, and [`Tls`](adapters::Tls); it needs a C compiler |
 //! | `properties` | `rustls`, and [`Properties`], which reads the settings of Java and librdkafka clients |
 //! | `file` | `std`, [`Client::outbox`] and `FileStorage`, on Unix |
-//! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
+//! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; `zstd` needs a heap |
+//! | `zstd-decode` | consumers read zstd without a heap |
 //! | `native` | for hosts: all four codecs, with the fastest libraries; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |

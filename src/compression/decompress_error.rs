@@ -48,13 +48,14 @@ pub enum DecompressErrorKind {
     /// The memory of the [`Decompressor`](super::Decompressor) cannot hold the next piece and the history that the format
     /// refers to.
     MemoryTooSmall {
-        /// A size that is sufficient for the next piece or record.
+        /// A size that is sufficient for the next piece or record. With `zstd-decode`, less may be enough, and a later block may
+        /// need more: the size about doubles with each error, so growing to it succeeds in a few steps.
         needed: usize,
     },
     /// The [`Decompressor`](super::Decompressor) was used for another payload, or not passed in, before this one was finished. Or
     /// [`start`](super::Decompressor::start) was not called.
     Interrupted,
-    /// libzstd could not allocate memory. Only the feature `zstd-native` reports this.
+    /// The window of a zstd frame could not be allocated. Only the features `zstd` and `zstd-native` report this.
     OutOfMemory,
 }
 
@@ -83,6 +84,7 @@ impl fmt::Display for DecompressErrorKind {
                 Kind::SizeMismatch => "decompressed size differs from the stated size",
                 Kind::Interrupted => "decompression was interrupted",
                 Kind::OutOfMemory => "out of memory",
+                Kind::Unavailable(Codec::Zstd) => "the feature `zstd-decode` or `zstd` is needed for the data",
                 Kind::TooLarge { needed } => {
                     return write!(f, "decompressed data above the limit: {needed} bytes or more");
                 }

@@ -9,7 +9,11 @@ use super::output::Output;
 use super::payload::Halt;
 #[cfg(feature = "snappy")]
 use super::snappy;
-#[cfg(feature = "zstd")]
+#[cfg(any(feature = "gzip", zstd_in_place))]
+use super::tables::Tables;
+#[cfg(zstd_in_place)]
+use super::zstd::Context;
+#[cfg(feature = "zstd-decode")]
 use super::zstd::Zstd;
 use crate::codec::Codec;
 use crate::window::Input;
@@ -22,8 +26,9 @@ use core::sync::atomic::{AtomicUsize, Ordering};
 
 /// Decompresses payloads, one at a time, through memory that may be smaller than their output.
 ///
-/// Create it once and reuse it: its state takes 10.6 KB with the feature `gzip`, and 0.3 KB otherwise. With `native`, the state
-/// of gzip is on the heap. Pass the decompressor to a [`RecordReader`](crate::records::RecordReader) or a
+/// Create it once and reuse it: its state takes up to 10.8 KB with the features `gzip` or `zstd-decode`, or both, and 0.3 KB
+/// otherwise. With `native`, the state of both codecs is on the heap.
+/// Pass the decompressor to a [`RecordReader`](crate::records::RecordReader) or a
 /// [`ChunkedEvents`](crate::ChunkedEvents) to read the records of compressed batches.
 /// To read other payloads, [`start`](Self::start) one, decompress pieces with [`fill`](Self::fill), and get
 /// the output with [`take`](Self::take).
@@ -52,9 +57,9 @@ use core::sync::atomic::{AtomicUsize, Ordering};
 pub struct Decompressor<'w> {
     output: Output<'w>,
     codec: State,
-    // Not part of `codec`, because it is large and must be built in place: replacing it would take the same amount of stack.
-    #[cfg(feature = "gzip")]
-    gzip: Gzip,
+    // Not part of `codec`, because they are too large to be replaced for each payload.
+    #[cfg(any(feature = "gzip", zstd_in_place))]
+    tables: Tables,
     /// The final result, after the end of the payload.
     end: Option<Result<(), DecompressError>>,
     /// The position of the next compressed byte.
@@ -72,7 +77,7 @@ enum State {
     Snappy,
     #[cfg(feature = "lz4")]
     Lz4(Lz4),
-    #[cfg(feature = "zstd")]
+    #[cfg(feature = "zstd-decode")]
     Zstd(Zstd),
 }
 
@@ -85,8 +90,8 @@ impl<'w> Decompressor<'w> {
         Decompressor {
             output: Output::new(memory, limit),
             codec: State::None,
-            #[cfg(feature = "gzip")]
-            gzip: Gzip::in_place(),
+            #[cfg(any(feature = "gzip", zstd_in_place))]
+            tables: Tables::new(),
             end: Some(Err(DecompressError::new(Kind::Interrupted, 0))), // until `start`
             at: 0,
             payload: 0,
@@ -140,8 +145,10 @@ impl<'w> Decompressor<'w> {
     /// Returns `false` if the output is complete and the payload is valid up to its last byte.
     ///
     /// # Errors
-    /// [`MemoryTooSmall`](Kind::MemoryTooSmall) if there is no space; you can continue after taking more of the output. All
-    /// other errors are final: [`TooLarge`](Kind::TooLarge) above the limit, [`Interrupted`](Kind::Interrupted) if
+    /// [`MemoryTooSmall`](Kind::MemoryTooSmall) if there is no space; you can continue after taking more of the output. Take
+    /// all that you can, because each call may decode the block again.
+    ///
+    /// All other errors are final: [`TooLarge`](Kind::TooLarge) above the limit, [`Interrupted`](Kind::Interrupted) if
     /// [`start`](Self::start) was not called, and the errors of an invalid payload.
     ///
     /// An error is returned after the output that precedes it. The output of an invalid lz4, snappy or zstd block is not
@@ -166,11 +173,13 @@ impl<'w> Decompressor<'w> {
         let result = match &mut self.codec {
             State::None => copy(input, output),
             #[cfg(feature = "gzip")]
-            State::Gzip => self.gzip.fill(input, output),
+            State::Gzip => self.tables.gzip().fill(input, output),
             #[cfg(feature = "snappy")]
             State::Snappy => snappy::fill(input, output),
             #[cfg(feature = "lz4")]
             State::Lz4(lz4) => lz4.fill(input, output),
+            #[cfg(zstd_in_place)]
+            State::Zstd(zstd) => zstd.fill(self.tables.zstd(), input, output),
             #[cfg(feature = "zstd")]
             State::Zstd(zstd) => zstd.fill(input, output),
         };
@@ -237,7 +246,7 @@ impl State {
             Codec::Snappy => State::Snappy,
             #[cfg(feature = "lz4")]
             Codec::Lz4 => State::Lz4(Lz4::new(magic != 0)),
-            #[cfg(feature = "zstd")]
+            #[cfg(feature = "zstd-decode")]
             Codec::Zstd => State::Zstd(Zstd::new()),
             #[allow(unreachable_patterns, reason = "only unknown codecs are left if all features are on")]
             _ => return None,
@@ -327,6 +336,11 @@ pub fn decompress_with_magic<'o>(
         Codec::Snappy => whole(|| (), |(), input, output| snappy::fill(input, output), input, output),
         #[cfg(feature = "lz4")]
         Codec::Lz4 => whole(|| Lz4::new(magic != 0), Lz4::fill, input, output),
+        #[cfg(zstd_in_place)]
+        Codec::Zstd => {
+            let mut zstd = Zstd::new();
+            whole(|| Context::EMPTY, |context, input, output| zstd.fill(context, input, output), input, output)
+        }
         #[cfg(feature = "zstd")]
         Codec::Zstd => whole(Zstd::new, Zstd::fill, input, output),
         #[allow(unreachable_patterns, reason = "only unknown codecs are left if all features are on")]
@@ -338,7 +352,7 @@ pub fn decompress_with_magic<'o>(
 #[inline(never)]
 fn whole<'o, C>(
     new: impl FnOnce() -> C,
-    fill: impl Fn(&mut C, &mut Input<'_>, &mut Output<'_>) -> Result<bool, Halt>,
+    mut fill: impl FnMut(&mut C, &mut Input<'_>, &mut Output<'_>) -> Result<bool, Halt>,
     input: &[u8],
     output: &'o mut [u8],
 ) -> Result<&'o [u8], DecompressError> {

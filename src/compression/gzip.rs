@@ -67,6 +67,14 @@ enum Next {
     Trailer,
 }
 
+/// Same as `new`, for an assignment. The optimizer sees the zeros, and writes them without a copy on the stack.
+impl<I: Default> Default for Members<I> {
+    #[inline(always)]
+    fn default() -> Self {
+        Members { inflater: I::default(), crc: 0, size: 0, next: Next::Member }
+    }
+}
+
 impl<I: Inflater> Members<I> {
     #[inline(always)]
     pub(super) fn new() -> Self {
@@ -77,6 +85,7 @@ impl<I: Inflater> Members<I> {
     ///
     /// The inner function is not inlined, so it writes its 10 KB directly to their destination. With `new`, link-time
     /// optimization builds them on the stack and copies them. For `decompress`, `new` is the better choice.
+    #[cfg(not(zstd_in_place))]
     #[inline(always)]
     pub(super) fn in_place() -> Self {
         #[inline(never)]

@@ -8,6 +8,9 @@
 use super::decompress_error::DecompressErrorKind as Kind;
 use crate::window::{Window, fill};
 
+/// The most bytes of history that are moved for each byte of output. Each move must free a 32nd of the history's length.
+pub(super) const MAX_MOVED_PER_BYTE: usize = 32;
+
 /// The output of a codec: a window that also keeps the bytes that the format refers back to, and a limit on the total output.
 ///
 /// ```text
@@ -65,6 +68,11 @@ impl<'w> Output<'w> {
         Kind::TooLarge { needed: size(self.total.saturating_add(more)) }
     }
 
+    /// The maximum total size.
+    pub(super) const fn limit(&self) -> u64 {
+        self.limit
+    }
+
     /// The number of bytes left up to the limit.
     pub(super) const fn left(&self) -> u64 {
         self.limit - self.total
@@ -108,16 +116,13 @@ impl<'w> Output<'w> {
     ///
     /// If the memory is too small, the error asks for the size of the history, the wanted piece and `step`. A payload may lie
     /// about the wanted piece: if it ends above the limit, that is the error, because no memory would be sufficient.
-    ///
-    /// Moving the history takes time. Each move must therefore free at least a 32nd of its length, so that at most 32 bytes are
-    /// moved for each byte of output.
     pub(super) fn make_room(&mut self, history: usize, least: usize, step: usize) -> Result<(), Kind> {
         if self.left() < least as u64 {
             return Err(self.too_large(least as u64));
         }
         let unread = self.unread().len();
         let filled = self.window.tail(usize::MAX).1;
-        if filled >= unread.max(history) + history / 32 {
+        if filled >= unread.max(history) + history / MAX_MOVED_PER_BYTE {
             self.window.keep(history);
         }
         if self.room() >= least {

@@ -16,19 +16,20 @@
 //!
 //! `tests/panic-free` calls every function in a program without an allocator. These tests add what it leaves out: the real
 //! codecs, and a library that has the feature `alloc`. Only a call inside `armed` shows anything.
-#![allow(unsafe_code, reason = "an allocator needs unsafe code")]
 
 #[path = "../panic-free/src/calls.rs"]
 mod calls;
 mod clients;
 mod editing;
 mod generated;
+mod guard;
 #[path = "../../examples/offset_server.rs"]
 #[allow(dead_code, reason = "the tests do not call its `main`")]
 mod offset_server;
 mod round_trip;
 
 use flate2::write::GzEncoder;
+use guard::armed;
 use kafka_view::compression::{Codec, Decompressor, compress, decompress};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::in_flight::{ClientIds, InFlight, Received, gets_response};
@@ -49,47 +50,11 @@ use kafka_view::{
     ApiKey, Decode, Encode, ErrorCode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visitor, Window, frame,
     varint,
 };
-use std::alloc::{GlobalAlloc, Layout, System};
-use std::cell::Cell;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use test_support::any_message::{AnyMessage, Chunked};
 use test_support::cases::one_of;
 use test_support::vectors;
-
-struct Guard;
-
-thread_local! {
-    static ARMED: Cell<bool> = const { Cell::new(false) };
-}
-
-// SAFETY: calls the system's allocator, or aborts.
-unsafe impl GlobalAlloc for Guard {
-    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        if ARMED.get() {
-            ARMED.set(false);
-            eprintln!("{} bytes were allocated where nothing may allocate", layout.size());
-            std::process::abort();
-        }
-        // SAFETY: the caller promises the same.
-        unsafe { System.alloc(layout) }
-    }
-    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        // SAFETY: the caller promises the same.
-        unsafe { System.dealloc(pointer, layout) }
-    }
-}
-
-#[global_allocator]
-static GUARD: Guard = Guard;
-
-/// Aborts the process if `run` allocates.
-fn armed<T>(run: impl FnOnce() -> T) -> T {
-    ARMED.set(true);
-    let result = run();
-    ARMED.set(false);
-    result
-}
 
 /// Reads every field, and every record in records fields.
 #[derive(Default)]
@@ -462,7 +427,8 @@ fn stored_records_do_not_allocate() {
     assert!(stored > 1000 && refused > 1000, "{stored} stored, {refused} refused");
 }
 
-/// zstd allocates, and with the feature `native` gzip does too. The wrapper `.ci/small` overrides that feature.
+/// zstd allocates in this build, so `tests/heap-free` covers it. With the feature `native`, gzip allocates too. The wrapper
+/// `.ci/small` overrides that feature.
 fn is_heap_free(codec: Codec) -> bool {
     match codec {
         Codec::Gzip => cfg!(any(kafka_view_portable, not(feature = "native"))),

@@ -464,7 +464,7 @@ fn returns_the_output_before_a_fault() {
         let (out, result) = streamed(way.codec, &input, 1 << 20, u64::MAX);
         assert!(result.is_err(), "{}", way.name);
         assert!(content.starts_with(&out[..out.len().min(90_000)]), "{}", way.name);
-        // A raw snappy block comes at once, ruzstd holds back a window, and lz4 holds back a block.
+        // A raw snappy block comes at once, and zstd and lz4 hold back a block.
         let least = match way.codec {
             Codec::Gzip => 100_000,
             Codec::Snappy if way.is_open => 100_000,

@@ -7,3 +7,4 @@ mod compression;
 mod delivery;
 mod editing;
 pub mod share;
+mod zstd_blocks;

@@ -162,10 +162,10 @@ fn seeds_of(target: &str) -> Vec<Vec<u8>> {
     FROM_VECTORS[target].clone()
 }
 
-/// `peer` is left to the fuzzer, because it needs another project's codec.
+/// `peer` is left to the fuzzer, because it needs another project's codec. `tests/heap-free` runs `zstd_decode`.
 #[test]
 fn every_target_is_a_module() {
     let mut missing = seeds::targets();
     missing.retain(|name, _| !include_str!("main.rs").contains(&format!("mod {name};")));
-    assert_eq!(Vec::from_iter(missing.keys()), ["peer"]);
+    assert_eq!(Vec::from_iter(missing.keys()), ["peer", "zstd_decode"]);
 }

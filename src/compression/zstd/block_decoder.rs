@@ -1,17 +1,18 @@
-//! The interface between the frame reader and a back end.
+//! The interface of the back ends, which keep their window on the heap.
 
+use super::format::Block;
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use alloc::boxed::Box;
 
 /// Decompresses the blocks of a frame, and keeps the history that they refer to.
 pub(crate) trait BlockDecoder {
-    /// Starts a frame with a window of at least `history` bytes. It may reuse the decoder of the previous frame.
-    fn start(previous: Option<Box<Self>>, history: u64) -> Result<Box<Self>, Kind>;
+    /// Starts a frame with a window of `window_size` bytes, a power of two. It may reuse the decoder of the previous frame.
+    fn start(previous: Option<Box<Self>>, window_size: usize) -> Result<Box<Self>, Kind>;
 
-    /// Decodes one whole block, including its header. All ready output must have been read.
-    fn decode(&mut self, block: &[u8]) -> Result<(), Kind>;
+    /// Decodes a block. All ready output must have been read.
+    fn decode(&mut self, block: &Block<'_>) -> Result<(), Kind>;
 
-    /// An upper bound on the output that is ready, and 0 if there is none. After the last block, all output is ready.
+    /// An upper bound on the output that is ready, and 0 if there is none.
     fn ready(&self) -> usize;
 
     /// Moves as much ready output as fits into `room`, and returns its length.

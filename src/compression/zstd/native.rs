@@ -1,10 +1,9 @@
 //! The back end in C: libzstd. It allocates with `malloc`, not with Rust's global allocator.
 
 use super::block_decoder::BlockDecoder;
-use super::format::{LAST_BLOCK, MAX_BLOCK, header};
+use super::format::{Block, BlockHeader, MAX_BLOCK_SIZE, header};
 use crate::compression::compress_error::CompressError;
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
-use crate::compression::output::size;
 use crate::compression::sink::Sink;
 use alloc::boxed::Box;
 use zstd_safe::zstd_sys::{ZSTD_EndDirective, ZSTD_ErrorCode};
@@ -22,26 +21,25 @@ pub(crate) struct Decoder {
 }
 
 impl BlockDecoder for Decoder {
-    fn start(previous: Option<Box<Self>>, history: u64) -> Result<Box<Self>, Kind> {
+    fn start(previous: Option<Box<Self>>, window_size: usize) -> Result<Box<Self>, Kind> {
         // Without reuse, each tiny frame of a payload could map and unmap a large window.
         let mut decoder = match previous {
             Some(decoder) => decoder,
             None => Box::new(Decoder { context: DCtx::try_create().ok_or(Kind::OutOfMemory)?, next: None }),
         };
         decoder.context.reset(ResetDirective::SessionOnly).map_err(error_kind)?;
-        decoder.feed(&header(0, history))?;
+        decoder.feed(&header(0, window_size))?;
         Ok(decoder)
     }
 
-    fn decode(&mut self, block: &[u8]) -> Result<(), Kind> {
-        let (&[flags, b, c], body) = block.split_first_chunk().ok_or(Kind::InvalidData)?;
+    fn decode(&mut self, block: &Block<'_>) -> Result<(), Kind> {
         // In a last block, libzstd would leave one byte of input unread until all output has been taken.
-        self.feed(&[flags & !LAST_BLOCK, b, c])?;
-        self.feed(body)
+        self.feed(&BlockHeader { is_last: false, ..block.header }.to_bytes())?;
+        self.feed(block.content)
     }
 
     fn ready(&self) -> usize {
-        if self.next.is_some() { size(MAX_BLOCK) } else { 0 }
+        if self.next.is_some() { MAX_BLOCK_SIZE } else { 0 }
     }
 
     fn read(&mut self, room: &mut [u8]) -> Result<usize, Kind> {

@@ -1,41 +1,103 @@
-//! The back end in Rust: `ruzstd`.
+//! The back end in Rust: our own decoder over a window on the heap, and `ruzstd` to compress.
 
+use super::block::{BlockError, Context};
 use super::block_decoder::BlockDecoder;
-use super::format::{CHECKSUM, LAST_BLOCK, MAX_BLOCK, MAX_WINDOW, body_len, header};
+use super::format::{Block, BlockHeader, BlockType, CHECKSUM, MAX_BLOCK_SIZE, header};
 use crate::compression::compress_error::CompressError;
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use crate::compression::sink::Sink;
+use crate::window::{fill, move_to_front};
+use crate::wire::SMALL;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+use core::ops::Range;
 use ruzstd::encoding::{CompressionLevel, FrameCompressor};
-use ruzstd::io::Read as _;
 use twox_hash::XxHash64;
 
-/// Holds back a window of output until the last block.
-pub(crate) struct Decoder(FrameDecoder);
+/// A block that expands more than this takes another attempt. Microcontrollers accept that sooner, to save heap.
+const EXPECTED_RATIO: usize = if SMALL { 4 } else { 16 };
+
+pub(crate) struct Decoder {
+    context: Box<Context>,
+    window_size: usize,
+    /// The history, followed by free space. It grows with the output, whatever window the frame declares.
+    buffer: Vec<u8>,
+    /// The last bytes of the history, which have not been read yet.
+    ready: Range<usize>,
+}
 
 impl BlockDecoder for Decoder {
-    fn start(previous: Option<Box<Self>>, history: u64) -> Result<Box<Self>, Kind> {
-        // A new decoder's memory grows with the output, whereas a reused one reserves the whole window.
-        drop(previous);
-        let mut decoder = Box::new(Decoder(FrameDecoder::new()));
-        decoder.0.set_max_window_size(MAX_WINDOW);
-        decoder.0.reset(&header(0, history)[..]).map_err(|_| Kind::InvalidHeader)?;
-        Ok(decoder)
+    fn start(previous: Option<Box<Self>>, window_size: usize) -> Result<Box<Self>, Kind> {
+        let (mut context, buffer) = match previous {
+            Some(decoder) => (decoder.context, decoder.buffer),
+            None => (Box::new(Context::EMPTY), Vec::new()),
+        };
+        context.start_frame();
+        Ok(Box::new(Decoder { context, window_size, buffer, ready: 0..0 }))
     }
 
-    fn decode(&mut self, mut block: &[u8]) -> Result<(), Kind> {
-        self.0.decode_blocks(&mut block, BlockDecodingStrategy::UptoBlocks(1)).map_err(|_| Kind::InvalidData)?;
-        Ok(())
+    fn decode(&mut self, block: &Block<'_>) -> Result<(), Kind> {
+        self.slide_window();
+        let start = self.ready.end;
+        let history_len = start.min(self.window_size);
+        let mut room = match block.header.block_type {
+            BlockType::Raw | BlockType::Rle => block.header.size,
+            BlockType::Compressed => history_len.max(EXPECTED_RATIO * block.header.size),
+        };
+        loop {
+            self.grow(start + room.min(MAX_BLOCK_SIZE))?;
+            let buffer = self.buffer.get_mut(start - history_len..).unwrap_or_default();
+            match self.context.decode(block, buffer, history_len) {
+                Ok(len) => {
+                    self.ready = start..start + len;
+                    return Ok(());
+                }
+                Err(BlockError::NoRoom) => room = 2 * (self.buffer.len() - start + 1),
+                Err(BlockError::Corrupted) => return Err(Kind::InvalidData),
+            }
+        }
     }
 
     fn ready(&self) -> usize {
-        self.0.can_collect()
+        self.ready.len()
     }
 
     fn read(&mut self, room: &mut [u8]) -> Result<usize, Kind> {
-        self.0.read(room).map_err(|_| Kind::InvalidData)
+        fill(room, self.buffer.get(self.ready.clone()).unwrap_or_default());
+        let len = room.len().min(self.ready.len());
+        self.ready.start += len;
+        Ok(len)
+    }
+}
+
+impl Decoder {
+    /// The history may exceed the window by a quarter, so that sliding moves at most four bytes per byte of output.
+    fn max_history_len(&self) -> usize {
+        self.window_size + self.window_size / 4
+    }
+
+    fn slide_window(&mut self) {
+        let end = self.ready.end;
+        if end > self.max_history_len() {
+            move_to_front(self.buffer.get_mut(..end).unwrap_or_default(), end - self.window_size);
+            self.ready = self.window_size..self.window_size;
+        }
+    }
+
+    /// Extends the buffer to at least `len` bytes.
+    fn grow(&mut self, len: usize) -> Result<(), Kind> {
+        if len > self.buffer.capacity() {
+            let capacity = if self.ready.end == 0 {
+                // Most frames have a single block. There is no history yet, so the old buffer is freed first.
+                self.buffer = Vec::new();
+                len
+            } else {
+                len.next_power_of_two().min(self.max_history_len() + MAX_BLOCK_SIZE)
+            };
+            self.buffer.try_reserve_exact(capacity - self.buffer.len()).map_err(|_| Kind::OutOfMemory)?;
+        }
+        self.buffer.resize(len.max(self.buffer.len()), 0);
+        Ok(())
     }
 }
 
@@ -45,29 +107,32 @@ impl BlockDecoder for Decoder {
 /// did not send, and may use it for the next block of that frame. Its blocks share nothing else: no matches, repeated offsets or
 /// FSE tables.
 #[inline(never)]
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "a block has 128 KiB, and the checksum is the low half of the hash"
-)]
+#[expect(clippy::cast_possible_truncation, reason = "the checksum is the low half of the hash")]
 pub(crate) fn compress(input: &[u8], out: &mut Sink<'_>) -> Result<(), CompressError> {
-    let frame_header = header(CHECKSUM, MAX_BLOCK);
+    let frame_header = header(CHECKSUM, MAX_BLOCK_SIZE);
     out.write(&frame_header);
     let mut compressor = FrameCompressor::new(CompressionLevel::Fastest);
     let mut rest = input;
     loop {
         let content;
-        (content, rest) = rest.split_at_checked(MAX_BLOCK as usize).unwrap_or((rest, &[]));
+        (content, rest) = rest.split_at_checked(MAX_BLOCK_SIZE).unwrap_or((rest, &[]));
         compressor.set_source(content);
         compressor.set_drain(Vec::new());
         compressor.compress();
         let frame = compressor.take_drain().unwrap_or_default();
-        if let Some(&[a, b, c, ref body @ ..]) = frame.get(frame_header.len()..) {
-            out.write(&[a & !LAST_BLOCK | u8::from(rest.is_empty()), b, c]);
-            out.write(body_len([a, b, c]).and_then(|len| body.get(..len)).unwrap_or_default());
+        if let Some(block) = frame.get(frame_header.len()..).and_then(first_block) {
+            out.write(&BlockHeader { is_last: rest.is_empty(), ..block.header }.to_bytes());
+            out.write(block.content);
         }
         if rest.is_empty() {
             out.write(&(XxHash64::oneshot(0, input) as u32).to_le_bytes());
             return Ok(());
         }
     }
+}
+
+fn first_block(blocks: &[u8]) -> Option<Block<'_>> {
+    let (header, rest) = blocks.split_first_chunk()?;
+    let header = BlockHeader::new(*header)?;
+    Some(Block { header, content: rest.get(..header.content_len())? })
 }

@@ -1,8 +1,13 @@
 //! Compares the two back ends. `tests/records/compression.rs` covers the format, with the one that is selected.
 
-use super::super::sink::Sink;
-use super::format::header;
-use super::*;
+use super::block_decoder::BlockDecoder;
+use super::format::{BLOCK_HEADER_SIZE, MAX_BLOCK_SIZE, MAX_WINDOW_SIZE, header};
+use super::on_heap::OnHeap;
+use super::{native, portable};
+use crate::compression::decompress_error::DecompressErrorKind as Kind;
+use crate::compression::output::Output;
+use crate::compression::sink::Sink;
+use crate::window::Input;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
@@ -22,7 +27,7 @@ fn frames(content: &[u8]) -> [Vec<u8>; 2] {
     })
 }
 
-fn read<D: BlockDecoder>(frames: &mut Frames<D>, payload: &[u8], limit: usize) -> Result<Vec<u8>, Kind> {
+fn read<D: BlockDecoder>(frames: &mut OnHeap<D>, payload: &[u8], limit: usize) -> Result<Vec<u8>, Kind> {
     let (mut memory, mut content) = ([0; 1000], Vec::new());
     let (mut input, mut output) = (Input::new(payload, 0), Output::new(&mut memory, limit as u64));
     while frames.fill(&mut input, &mut output).map_err(|halt| halt.into_error(payload.len()).kind)? {
@@ -33,8 +38,8 @@ fn read<D: BlockDecoder>(frames: &mut Frames<D>, payload: &[u8], limit: usize) -
 
 fn read_with_both(payload: &[u8], limit: usize) -> [Result<Vec<u8>, Kind>; 2] {
     [
-        read::<native::Decoder>(&mut Frames::new(), payload, limit),
-        read::<portable::Decoder>(&mut Frames::new(), payload, limit),
+        read::<native::Decoder>(&mut OnHeap::new(), payload, limit),
+        read::<portable::Decoder>(&mut OnHeap::new(), payload, limit),
     ]
 }
 
@@ -80,26 +85,28 @@ fn damage_never_gives_other_content() {
 #[test]
 fn windows_and_blocks_have_the_same_limits() {
     let frame = |window, len| [&header(0, window)[..], &run(len, true)].concat();
-    assert_both(&frame(MAX_WINDOW, 128 << 10), usize::MAX, Ok(vec![7; 128 << 10]));
-    assert_both(&frame(MAX_WINDOW + 1, 1), usize::MAX, Err(Kind::Unsupported));
-    assert_both(&frame(MAX_WINDOW, (128 << 10) + 1), usize::MAX, Err(Kind::InvalidData));
+    assert_both(&frame(MAX_WINDOW_SIZE, 128 << 10), usize::MAX, Ok(vec![7; 128 << 10]));
+    assert_both(&frame(MAX_WINDOW_SIZE + 1, 1), usize::MAX, Err(Kind::Unsupported));
+    assert_both(&frame(MAX_WINDOW_SIZE, (128 << 10) + 1), usize::MAX, Err(Kind::InvalidData));
 }
 
 /// libzstd reports an error after 16 calls without progress.
 #[test]
 fn empty_blocks_are_progress() {
-    let frame = [&header(0, MAX_BLOCK)[..], &[0; 40 * BLOCK], &run(0, false).repeat(40), &run(1, true)].concat();
+    let frame =
+        [&header(0, MAX_BLOCK_SIZE)[..], &[0; 40 * BLOCK_HEADER_SIZE], &run(0, false).repeat(40), &run(1, true)]
+            .concat();
     assert_both(&frame.repeat(40), 40, Ok(vec![7; 40]));
 }
 
 #[test]
 fn the_output_limit_bounds_the_heap_of_libzstd() {
-    let bomb = [&header(0, MAX_WINDOW)[..], &run(128 << 10, false).repeat(10_000)].concat();
+    let bomb = [&header(0, MAX_WINDOW_SIZE)[..], &run(128 << 10, false).repeat(10_000)].concat();
     for limit in [100, (1 << 20) + 1] {
         assert_both(&bomb, limit, Err(Kind::TooLarge { needed: limit + 1 }));
-        let mut frames = Frames::<native::Decoder>::new();
+        let mut frames = OnHeap::<native::Decoder>::new();
         read(&mut frames, &bomb, limit).unwrap_err();
-        let heap = frames.decoder.unwrap().heap();
+        let heap = frames.into_decoder().unwrap().heap();
         assert!(heap < 2 * limit + 700_000, "{heap} bytes for a limit of {limit}");
     }
 }

@@ -10,6 +10,24 @@ pub const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::
 
 pub const KINDS: [&str; 4] = ["zeros", "text", "noise", "mixed"];
 
+/// Batches that real producers have compressed with zstd: see `tests/data/README.md`.
+pub static ZSTD_BATCHES: [(&str, &[u8]); 9] = [
+    ("java-one", include_bytes!("../../data/zstd/java-one.batch")),
+    ("java-16k", include_bytes!("../../data/zstd/java-16k.batch")),
+    ("java-busy", include_bytes!("../../data/zstd/java-busy.batch")),
+    ("java-level19", include_bytes!("../../data/zstd/java-level19.batch")),
+    ("librdkafka-one", include_bytes!("../../data/zstd/librdkafka-one.batch")),
+    ("librdkafka-16k", include_bytes!("../../data/zstd/librdkafka-16k.batch")),
+    ("librdkafka-busy", include_bytes!("../../data/zstd/librdkafka-busy.batch")),
+    ("franz-16k", include_bytes!("../../data/zstd/franz-16k.batch")),
+    ("franz-busy", include_bytes!("../../data/zstd/franz-busy.batch")),
+];
+
+/// One of [`ZSTD_BATCHES`].
+pub fn zstd_batch(name: &str) -> &'static [u8] {
+    ZSTD_BATCHES.iter().find(|(known, _)| *known == name).expect("a batch of this name").1
+}
+
 /// Content that compresses very well, well, not at all, or only in parts.
 pub fn content(kind: &str, len: usize) -> Vec<u8> {
     let mut rng = Rng::new(len as u64);

@@ -166,6 +166,9 @@ impl Seeds {
             if codec != Codec::None {
                 self.add(&codec.to_string(), &[batch.payload()]);
             }
+            if codec == Codec::Zstd {
+                self.add("zstd_decode", &[batch.payload()]);
+            }
             if let (2, Some(count)) = (batch.magic(), batch.records_count().and_then(|count| u8::try_from(count).ok()))
             {
                 for window in [1, 20, 255] {

@@ -24,6 +24,12 @@ pub mod inflate {
 
         pub struct DecompressorOxide([u32; 99]);
 
+        impl Default for DecompressorOxide {
+            fn default() -> Self {
+                Self::new()
+            }
+        }
+
         impl DecompressorOxide {
             pub const fn new() -> Self {
                 DecompressorOxide([0; 99])

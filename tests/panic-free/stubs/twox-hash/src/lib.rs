@@ -32,3 +32,17 @@ impl Hasher for XxHash32 {
         self.finish_32().into()
     }
 }
+
+#[derive(Default)]
+pub struct XxHash64(u64);
+
+impl Hasher for XxHash64 {
+    fn write(&mut self, bytes: &[u8]) {
+        black_box(bytes);
+        self.0 = black_box(0);
+    }
+
+    fn finish(&self) -> u64 {
+        black_box(self.0)
+    }
+}

@@ -1,0 +1,158 @@
+//! Reads the header and the blocks of a frame (section 3.1.1), and checks the size and the checksum of its content.
+
+use super::format::{
+    BLOCK_HEADER_SIZE, Block, BlockHeader, CHECKSUM, MAGIC, MAX_BLOCK_SIZE, MAX_WINDOW_SIZE, RESERVED, SINGLE_SEGMENT,
+};
+use crate::compression::decompress_error::{DecompressError, DecompressErrorKind as Kind};
+use crate::compression::output::{Output, size};
+use crate::compression::payload::Halt;
+use crate::window::Input;
+use core::hash::Hasher as _;
+use twox_hash::XxHash64;
+
+/// A frame that is being read.
+pub(super) struct Frame {
+    window_size: usize,
+    /// The hash of the content so far, if the frame has a checksum.
+    hash: Option<XxHash64>,
+    /// The checksum that follows the last block.
+    checksum: u32,
+    content_size: Option<u64>,
+    /// The size of the content so far.
+    size: u64,
+    has_more_blocks: bool,
+}
+
+impl Frame {
+    /// Passes skippable frames (section 3.1.2). Returns `false` at the end of the payload.
+    pub(super) fn find(input: &mut Input<'_>) -> Result<bool, Halt> {
+        // A payload has at least one frame.
+        while input.left() > 0 || input.at() == 0 {
+            if !input.skip_frame()? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Reads the header of a frame (section 3.1.1.1).
+    pub(super) fn new(input: &mut Input<'_>, output: &Output<'_>) -> Result<Self, Halt> {
+        if input.peek_at(0)? != MAGIC {
+            return Err(input.error(Kind::InvalidHeader));
+        }
+        let [flags] = input.peek_at(4)?;
+        if flags & RESERVED != 0 {
+            return Err(input.error_at(Kind::InvalidHeader, 4));
+        }
+        let mut end = 5;
+        let mut window_size = None;
+        if flags & SINGLE_SEGMENT == 0 {
+            let [descriptor] = input.peek_at(end)?;
+            let base = 1u64 << 10 << (descriptor >> 3);
+            window_size = Some(base + base / 8 * u64::from(descriptor & 7));
+            end += 1;
+        }
+        let dictionary = [0, 1, 2, 4].get(usize::from(flags & 3)).copied().unwrap_or(0);
+        let dictionary_at = end;
+        end += dictionary;
+        let dictionary = input.peek(end)?.get(dictionary_at..).unwrap_or_default();
+        let content_size_at = end;
+        let content_size = match (flags >> 6, flags & SINGLE_SEGMENT) {
+            (0, 0) => None,
+            (0, _) => Some((u64::from(input.peek_at::<1>(end)?[0]), 1)),
+            (1, _) => Some((u64::from(u16::from_le_bytes(input.peek_at(end)?)) + 256, 2)),
+            (2, _) => Some((u64::from(u32::from_le_bytes(input.peek_at(end)?)), 4)),
+            _ => Some((u64::from_le_bytes(input.peek_at(end)?), 8)),
+        };
+        end += content_size.map_or(0, |(_, width)| width);
+        let content_size = content_size.map(|(size, _)| size);
+        if dictionary.iter().any(|&byte| byte != 0) {
+            return Err(input.error_at(Kind::Unsupported, dictionary_at));
+        }
+        if let Some(window_size) = window_size {
+            if window_size > MAX_WINDOW_SIZE as u64 {
+                return Err(input.error_at(Kind::Unsupported, 5));
+            }
+        }
+        if let Some(size) = content_size {
+            // The input cannot expand to that size: it is truncated, or the size is wrong. A block has at least four bytes.
+            if size.div_ceil(MAX_BLOCK_SIZE as u64) > input.left() as u64 / 4 {
+                return Err(input.truncated());
+            }
+            if size > output.left() {
+                return Err(input.error_at(output.too_large(size), content_size_at));
+            }
+        }
+        // References never exceed the limit on the output.
+        let window_size = size(window_size.or(content_size).unwrap_or(0).min(output.left())).min(MAX_WINDOW_SIZE);
+        let hash = (flags & CHECKSUM != 0).then(XxHash64::default);
+        input.advance(end);
+        Ok(Frame { window_size, hash, checksum: 0, content_size, size: 0, has_more_blocks: true })
+    }
+
+    /// The size of the window, reduced to the limit on the output.
+    pub(super) fn window_size(&self) -> usize {
+        self.window_size
+    }
+
+    /// The number of earlier bytes that the next block may refer to.
+    #[cfg(zstd_in_place)]
+    pub(super) fn history_len(&self) -> usize {
+        size(self.size).min(self.window_size)
+    }
+
+    /// The size of the remaining content, if the header states a size.
+    #[cfg(zstd_in_place)]
+    pub(super) fn content_left(&self) -> Option<usize> {
+        self.content_size.map(|content_size| size(content_size.saturating_sub(self.size)))
+    }
+
+    pub(super) fn has_more_blocks(&self) -> bool {
+        self.has_more_blocks
+    }
+
+    /// Passes the next block to `decode`. The input advances only if that succeeds.
+    pub(super) fn next_block<T>(
+        &mut self,
+        input: &mut Input<'_>,
+        decode: impl FnOnce(&Self, &Block<'_>) -> Result<T, Kind>,
+    ) -> Result<T, Halt> {
+        let header = BlockHeader::new(input.peek_at(0)?).ok_or_else(|| input.error(Kind::InvalidData))?;
+        let len = BLOCK_HEADER_SIZE + header.content_len();
+        let mut end = len;
+        if header.is_last && self.hash.is_some() {
+            self.checksum = u32::from_le_bytes(input.peek_at(len)?);
+            end += 4;
+        }
+        let content = input.peek(len)?.get(BLOCK_HEADER_SIZE..).unwrap_or_default();
+        let decoded = decode(self, &Block { header, content }).map_err(|kind| input.error(kind))?;
+        input.advance(end);
+        self.has_more_blocks = !header.is_last;
+        Ok(decoded)
+    }
+
+    /// Adds the first `len` bytes of the output's free space to the content, and makes them readable.
+    pub(super) fn add_content(&mut self, len: usize, input: &Input<'_>, output: &mut Output<'_>) -> Result<(), Halt> {
+        if let Some(hash) = &mut self.hash {
+            let (_, room) = output.split(0);
+            hash.write(room.get(..len).unwrap_or_default());
+        }
+        output.written(len);
+        self.size += len as u64;
+        if self.content_size.is_some_and(|size| size < self.size) {
+            return Err(input.error(Kind::SizeMismatch));
+        }
+        Ok(())
+    }
+
+    /// Checks the size and the checksum of the content.
+    pub(super) fn end(&self, input: &Input<'_>) -> Result<(), Halt> {
+        if self.content_size.is_some_and(|size| size != self.size) {
+            return Err(input.error(Kind::SizeMismatch));
+        }
+        if self.hash.as_ref().is_some_and(|hash| hash.finish() & 0xffff_ffff != u64::from(self.checksum)) {
+            return Err(DecompressError::new(Kind::ChecksumMismatch, input.at() - 4).into());
+        }
+        Ok(())
+    }
+}

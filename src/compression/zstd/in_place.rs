@@ -1,0 +1,91 @@
+//! Decompresses without a heap: the caller's memory is the window.
+
+use super::block::{BlockError, Context};
+use super::format::{Block, MAX_BLOCK_SIZE};
+use super::frame::Frame;
+use crate::compression::decompress_error::DecompressErrorKind as Kind;
+use crate::compression::output::{MAX_MOVED_PER_BYTE, Output, size};
+use crate::compression::payload::Halt;
+use crate::window::Input;
+
+/// Decompresses the frames of a payload.
+pub(crate) struct InPlace {
+    frame: Option<Frame>,
+}
+
+impl InPlace {
+    pub(crate) const fn new() -> Self {
+        InPlace { frame: None }
+    }
+
+    /// Decodes blocks until one has output. All calls for a payload must pass the same context.
+    #[inline(never)]
+    pub(in crate::compression) fn fill(
+        &mut self,
+        context: &mut Context,
+        input: &mut Input<'_>,
+        output: &mut Output<'_>,
+    ) -> Result<bool, Halt> {
+        loop {
+            match &mut self.frame {
+                None => {
+                    if !Frame::find(input)? {
+                        return Ok(false);
+                    }
+                    self.frame = Some(Frame::new(input, output)?);
+                    context.start_frame();
+                }
+                Some(frame) if frame.has_more_blocks() => {
+                    let len = frame.next_block(input, |frame, block| decode(context, frame, block, output))?;
+                    frame.add_content(len, input, output)?;
+                    if len > 0 {
+                        return Ok(true);
+                    }
+                }
+                Some(frame) => {
+                    frame.end(input)?;
+                    self.frame = None;
+                }
+            }
+        }
+    }
+}
+
+/// Decodes a block into the output's free space, and returns its length. Only an attempt shows whether the block fits.
+fn decode(context: &mut Context, frame: &Frame, block: &Block<'_>, output: &mut Output<'_>) -> Result<usize, Kind> {
+    loop {
+        let (buffer, start) = output.tail(frame.history_len());
+        match context.decode(block, buffer, start) {
+            Ok(len) => return Ok(len),
+            Err(BlockError::NoRoom) => make_more_room(frame, output)?,
+            Err(BlockError::Corrupted) => return Err(Kind::InvalidData),
+        }
+    }
+}
+
+/// Drops the bytes that have left the window, after a block has not fit. Fails if there are too few of them.
+fn make_more_room(frame: &Frame, output: &mut Output<'_>) -> Result<(), Kind> {
+    let room = output.room();
+    if frame.content_left().is_some_and(|left| left <= room) {
+        return Err(Kind::SizeMismatch);
+    }
+    let step = room_to_ask_for(frame, output);
+    output.make_room(frame.history_len(), room + 1, step).map_err(|kind| match kind {
+        // Memory of the limit's size is always enough.
+        Kind::MemoryTooSmall { needed } => Kind::MemoryTooSmall { needed: needed.min(size(output.limit())) },
+        kind => kind,
+    })
+}
+
+/// How much free space `MemoryTooSmall` asks for.
+///
+/// A caller who grows the memory has to start the payload over, so one more block is too little. The declared window is too
+/// much, because producers declare megabytes even for one record. Without a stated size, the memory therefore doubles.
+fn room_to_ask_for(frame: &Frame, output: &Output<'_>) -> usize {
+    let history_len = frame.history_len();
+    let expected = frame.content_left().unwrap_or(history_len + MAX_BLOCK_SIZE);
+    let to_fill_the_window = frame.window_size() - history_len + MAX_BLOCK_SIZE;
+    let for_the_frame = expected.min(to_fill_the_window) + history_len / MAX_MOVED_PER_BYTE;
+    // Output that the caller leaves unread can outgrow both the window and the frame.
+    for_the_frame.max(output.unread().len())
+}

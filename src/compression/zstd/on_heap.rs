@@ -1,0 +1,71 @@
+//! Decompresses through a window on the heap, so that the caller's memory needs to hold only one record.
+
+use super::block_decoder::BlockDecoder;
+use super::format::MAX_BLOCK_SIZE;
+use super::frame::Frame;
+use crate::compression::decompress_error::DecompressErrorKind as Kind;
+use crate::compression::output::Output;
+use crate::compression::payload::Halt;
+use crate::window::Input;
+use alloc::boxed::Box;
+
+/// Decompresses the frames of a payload.
+pub(crate) struct OnHeap<D> {
+    decoder: Option<Box<D>>,
+    frame: Option<Box<Frame>>,
+}
+
+impl<D: BlockDecoder> OnHeap<D> {
+    pub(crate) const fn new() -> Self {
+        OnHeap { decoder: None, frame: None }
+    }
+
+    #[inline(never)]
+    pub(in crate::compression) fn fill(
+        &mut self,
+        input: &mut Input<'_>,
+        output: &mut Output<'_>,
+    ) -> Result<bool, Halt> {
+        loop {
+            let (Some(frame), Some(decoder)) = (&mut self.frame, self.decoder.as_deref_mut()) else {
+                if !Frame::find(input)? {
+                    self.decoder = None;
+                    return Ok(false);
+                }
+                let frame = self.frame.insert(Box::new(Frame::new(input, output)?));
+                // With a smaller window, libzstd would also lower its limit on the size of a block.
+                let window_size = frame.window_size().max(MAX_BLOCK_SIZE).next_power_of_two();
+                self.decoder = Some(D::start(self.decoder.take(), window_size).map_err(|kind| input.error(kind))?);
+                continue;
+            };
+            if decoder.ready() > 0 {
+                let len = collect(decoder, output).map_err(|kind| input.error(kind))?;
+                frame.add_content(len, input, output)?;
+                return Ok(true);
+            }
+            if frame.has_more_blocks() {
+                frame.next_block(input, |_, block| decoder.decode(block))?;
+            } else {
+                frame.end(input)?;
+                self.frame = None;
+            }
+        }
+    }
+
+    #[cfg(all(test, feature = "zstd-native"))]
+    pub(super) fn into_decoder(self) -> Option<Box<D>> {
+        self.decoder
+    }
+}
+
+/// Moves the bytes that the decoder has ready into the output's free space, and returns how many fit.
+fn collect(decoder: &mut impl BlockDecoder, output: &mut Output<'_>) -> Result<usize, Kind> {
+    if output.room() == 0 {
+        // A reader that wants a piece needs at most one more byte. For other callers, the memory at least doubles.
+        let unread = output.unread().len();
+        let step = if output.wanted > unread { 1 } else { decoder.ready().max(unread) };
+        output.make_room(0, 1, step)?;
+    }
+    let (_, room) = output.split(0);
+    decoder.read(room)
+}

@@ -1,0 +1,39 @@
+//! An allocator that aborts the process where nothing may allocate.
+#![allow(unsafe_code, reason = "an allocator needs unsafe code")]
+
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
+
+struct Guard;
+
+thread_local! {
+    static ARMED: Cell<bool> = const { Cell::new(false) };
+}
+
+// SAFETY: calls the system's allocator, or aborts.
+unsafe impl GlobalAlloc for Guard {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        if ARMED.get() {
+            ARMED.set(false);
+            eprintln!("{} bytes were allocated where nothing may allocate", layout.size());
+            std::process::abort();
+        }
+        // SAFETY: the caller promises the same.
+        unsafe { System.alloc(layout) }
+    }
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        // SAFETY: the caller promises the same.
+        unsafe { System.dealloc(pointer, layout) }
+    }
+}
+
+#[global_allocator]
+static GUARD: Guard = Guard;
+
+/// Aborts the process if `run` allocates.
+pub fn armed<T>(run: impl FnOnce() -> T) -> T {
+    ARMED.set(true);
+    let result = run();
+    ARMED.set(false);
+    result
+}
