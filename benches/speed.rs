@@ -2,6 +2,7 @@
 //! that all ways return the same result and that this crate never allocates.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use kafka_view::compression::Codec;
 use std::collections::HashMap;
 use std::time::Duration;
 use workloads::workload::Workload;
@@ -25,6 +26,8 @@ fn selected() -> Vec<Workload> {
         workloads.retain(|w| DEFAULT_WORKLOADS.iter().any(|(name, ways)| *name == w.name && ways.contains(&w.way)));
         let expected: usize = DEFAULT_WORKLOADS.iter().map(|(_, ways)| ways.len()).sum();
         assert_eq!(workloads.len(), expected, "a default workload is missing");
+        #[cfg(feature = "zstd-decode")]
+        workloads.extend(workloads::zstd_batches::workloads());
     }
     workloads
 }
@@ -37,10 +40,11 @@ fn speed(c: &mut Criterion) {
         let checksum = workload.checksum();
         let expected = *checksums.entry(name.clone()).or_insert(checksum);
         assert_eq!(checksum, expected, "{name} by {way} returns another result");
-        // Only the zstd decoder needs a heap, and some of the libraries that serve as the floor.
+        // Only the features `zstd` and `native` need a heap, and some of the libraries that serve as the floor.
         let is_library = way == "floor" && ["compress snappy", "decompress gzip"].contains(&&*name);
         let is_native_gzip = cfg!(feature = "native") && name == "decompress gzip";
-        let may_allocate = ((name == "decompress zstd" || is_native_gzip) && way == "view") || is_library;
+        let is_zstd_on_heap = Codec::Zstd.can_compress() && name.starts_with("decompress zstd");
+        let may_allocate = ((is_zstd_on_heap || is_native_gzip) && way == "view") || is_library;
         let allocations = workload.allocations();
         assert_eq!(allocations > 0, may_allocate, "allocations of {name} by {way}");
         summary += &format!("{allocations:6}  {name}/{way}\n");

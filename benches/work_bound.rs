@@ -214,6 +214,7 @@ fn cases() -> &'static [Case] {
         ("lz4, small frames", lz4_frames, 200, |bytes, buffers| whole(Codec::Lz4, bytes, buffers)),
         ("lz4, window", lz4_blocks, 1000, |bytes, buffers| windowed(Codec::Lz4, bytes, &mut buffers.window[..140_000])),
         ("zstd, small frames", zstd_frames, 50, |bytes, buffers| whole(Codec::Zstd, bytes, buffers)),
+        ("zstd, tiny blocks with new tables", zstd_tables, 100, |bytes, buffers| whole(Codec::Zstd, bytes, buffers)),
         ("zstd, text", zstd_text, 400_000, |bytes, buffers| whole(Codec::Zstd, bytes, buffers)),
     ]
 }
@@ -664,6 +665,19 @@ fn lz4_frames(n: usize) -> Vec<u8> {
 
 fn zstd_frames(n: usize) -> Vec<u8> {
     zstd::encode_all(&b"x"[..], 3).unwrap().repeat(n)
+}
+
+/// Blocks of one literal and one sequence, each of which builds all four tables at their largest size.
+fn zstd_tables(n: usize) -> Vec<u8> {
+    let header_and_history = b"\x28\xb5\x2f\xfd\0\x58\x42\0\0x";
+    let block_header = [23 << 3 | 2 << 1, 0, 0];
+    // The weights 11 to 1 give codes of up to 11 bits.
+    let literals = [0x12, 0, 0x02, 127 + 11, 0xba, 0x98, 0x76, 0x54, 0x32, 0x10, 0b11];
+    // Code 0 gets all 512, 256 and 512 states.
+    let sequences = [1, 0xa8, 0xf4, 0x3f, 0xf3, 0x1f, 0xf4, 0x3f, 0, 0, 0, 4];
+    let block = [&block_header[..], &literals, &sequences].concat();
+    let empty_last_block = [1, 0, 0];
+    [&header_and_history[..], &block.repeat(n), &empty_last_block].concat()
 }
 
 /// Random letters. Repetitive text would mostly measure how tables are built, which does not depend on the length.

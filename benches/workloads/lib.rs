@@ -19,6 +19,8 @@ pub mod records;
 pub mod share_fetch;
 pub mod timing;
 pub mod workload;
+#[cfg(feature = "zstd-decode")]
+pub mod zstd_batches;
 
 use workload::Workload;
 
@@ -37,12 +39,15 @@ pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
     all
 }
 
-/// Same as [`all`], with the codecs' workloads if the feature `all` is on.
+/// Same as [`all`], with the codecs' workloads that the features select.
 pub fn enabled() -> Vec<Workload> {
-    #[cfg(feature = "all")]
-    return all(codecs::workloads());
-    #[cfg(not(feature = "all"))]
-    all([])
+    let of_codecs: Vec<Vec<Workload>> = vec![
+        #[cfg(feature = "all")]
+        codecs::workloads(),
+        #[cfg(feature = "zstd-decode")]
+        zstd_batches::workloads(),
+    ];
+    all(of_codecs.into_iter().flatten())
 }
 
 /// Runs each workload for `callgrind`. Prints a line before each: name, way, length, checksum and allocations.

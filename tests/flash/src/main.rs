@@ -57,7 +57,7 @@ extern "C" fn main() -> i32 {
     rewrite();
     #[cfg(feature = "defmt")]
     log::record_and_error();
-    #[cfg(feature = "codecs")]
+    #[cfg(any(feature = "codecs", feature = "zstd-decode"))]
     codec();
     #[cfg(feature = "types")]
     types::all();
@@ -353,7 +353,7 @@ fn rewrite() {
 }
 
 /// Decompresses a payload into a buffer, with the codec of the feature.
-#[cfg(feature = "codecs")]
+#[cfg(any(feature = "codecs", feature = "zstd-decode"))]
 fn codec() {
     use kafka_view::compression::{Codec, decompress};
     #[cfg(feature = "gzip")]
@@ -362,7 +362,7 @@ fn codec() {
     let codec = Codec::Snappy;
     #[cfg(feature = "lz4")]
     let codec = Codec::Lz4;
-    #[cfg(feature = "zstd")]
+    #[cfg(any(feature = "zstd", feature = "zstd-decode"))]
     let codec = Codec::Zstd;
     let mut buf = [0; 64];
     output(decompress(codec, input(), core::hint::black_box(&mut buf)));

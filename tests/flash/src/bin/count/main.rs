@@ -6,13 +6,13 @@ mod floor;
 mod readme;
 
 use core::hint::black_box;
-use kafka_view::compression::{Codec, Decompressor, compress};
+use kafka_view::compression::{Codec, Decompressor, compress, decompress};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
-use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
+use kafka_view::records::{BatchEvent, BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder};
 use kafka_view::share::{Acknowledgements, ShareError};
 use kafka_view::{Decode, DecodeError, Events, Records, Window, frame};
 #[cfg(target_os = "none")]
@@ -64,12 +64,11 @@ fn read_records(bytes: &[u8]) -> Result<usize, DecodeError> {
 
 /// The same for the acquired records of a response, which it also accepts.
 #[inline(never)]
-fn accept_records(body: &[u8]) -> Result<usize, ShareError> {
-    let mut decompressor = Decompressor::new(&mut [], 0);
+fn accept_records(body: &[u8], decompressor: &mut Decompressor<'_>) -> Result<usize, ShareError> {
     let mut count = 0;
     for (_, partition) in ShareFetchResponseView::decode(body, 1)?.partitions()? {
         let mut acks = Acknowledgements::<8>::new();
-        let mut records = partition.acquired(&mut decompressor)?;
+        let mut records = partition.acquired(decompressor)?;
         while let Some(record) = records.next_record(&mut acks)? {
             black_box((record.offset, record.timestamp, record.key, record.value, record.headers.len()));
             acks.accept(record.offset)?;
@@ -102,6 +101,8 @@ fn main() -> ! {
     let len = frame::encode_response(&response, 1, 0, &mut received).expect("room");
     let response = black_box(&received[frame::PREFIX..len]);
     let body = &response[5..]; // after the correlation ID and an empty tag section
+    let mut memory = [0; 16 << 10];
+    let decompressor = &mut Decompressor::new(&mut memory, 1 << 20);
 
     region("a record: baseline, without checksum", RECORDS, || floor::read_records(batch).unwrap_or(0));
     region("a record: for loop, without checksum", RECORDS, || read_records(batch).unwrap_or(0));
@@ -132,9 +133,11 @@ fn main() -> ! {
         let events = Events::<ShareFetchResponseView<'_>>::new(body, 1).into_iter().flatten();
         events.filter(|event| black_box(event).is_ok()).count() / 6
     });
-    region("a record: the README's loop, with checksum", RECORDS, || readme::accept_all(response));
-    region("a record: acquired and accept, with checksum", RECORDS, || accept_records(body).unwrap_or(0));
-    region("a record: the README's loop on a broker's response of 8 records", 8, readme::read_recording);
+    region("a record: the README's loop, with checksum", RECORDS, || readme::accept_all(response, decompressor));
+    region("a record: acquired and accept, with checksum", RECORDS, || accept_records(body, decompressor).unwrap_or(0));
+    region("a record: the README's loop on a broker's response of 8 records", 8, || {
+        readme::read_recording(decompressor)
+    });
     region("a record: in chunks through 512 bytes, with checksum", RECORDS, || {
         let (mut memory, mut rest, mut count) = ([0; 512], body, 0);
         let mut window = Window::new(&mut memory);
@@ -167,6 +170,10 @@ fn main() -> ! {
     region("a byte: compressed with snappy", batch.len(), || {
         let mut out = [0; 16 << 10];
         if black_box(compress(Codec::Snappy, batch, &mut out)).is_ok() { batch.len() } else { 0 }
+    });
+    region("a byte: decompressed with zstd-decode", 15_122, || {
+        let batch = include_bytes!("../../../../data/zstd/java-16k.batch");
+        decompress(Codec::Zstd, black_box(&batch[HEADER_LEN..]), &mut memory).map_or(0, <[u8]>::len)
     });
     region("a Produce request around a batch, as pieces to send", 1, || {
         let partitions = [PartitionProduceData { records: Some(Records::from(batch)), ..Default::default() }];

@@ -9,19 +9,19 @@ use kafka_view::{compression::Decompressor, frame};
 
 /// Reads the same fields as the baseline, and returns the number of accepted offsets.
 #[inline(never)]
-pub fn accept_all(response: &[u8]) -> usize {
-    accept(response, |record| {
+pub fn accept_all(response: &[u8], decompressor: &mut Decompressor<'_>) -> usize {
+    accept(response, decompressor, |record| {
         black_box((record.offset, record.timestamp, record.key, record.value, record.headers.len()));
     })
 }
 
 /// Checks the records in the README's response from a real broker, and returns the number of accepted offsets.
 #[inline(never)]
-pub fn read_recording() -> usize {
+pub fn read_recording(decompressor: &mut Decompressor<'_>) -> usize {
     let received = include_bytes!("../../../../../examples/data/share-fetch-response.bin");
     let mut first_values = [None, Some(&b"value number 5"[..]), Some(b"value number 7")].into_iter();
     let mut offsets = 0..8;
-    let accepted = accept(black_box(&received[frame::PREFIX..]), |record| {
+    let accepted = accept(black_box(&received[frame::PREFIX..]), decompressor, |record| {
         assert!(offsets.next() == Some(record.offset) && record.delivery_count == 1);
         assert!(first_values.next().is_none_or(|value| value == record.value));
     });
@@ -29,14 +29,14 @@ pub fn read_recording() -> usize {
     accepted
 }
 
-fn accept(response: &[u8], mut read: impl FnMut(&AcquiredRecord<'_>)) -> usize {
+fn accept(response: &[u8], decompressor: &mut Decompressor<'_>, mut read: impl FnMut(&AcquiredRecord<'_>)) -> usize {
     let mut accepted = 0;
     let process = |record: &AcquiredRecord<'_>| {
         read(record);
         AcknowledgeType::ACCEPT
     };
     let report = |_, _, error| panic!("{error}");
-    let result = example::work(response, 1, &mut Decompressor::new(&mut [], 0), process, report, |topic| {
+    let result = example::work(response, 1, decompressor, process, report, |topic| {
         for partition in topic.partitions.iter() {
             for batch in partition.acknowledgement_batches.iter() {
                 assert!(batch.acknowledge_types.iter().eq([AcknowledgeType::ACCEPT.0]));
