@@ -1,5 +1,5 @@
 //! Sets `kafka_view_small` on microcontrollers, where flash and stack matter more than speed.
-//! Also sets `zstd_in_place` if zstd is decompressed in the caller's memory rather than on the heap.
+//! Also sets `kafka_view_zstd_heap_free` if zstd is decompressed in the caller's memory rather than on the heap.
 
 use std::env;
 
@@ -15,6 +15,6 @@ fn main() {
         println!("cargo::rustc-cfg=kafka_view_small");
     }
     if cfg!(feature = "zstd-decode") && !cfg!(feature = "zstd") {
-        println!("cargo::rustc-cfg=zstd_in_place");
+        println!("cargo::rustc-cfg=kafka_view_zstd_heap_free");
     }
 }

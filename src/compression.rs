@@ -120,7 +120,7 @@ mod payload;
 mod sink;
 #[cfg(feature = "snappy")]
 mod snappy;
-#[cfg(any(feature = "gzip", zstd_in_place))]
+#[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
 mod tables;
 #[cfg(feature = "zstd-decode")]
 mod zstd;

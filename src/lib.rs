@@ -106,7 +106,7 @@
 //! | `snappy`, `lz4` | [compression and decompression](compression) without a heap |
 //! | `gzip` | decompression without a heap, and compression with the feature `alloc` |
 //! | `zstd-decode` | decompression without a heap |
-//! | `zstd` | compression and decompression with a heap, even beside `zstd-decode`; needs Rust 1.87 |
+//! | `zstd` | compression and decompression with a heap, even if `zstd-decode` is also enabled; needs Rust 1.87 |
 //! | `zstd-native` | `zstd` with libzstd, which is faster and compresses better; needs a C compiler and Rust 1.87 |
 //! | `alloc` | encodes, decompresses and builds batches into a `Vec`, changes arrays while they are encoded, and compresses with gzip |
 //! | `mutator` | a structure-aware mutator for fuzzers; includes `alloc` |

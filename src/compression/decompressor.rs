@@ -9,9 +9,9 @@ use super::output::Output;
 use super::payload::Halt;
 #[cfg(feature = "snappy")]
 use super::snappy;
-#[cfg(any(feature = "gzip", zstd_in_place))]
+#[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
 use super::tables::Tables;
-#[cfg(zstd_in_place)]
+#[cfg(kafka_view_zstd_heap_free)]
 use super::zstd::Context;
 #[cfg(feature = "zstd-decode")]
 use super::zstd::Zstd;
@@ -58,7 +58,7 @@ pub struct Decompressor<'w> {
     output: Output<'w>,
     codec: State,
     // Not part of `codec`, because they are too large to be replaced for each payload.
-    #[cfg(any(feature = "gzip", zstd_in_place))]
+    #[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
     tables: Tables,
     /// The final result, after the end of the payload.
     end: Option<Result<(), DecompressError>>,
@@ -90,7 +90,7 @@ impl<'w> Decompressor<'w> {
         Decompressor {
             output: Output::new(memory, limit),
             codec: State::None,
-            #[cfg(any(feature = "gzip", zstd_in_place))]
+            #[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
             tables: Tables::new(),
             end: Some(Err(DecompressError::new(Kind::Interrupted, 0))), // until `start`
             at: 0,
@@ -178,7 +178,7 @@ impl<'w> Decompressor<'w> {
             State::Snappy => snappy::fill(input, output),
             #[cfg(feature = "lz4")]
             State::Lz4(lz4) => lz4.fill(input, output),
-            #[cfg(zstd_in_place)]
+            #[cfg(kafka_view_zstd_heap_free)]
             State::Zstd(zstd) => zstd.fill(self.tables.zstd(), input, output),
             #[cfg(feature = "zstd")]
             State::Zstd(zstd) => zstd.fill(input, output),
@@ -336,7 +336,7 @@ pub fn decompress_with_magic<'o>(
         Codec::Snappy => whole(|| (), |(), input, output| snappy::fill(input, output), input, output),
         #[cfg(feature = "lz4")]
         Codec::Lz4 => whole(|| Lz4::new(magic != 0), Lz4::fill, input, output),
-        #[cfg(zstd_in_place)]
+        #[cfg(kafka_view_zstd_heap_free)]
         Codec::Zstd => {
             let mut zstd = Zstd::new();
             whole(|| Context::EMPTY, |context, input, output| zstd.fill(context, input, output), input, output)

@@ -67,14 +67,6 @@ enum Next {
     Trailer,
 }
 
-/// Same as `new`, for an assignment. The optimizer sees the zeros, and writes them without a copy on the stack.
-impl<I: Default> Default for Members<I> {
-    #[inline(always)]
-    fn default() -> Self {
-        Members { inflater: I::default(), crc: 0, size: 0, next: Next::Member }
-    }
-}
-
 impl<I: Inflater> Members<I> {
     #[inline(always)]
     pub(super) fn new() -> Self {
@@ -85,7 +77,7 @@ impl<I: Inflater> Members<I> {
     ///
     /// The inner function is not inlined, so it writes its 10 KB directly to their destination. With `new`, link-time
     /// optimization builds them on the stack and copies them. For `decompress`, `new` is the better choice.
-    #[cfg(not(zstd_in_place))]
+    #[cfg(not(kafka_view_zstd_heap_free))]
     #[inline(always)]
     pub(super) fn in_place() -> Self {
         #[inline(never)]
@@ -93,6 +85,17 @@ impl<I: Inflater> Members<I> {
             I::new()
         }
         Members { inflater: inflater(), crc: 0, size: 0, next: Next::Member }
+    }
+
+    /// Same as `new`, for overwriting the tables of zstd. An assignment avoids a copy on the stack only if the optimizer sees
+    /// that it writes zeros, which `default` shows and `new` hides.
+    #[cfg(kafka_view_zstd_heap_free)]
+    #[inline(always)]
+    pub(super) fn zeroed() -> Self
+    where
+        I: Default,
+    {
+        Members { inflater: I::default(), crc: 0, size: 0, next: Next::Member }
     }
 
     #[inline(never)]

@@ -2,28 +2,29 @@
 
 #[cfg(feature = "gzip")]
 use super::gzip::Gzip;
-#[cfg(zstd_in_place)]
+#[cfg(kafka_view_zstd_heap_free)]
 use super::zstd::Context;
 
 /// The tables of the codec that needed them last.
 ///
 /// They must be built in place, because a temporary copy would double the stack. `tests/flash/measure` checks that.
 #[allow(clippy::large_enum_variant, reason = "there is no heap")]
-#[cfg_attr(zstd_in_place, repr(u8))] // makes a new value all zeros, which takes no flash
+#[cfg_attr(kafka_view_zstd_heap_free, repr(u8))] // makes a new value all zeros, which takes no flash
 pub(super) enum Tables {
-    #[cfg(zstd_in_place)]
+    #[cfg(kafka_view_zstd_heap_free)]
     Zstd(Context),
     #[cfg(feature = "gzip")]
     Gzip(Gzip),
 }
 
+// Each loop runs at most twice. It replaces an `unreachable!`, which the panic proof forbids.
 #[allow(clippy::never_loop, reason = "with a single codec, there is nothing to switch")]
 impl Tables {
     #[inline(always)]
     pub(super) fn new() -> Self {
-        #[cfg(zstd_in_place)]
+        #[cfg(kafka_view_zstd_heap_free)]
         return const { Tables::Zstd(Context::EMPTY) };
-        #[cfg(not(zstd_in_place))]
+        #[cfg(not(kafka_view_zstd_heap_free))]
         return Tables::Gzip(Gzip::in_place());
     }
 
@@ -32,26 +33,26 @@ impl Tables {
         loop {
             match self {
                 Tables::Gzip(gzip) => return gzip,
-                #[cfg(zstd_in_place)]
+                #[cfg(kafka_view_zstd_heap_free)]
                 Tables::Zstd(_) => self.switch_to_gzip(),
             }
         }
     }
 
-    #[cfg(zstd_in_place)]
+    #[cfg(kafka_view_zstd_heap_free)]
     pub(super) fn zstd(&mut self) -> &mut Context {
         loop {
             match self {
                 Tables::Zstd(context) => return context,
                 #[cfg(feature = "gzip")]
-                Tables::Gzip(_) => *self = Tables::new(),
+                Tables::Gzip(_) => *self = const { Tables::Zstd(Context::EMPTY) },
             }
         }
     }
 
-    #[cfg(all(feature = "gzip", zstd_in_place))]
+    #[cfg(all(feature = "gzip", kafka_view_zstd_heap_free))]
     #[inline(never)]
     fn switch_to_gzip(&mut self) {
-        *self = Tables::Gzip(Gzip::default());
+        *self = Tables::Gzip(Gzip::zeroed());
     }
 }

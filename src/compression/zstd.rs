@@ -1,10 +1,10 @@
-//! zstd. Names and section numbers in these modules are those of RFC 8878.
+//! zstd. These modules use RFC 8878's names and section numbers.
 //!
 //! `frame` reads the headers and checks all lengths and checksums, so every feature accepts the same valid frames.
 //!
 //! | feature | keeps the window | decodes blocks | compresses |
 //! |---|---|---|---|
-//! | `zstd-decode` | `in_place` | `block` | |
+//! | `zstd-decode` | `heap_free` | `block` | |
 //! | `zstd` | `on_heap`, with the back end `portable` | `block` | `ruzstd` |
 //! | `zstd-native` | `on_heap`, with the back end `native` | libzstd | libzstd |
 //!
@@ -21,8 +21,8 @@ mod block;
 mod block_decoder;
 mod format;
 mod frame;
-#[cfg(zstd_in_place)]
-mod in_place;
+#[cfg(kafka_view_zstd_heap_free)]
+mod heap_free;
 #[cfg(all(feature = "zstd-native", any(test, not(kafka_view_portable))))]
 mod native;
 #[cfg(feature = "zstd")]
@@ -39,8 +39,8 @@ use portable as back_end;
 
 #[cfg(feature = "zstd")]
 pub(super) use back_end::compress;
-#[cfg(zstd_in_place)]
-pub(super) use {block::Context, in_place::InPlace as Zstd};
+#[cfg(kafka_view_zstd_heap_free)]
+pub(super) use {block::Context, heap_free::HeapFree as Zstd};
 
 #[cfg(feature = "zstd")]
 pub(super) type Zstd = on_heap::OnHeap<back_end::Decoder>;

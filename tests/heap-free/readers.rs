@@ -2,7 +2,6 @@
 
 use crate::guard::armed;
 use crate::readme::work;
-use crate::zstd_blocks::MAX_BLOCK_SIZE;
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{
@@ -13,6 +12,9 @@ use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRecord, Chunk
 use kafka_view::{Window, frame};
 use std::io::Read as _;
 use test_support::content::{ZSTD_BATCHES, zstd_batch};
+
+/// Holds each compressed block of the batches, but not the larger batches as a whole.
+const WINDOW_LEN: usize = 22_000;
 
 /// A batch, and its content as libzstd decompresses it.
 struct Case {
@@ -116,7 +118,7 @@ fn a_response_in_chunks() {
     for case in Case::all() {
         let response = response([&case]);
         let mut socket = &response[5..]; // after the correlation ID and an empty tag section
-        let mut received = vec![0; MAX_BLOCK_SIZE];
+        let mut received = vec![0; WINDOW_LEN];
         let mut memory = vec![0; case.content.len()];
         let mut expected = case.records();
         let mut confirmed = 0;
@@ -150,7 +152,7 @@ fn a_response_in_chunks() {
 fn a_payload_in_chunks() {
     for case in Case::all() {
         let (header, mut socket) = BatchHeader::decode_prefix(case.batch.as_bytes()).unwrap();
-        let mut received = vec![0; MAX_BLOCK_SIZE];
+        let mut received = vec![0; WINDOW_LEN];
         let mut memory = vec![0; case.content.len()];
         let mut content = Vec::with_capacity(case.content.len());
         armed(|| {

@@ -3,6 +3,7 @@
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 struct Guard;
 
@@ -13,7 +14,8 @@ thread_local! {
 // SAFETY: calls the system's allocator, or aborts.
 unsafe impl GlobalAlloc for Guard {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        if ARMED.get() {
+        // A failed assertion allocates its message.
+        if ARMED.get() && !std::thread::panicking() {
             ARMED.set(false);
             eprintln!("{} bytes were allocated where nothing may allocate", layout.size());
             std::process::abort();
@@ -33,7 +35,7 @@ static GUARD: Guard = Guard;
 /// Aborts the process if `run` allocates.
 pub fn armed<T>(run: impl FnOnce() -> T) -> T {
     ARMED.set(true);
-    let result = run();
+    let result = catch_unwind(AssertUnwindSafe(run));
     ARMED.set(false);
-    result
+    result.unwrap_or_else(|panic| resume_unwind(panic))
 }

@@ -469,6 +469,7 @@ fn returns_the_output_before_a_fault() {
             Codec::Gzip => 100_000,
             Codec::Snappy if way.is_open => 100_000,
             Codec::Lz4 if !way.name.contains("262144") => 64 << 10,
+            Codec::Zstd => 100_000,
             _ => 0,
         };
         assert!(out.len() >= least, "{}: {}", way.name, out.len());

@@ -1,6 +1,7 @@
 //! Compares our zstd decoder with libzstd, on what libzstd and real producers write, and on blocks that they never write.
 //!
-//! `tests/heap-free` runs these tests too, so they cover the window on the heap and the one in the caller's memory.
+//! `tests/heap-free` runs these tests too, so they cover the window on the heap and the one in the caller's memory. With
+//! `zstd-native`, they check only the frame reader.
 
 use kafka_view::compression::{Codec, DecompressErrorKind as Kind, Decompressor, decompress};
 use kafka_view::records::HEADER_LEN;

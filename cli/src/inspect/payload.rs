@@ -105,21 +105,20 @@ fn decompress_into(batch: &RecordBatch<'_>, output: &mut [u8]) -> (usize, Option
 mod tests {
     use super::*;
 
-    /// A zstd frame whose last block is invalid: 32 MiB are decompressed, and ruzstd does not return them.
+    /// A raw snappy block of 1 MiB that lacks its last element. The codec returns none of its output.
     #[test]
     fn lost_output_is_charged() {
-        let mut payload = vec![0x28, 0xb5, 0x2f, 0xfd, 0, 0x88];
-        (0..256).for_each(|_| payload.extend([2, 0, 0x10, 0]));
-        payload.extend([7, 0, 0]);
+        let mut payload = vec![0x80, 0x80, 0x40, 0, b'x'];
+        (0..16_383).for_each(|_| payload.extend([0xfe, 1, 0])); // repeats the last byte 64 times
         let mut bytes = vec![0; 61];
         bytes[8..12].copy_from_slice(&u32::try_from(49 + payload.len()).unwrap().to_be_bytes());
-        (bytes[16], bytes[22], bytes[60]) = (2, 4, 1);
+        (bytes[16], bytes[22], bytes[60]) = (2, 2, 1);
         bytes.extend(payload);
         let batch = Batches::new(&bytes).next().unwrap().unwrap();
         let budget = Budget::with_limit(64 << 20, 0);
-        let (_, fault) = decompress(&batch, &budget);
-        assert!(fault.is_some());
-        assert!(budget.bytes() <= 32 << 20);
+        let (output, fault) = decompress(&batch, &budget);
+        assert!(output.is_empty() && fault.is_some());
+        assert!(budget.bytes() <= 63 << 20);
     }
 
     #[test]

@@ -41,11 +41,11 @@ impl Context {
         if block.header.size > MAX_BLOCK_SIZE {
             return Err(BlockError::Corrupted);
         }
-        let Some(buffer) = buffer.get_mut(..start + MAX_BLOCK_SIZE) else {
-            return self.decode_content(block, buffer, start);
-        };
-        // Every valid block fits.
-        self.decode_content(block, buffer, start).map_err(|_| BlockError::Corrupted)
+        match buffer.get_mut(..start + MAX_BLOCK_SIZE) {
+            // With this much room, `NoRoom` means that the block is too large. Callers rely on that to stop retrying.
+            Some(buffer) => self.decode_content(block, buffer, start).map_err(|_| BlockError::Corrupted),
+            None => self.decode_content(block, buffer, start),
+        }
     }
 
     fn decode_content(&mut self, block: &Block<'_>, buffer: &mut [u8], start: usize) -> Result<usize, BlockError> {

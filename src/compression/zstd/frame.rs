@@ -19,12 +19,12 @@ pub(super) struct Frame {
     checksum: u32,
     content_size: Option<u64>,
     /// The size of the content so far.
-    size: u64,
+    decompressed_size: u64,
     has_more_blocks: bool,
 }
 
 impl Frame {
-    /// Passes skippable frames (section 3.1.2). Returns `false` at the end of the payload.
+    /// Skips any skippable frames (section 3.1.2). Returns `false` at the end of the payload.
     pub(super) fn find(input: &mut Input<'_>) -> Result<bool, Halt> {
         // A payload has at least one frame.
         while input.left() > 0 || input.at() == 0 {
@@ -36,7 +36,7 @@ impl Frame {
     }
 
     /// Reads the header of a frame (section 3.1.1.1).
-    pub(super) fn new(input: &mut Input<'_>, output: &Output<'_>) -> Result<Self, Halt> {
+    pub(super) fn read_header(input: &mut Input<'_>, output: &Output<'_>) -> Result<Self, Halt> {
         if input.peek_at(0)? != MAGIC {
             return Err(input.error(Kind::InvalidHeader));
         }
@@ -52,10 +52,10 @@ impl Frame {
             window_size = Some(base + base / 8 * u64::from(descriptor & 7));
             end += 1;
         }
-        let dictionary = [0, 1, 2, 4].get(usize::from(flags & 3)).copied().unwrap_or(0);
+        let did_field_size = [0, 1, 2, 4].get(usize::from(flags & 3)).copied().unwrap_or(0);
         let dictionary_at = end;
-        end += dictionary;
-        let dictionary = input.peek(end)?.get(dictionary_at..).unwrap_or_default();
+        end += did_field_size;
+        let dictionary_id = input.peek(end)?.get(dictionary_at..).unwrap_or_default();
         let content_size_at = end;
         let content_size = match (flags >> 6, flags & SINGLE_SEGMENT) {
             (0, 0) => None,
@@ -66,7 +66,7 @@ impl Frame {
         };
         end += content_size.map_or(0, |(_, width)| width);
         let content_size = content_size.map(|(size, _)| size);
-        if dictionary.iter().any(|&byte| byte != 0) {
+        if dictionary_id.iter().any(|&byte| byte != 0) {
             return Err(input.error_at(Kind::Unsupported, dictionary_at));
         }
         if let Some(window_size) = window_size {
@@ -87,7 +87,7 @@ impl Frame {
         let window_size = size(window_size.or(content_size).unwrap_or(0).min(output.left())).min(MAX_WINDOW_SIZE);
         let hash = (flags & CHECKSUM != 0).then(XxHash64::default);
         input.advance(end);
-        Ok(Frame { window_size, hash, checksum: 0, content_size, size: 0, has_more_blocks: true })
+        Ok(Frame { window_size, hash, checksum: 0, content_size, decompressed_size: 0, has_more_blocks: true })
     }
 
     /// The size of the window, reduced to the limit on the output.
@@ -96,15 +96,15 @@ impl Frame {
     }
 
     /// The number of earlier bytes that the next block may refer to.
-    #[cfg(zstd_in_place)]
+    #[cfg(kafka_view_zstd_heap_free)]
     pub(super) fn history_len(&self) -> usize {
-        size(self.size).min(self.window_size)
+        size(self.decompressed_size).min(self.window_size)
     }
 
     /// The size of the remaining content, if the header states a size.
-    #[cfg(zstd_in_place)]
+    #[cfg(kafka_view_zstd_heap_free)]
     pub(super) fn content_left(&self) -> Option<usize> {
-        self.content_size.map(|content_size| size(content_size.saturating_sub(self.size)))
+        self.content_size.map(|content_size| size(content_size.saturating_sub(self.decompressed_size)))
     }
 
     pub(super) fn has_more_blocks(&self) -> bool {
@@ -138,16 +138,16 @@ impl Frame {
             hash.write(room.get(..len).unwrap_or_default());
         }
         output.written(len);
-        self.size += len as u64;
-        if self.content_size.is_some_and(|size| size < self.size) {
+        self.decompressed_size += len as u64;
+        if self.content_size.is_some_and(|size| size < self.decompressed_size) {
             return Err(input.error(Kind::SizeMismatch));
         }
         Ok(())
     }
 
     /// Checks the size and the checksum of the content.
-    pub(super) fn end(&self, input: &Input<'_>) -> Result<(), Halt> {
-        if self.content_size.is_some_and(|size| size != self.size) {
+    pub(super) fn verify(&self, input: &Input<'_>) -> Result<(), Halt> {
+        if self.content_size.is_some_and(|size| size != self.decompressed_size) {
             return Err(input.error(Kind::SizeMismatch));
         }
         if self.hash.as_ref().is_some_and(|hash| hash.finish() & 0xffff_ffff != u64::from(self.checksum)) {

@@ -32,7 +32,7 @@ impl<D: BlockDecoder> OnHeap<D> {
                     self.decoder = None;
                     return Ok(false);
                 }
-                let frame = self.frame.insert(Box::new(Frame::new(input, output)?));
+                let frame = self.frame.insert(Box::new(Frame::read_header(input, output)?));
                 // With a smaller window, libzstd would also lower its limit on the size of a block.
                 let window_size = frame.window_size().max(MAX_BLOCK_SIZE).next_power_of_two();
                 self.decoder = Some(D::start(self.decoder.take(), window_size).map_err(|kind| input.error(kind))?);
@@ -46,7 +46,7 @@ impl<D: BlockDecoder> OnHeap<D> {
             if frame.has_more_blocks() {
                 frame.next_block(input, |_, block| decoder.decode(block))?;
             } else {
-                frame.end(input)?;
+                frame.verify(input)?;
                 self.frame = None;
             }
         }

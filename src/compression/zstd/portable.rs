@@ -14,7 +14,7 @@ use core::ops::Range;
 use ruzstd::encoding::{CompressionLevel, FrameCompressor};
 use twox_hash::XxHash64;
 
-/// A block that expands more than this takes another attempt. Microcontrollers accept that sooner, to save heap.
+/// The compression ratio that sizes the first attempt at a block. A lower one saves heap, but more blocks are decoded again.
 const EXPECTED_RATIO: usize = if SMALL { 4 } else { 16 };
 
 pub(crate) struct Decoder {

@@ -34,7 +34,7 @@ impl<'a> BackwardBits<'a> {
         let free_bytes = (usize::BITS - 1 - self.loaded) / 8;
         self.position = self.position.wrapping_sub(free_bytes as usize);
         self.word = word_at(self.bytes, self.position);
-        self.loaded |= REFILL_BITS; // adds 8 for each of those bytes
+        self.loaded |= REFILL_BITS; // same as adding `8 * free_bytes`
     }
 
     /// Makes sure that `count` bits are loaded, at most [`REFILL_BITS`].
@@ -56,7 +56,7 @@ impl<'a> BackwardBits<'a> {
         self.loaded -= u32::from(count);
     }
 
-    /// Reads up to 31 bits.
+    /// Reads `count` bits, which must be loaded. `count` is at most 31.
     #[inline(always)]
     pub(super) fn read(&mut self, count: u8) -> usize {
         self.skip(count);

@@ -101,8 +101,8 @@ impl FseTable<[State]> {
         let states = self.states.get_mut(..usize::from(table_size)).ok_or(Corrupted)?;
         spread_symbols(probabilities, states)?;
 
-        // The P states of a symbol get the ranks P to 2P - 1. Shifted into the range from `table_size` to twice that, those
-        // ranks divide the table among them, and the lower ones get twice the width.
+        // A symbol with probability P ranks its states from P to 2P - 1. `number_of_bits` is the shift that brings a rank into
+        // `table_size..2 * table_size`, and `baseline` is the result minus `table_size`.
         let mut next_ranks = [0; MAX_SYMBOLS];
         for (rank, probability) in next_ranks.iter_mut().zip(probabilities) {
             *rank = probability.unsigned_abs();

@@ -13,7 +13,7 @@ const MAX_CODE_BITS: u32 = 11;
 const TABLE_SIZE: usize = 1 << MAX_CODE_BITS;
 const LITERALS_PER_REFILL: usize = (REFILL_BITS / MAX_CODE_BITS) as usize;
 /// The largest accuracy log of the FSE table that compresses the weights.
-const WEIGHTS_ACCURACY_LOG: u32 = 6;
+const MAX_WEIGHTS_ACCURACY_LOG: u32 = 6;
 
 /// A Huffman tree, as a table with an entry for each value of the next `max_number_of_bits` bits.
 pub(super) struct HuffmanTable {
@@ -170,7 +170,7 @@ fn unpack_weights(mut packed: &[u8], mut weights: &mut [u8]) {
 
 /// Decodes FSE-compressed weights (section 4.2.1.2), and returns their number. Two states take turns on one stream.
 fn decompress_weights(mut input: &[u8], weights: &mut [u8]) -> Result<usize, BlockError> {
-    let mut table = FseTable::<[_; 1 << WEIGHTS_ACCURACY_LOG]>::EMPTY;
+    let mut table = FseTable::<[_; 1 << MAX_WEIGHTS_ACCURACY_LOG]>::EMPTY;
     FseTable::read(&mut table, &mut input, MAX_CODE_BITS as u8)?;
     let mut bits = BackwardBits::new(input)?;
     let mut state = table.initial_state(&mut bits)?;
@@ -183,7 +183,7 @@ fn decompress_weights(mut input: &[u8], weights: &mut [u8]) -> Result<usize, Blo
         if bits.has_overflowed() {
             return Ok(index + 1);
         }
-        bits.load(WEIGHTS_ACCURACY_LOG);
+        bits.load(MAX_WEIGHTS_ACCURACY_LOG);
         let next_state = table.next_state(state, &mut bits);
         state = other_state;
         other_state = next_state;

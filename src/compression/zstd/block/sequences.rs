@@ -85,6 +85,7 @@ impl SequenceDecoder {
             bits.load(UPDATE_BITS.min(REFILL_BITS));
             literals_length_state = self.literals_lengths.next_state(literals_length_state, &mut bits);
             match_length_state = self.match_lengths.next_state(match_length_state, &mut bits);
+            // A 32-bit refill guarantees only 24 of the 26 bits.
             if UPDATE_BITS > REFILL_BITS {
                 bits.load(OFFSET.max_accuracy_log);
             }
@@ -138,6 +139,7 @@ fn read_table(
             _ => Err(Corrupted),
         },
         CompressionMode::FseCompressed => table.read(input, symbol_type.max_code),
+        // `initial_state` fails if there is no earlier table.
         CompressionMode::Repeat => Ok(()),
     }
 }

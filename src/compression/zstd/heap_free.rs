@@ -9,13 +9,13 @@ use crate::compression::payload::Halt;
 use crate::window::Input;
 
 /// Decompresses the frames of a payload.
-pub(crate) struct InPlace {
+pub(crate) struct HeapFree {
     frame: Option<Frame>,
 }
 
-impl InPlace {
+impl HeapFree {
     pub(crate) const fn new() -> Self {
-        InPlace { frame: None }
+        HeapFree { frame: None }
     }
 
     /// Decodes blocks until one has output. All calls for a payload must pass the same context.
@@ -32,7 +32,7 @@ impl InPlace {
                     if !Frame::find(input)? {
                         return Ok(false);
                     }
-                    self.frame = Some(Frame::new(input, output)?);
+                    self.frame = Some(Frame::read_header(input, output)?);
                     context.start_frame();
                 }
                 Some(frame) if frame.has_more_blocks() => {
@@ -43,7 +43,7 @@ impl InPlace {
                     }
                 }
                 Some(frame) => {
-                    frame.end(input)?;
+                    frame.verify(input)?;
                     self.frame = None;
                 }
             }
@@ -67,6 +67,7 @@ fn decode(context: &mut Context, frame: &Frame, block: &Block<'_>, output: &mut 
 fn make_more_room(frame: &Frame, output: &mut Output<'_>) -> Result<(), Kind> {
     let room = output.room();
     if frame.content_left().is_some_and(|left| left <= room) {
+        // The stated size would have fit, so it is wrong.
         return Err(Kind::SizeMismatch);
     }
     let step = room_to_ask_for(frame, output);
@@ -83,9 +84,10 @@ fn make_more_room(frame: &Frame, output: &mut Output<'_>) -> Result<(), Kind> {
 /// much, because producers declare megabytes even for one record. Without a stated size, the memory therefore doubles.
 fn room_to_ask_for(frame: &Frame, output: &Output<'_>) -> usize {
     let history_len = frame.history_len();
-    let expected = frame.content_left().unwrap_or(history_len + MAX_BLOCK_SIZE);
-    let to_fill_the_window = frame.window_size() - history_len + MAX_BLOCK_SIZE;
-    let for_the_frame = expected.min(to_fill_the_window) + history_len / MAX_MOVED_PER_BYTE;
+    let expected_content = frame.content_left().unwrap_or(history_len + MAX_BLOCK_SIZE);
+    let room_until_sliding = frame.window_size() - history_len + MAX_BLOCK_SIZE;
+    let slide_margin = history_len / MAX_MOVED_PER_BYTE;
+    let for_the_frame = expected_content.min(room_until_sliding) + slide_margin;
     // Output that the caller leaves unread can outgrow both the window and the frame.
     for_the_frame.max(output.unread().len())
 }
