@@ -1,4 +1,4 @@
-//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf` and `f2c9b09`: the crate, flags,
+//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf`, `f2c9b09` and `46c8062`: the crate, flags,
 //! configuration keys, metrics and HTTP routes. It may grow, but nothing here may change.
 
 use crate::support::{Broker, Gateway, Scratch, retry};
