@@ -8,7 +8,7 @@
 //! |---|---|
 //! | process and acknowledge the records of a response in memory, in order | [`ShareDelivery`] |
 //! | read the acquired records of one partition, and manage the acknowledgements yourself | [`AcquiredReader`] |
-//! | find them in a response that is larger than memory | [`ChunkedAcquiredReader`] |
+//! | find them in a response that is larger than memory, if you keep only a part of each record | [`ChunkedAcquiredReader`] |
 //! | accept, release, reject or renew records in any order | [`Acknowledgements`] |
 //!
 //! ```
@@ -57,7 +57,7 @@
 //! | a transaction marker, or removed by compaction | a gap |
 //! | in or next to a batch that is corrupt, or needs another codec or more memory | released |
 //! | in or next to two batches that overlap or go backwards | released |
-//! | after the last whole batch | released |
+//! | after the last whole batch | released; a [`ShareDelivery`] also [reports](Step::Report) a truncated batch with acquired offsets |
 //!
 //! Each release uses up one of a record's deliveries, five by default. After the last, the broker archives the record
 //! unprocessed. So stop at an error of [configuration](ShareError::is_configuration), which every delivery would repeat.

@@ -3,7 +3,7 @@
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the field")]
 
 use super::batch::RecordBatch;
-use super::batch_header::{EntryPrefix, MAGIC, MAGIC_AT};
+use super::batch_header::{EntryPrefix, LENGTH_AT, MAGIC, MAGIC_AT};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::wire::{DebugBytes, Records};
 use core::iter::FusedIterator;
@@ -103,6 +103,22 @@ impl<'a> Batches<'a> {
             *self = later;
         }
         overlaps
+    }
+
+    /// If the iteration has ended at a truncated batch that starts at or before this offset, drops that batch and returns its error.
+    #[cold]
+    pub(crate) fn take_truncated(&mut self, offset: i64) -> Option<DecodeError> {
+        let base_offset = i64::from_be_bytes(*self.rest.first_chunk()?);
+        if self.next != Next::Nothing || offset < base_offset {
+            return None;
+        }
+        // An unsupported magic and a length that is too small have errors of their own.
+        let is_truncated = match EntryPrefix::read(self.rest, self.rest.len()) {
+            Ok(prefix) => prefix.unsupported().is_none(),
+            Err(error) => error.is_incomplete(),
+        };
+        self.rest = &[];
+        is_truncated.then(|| DecodeError::new(Kind::InvalidLength, LENGTH_AT).shifted(self.consumed))
     }
 
     /// Ends the iteration with an error whose offset counts from the current entry.

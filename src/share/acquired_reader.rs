@@ -207,6 +207,14 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
         progress.map_err(|error| self.state.fail(error))
     }
 
+    /// Returns an error, once per partition, if this released offset lies in or after a truncated batch.
+    ///
+    /// Offsets between the last whole batch and the truncated one were removed by compaction, which is no error.
+    #[inline]
+    pub(super) fn take_truncation(&mut self, released: i64) -> Option<ShareError> {
+        self.batches.take_truncated(released).map(|error| ReadError::Decode(error).into())
+    }
+
     /// Skips the batches before the wanted offset.
     fn seek_batch(&mut self, wanted: i64) -> Result<Progress, ShareError> {
         while !self.state.covers(wanted) {

@@ -43,6 +43,9 @@ pub enum Step<'x, const N: usize> {
     Process(AcquiredRecord<'x>),
     /// Log or count this failure of the partition, of one of its batches, or of the acknowledgements that your request carried
     /// for it. Unreadable records are released for you.
+    ///
+    /// A truncated batch is reported once, as an [`InvalidLength`](crate::DecodeErrorKind::InvalidLength), if the acquired offsets
+    /// reach its base offset. Otherwise it is not a failure, because brokers truncate the last batch at `max_bytes`.
     Report(ShareError),
     /// Send these acknowledgements. They are never empty, and the next step clears them.
     ///
@@ -192,7 +195,15 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
         while self.acks.len() < self.send_at {
             match self.reader.advance() {
                 Ok(Progress::Moved) => return Next::Read,
-                Ok(Progress::Missing(offsets, kind)) => add_missing(&mut self.acks, offsets, kind),
+                Ok(Progress::Missing(offsets, kind)) => {
+                    let last = *offsets.end();
+                    add_missing(&mut self.acks, offsets, kind);
+                    if kind == AcknowledgeType::RELEASE {
+                        if let Some(error) = self.reader.take_truncation(last) {
+                            return Next::Report(error);
+                        }
+                    }
+                }
                 Ok(Progress::Record(offset)) => return Next::Take(offset),
                 Ok(Progress::End) if !self.acks.is_empty() => break,
                 Ok(Progress::End) => match self.next_partition() {

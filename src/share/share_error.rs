@@ -2,7 +2,8 @@
 
 use crate::broker_error::BrokerError;
 use crate::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
-use crate::error::{DecodeError, DecodeErrorKind::Compressed};
+use crate::error::DecodeError;
+use crate::error::DecodeErrorKind::{Compressed, FrameTooLarge};
 use crate::read_error::ReadError;
 use crate::show::padded;
 use core::fmt;
@@ -30,18 +31,21 @@ pub enum ShareError {
 }
 
 impl ShareError {
-    /// Whether this member lacks the memory, limit or codec for a batch, as opposed to the batch being corrupt.
+    /// Whether this member lacks the memory, limit or codec for a response or a batch, as opposed to the data being corrupt.
     ///
     /// Stop consuming and correct the configuration. Otherwise every delivery fails in the same way, until the broker
     /// archives the records. When reading in chunks, corruption can also cause such an error; a checksum mismatch then
     /// follows at the end of the batch.
+    ///
+    /// That includes [`FrameTooLarge`], because the broker has already acquired the records of a response that does not fit.
     #[must_use]
     pub const fn is_configuration(&self) -> bool {
         match self {
             ShareError::Batch(ReadError::Decompress(error)) => {
                 matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
             }
-            ShareError::Batch(ReadError::Decode(error)) => matches!(error.kind, Compressed(_)),
+            ShareError::Batch(ReadError::Decode(error)) => matches!(error.kind, Compressed(_) | FrameTooLarge),
+            ShareError::Decode(error) => matches!(error.kind, FrameTooLarge),
             ShareError::Batch(ReadError::WindowTooSmall { .. }) => true,
             _ => false,
         }

@@ -7,7 +7,7 @@ use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::share_fetch::{PartitionData, ShareFetchResponse, ShareFetchResponseView};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::share::{AcknowledgeType as Type, AcquiredRecord, ShareDelivery, ShareError, Step};
-use kafka_view::{Decode, ErrorCode};
+use kafka_view::{Decode, ErrorCode, ReadError, frame};
 use std::ops::RangeInclusive;
 
 const MEMORY: usize = 1 << 17;
@@ -46,7 +46,7 @@ fn accept_all(body: &[u8]) -> Run {
     run_with(body, 1, MEMORY, |_| Type::ACCEPT)
 }
 
-fn partition(partition_index: i32, log: &[u8], ranges: &[(i64, i64)]) -> PartitionData<'static> {
+pub fn partition(partition_index: i32, log: &[u8], ranges: &[(i64, i64)]) -> PartitionData<'static> {
     let response = ShareFetchResponseView::decode(response(log, ranges).leak(), 1).unwrap();
     let (_, partition) = response.partitions().unwrap().next().unwrap();
     PartitionData { partition_index, ..partition.into() }
@@ -95,13 +95,56 @@ fn a_corrupt_batch_is_reported_and_the_others_are_acknowledged() {
 
 #[test]
 fn an_invalid_batch_length_releases_the_rest_of_its_partition() {
-    // A length beyond the partition's end looks like a truncated batch.
-    for (batch_length, reports) in [(-1_i32, 1), (3, 1), (100_000, 0)] {
+    for batch_length in [-1_i32, 3, 100_000] {
         let mut batches = three_batches(Codec::None);
         batches[1][8..12].copy_from_slice(&batch_length.to_be_bytes());
         let run = accept_all(&with_partitions(&[partition(0, &batches.concat(), &[(0, 8)]), healthy(1)]));
         assert_eq!(run.acks, [(0, 0..=2, Type::ACCEPT), (0, 3..=8, Type::RELEASE), (1, 0..=2, Type::ACCEPT)]);
-        assert_eq!((run.reported.len(), run.failure), (reports, None), "{batch_length}");
+        assert_eq!((run.reported.len(), run.failure), (1, None), "{batch_length}");
+    }
+}
+
+#[test]
+fn a_truncated_batch_is_reported_if_it_has_acquired_offsets() {
+    let whole = batch(&[0, 1, 2], Codec::None);
+    let last = batch(&[10, 11, 12], Codec::None);
+    let error = format!("invalid length at byte {}", whole.len() + 8);
+    for len in 0..last.len() {
+        let log = [&whole, &last[..len]].concat();
+        // Compaction has removed the offsets 3 to 9.
+        for last_acquired in [2, 9, 10, 12, 483] {
+            let run = accept_all(&response(&log, &[(0, last_acquired)]));
+            let has_base_offset = len >= 8;
+            let expected = (has_base_offset && last_acquired >= 10).then(|| error.clone());
+            let reported = Vec::from_iter(run.reported.iter().map(|(_, error)| error.to_string()));
+            assert_eq!(reported, expected.as_slice(), "{len} bytes, up to offset {last_acquired}");
+            let released = (last_acquired > 2).then_some((0, 3..=last_acquired, Type::RELEASE));
+            assert_eq!(&run.acks[1..], released.as_slice());
+            assert_eq!((run.processed, run.failure), (vec![0, 1, 2], None));
+        }
+    }
+}
+
+#[test]
+fn a_truncated_batch_is_reported_once_for_all_its_ranges() {
+    let ranges = Vec::from_iter((0..100).map(|n| (2 * n, 2 * n)));
+    for magic in [2, 9] {
+        let mut log = batch(&[10, 198], Codec::None);
+        log[16] = magic;
+        log.pop();
+        let run = accept_all(&with_partitions(&[partition(0, &log, &ranges), partition(1, &log, &ranges)]));
+        assert!(matches!(run.reported[..], [(0, ShareError::Batch(_)), (1, ShareError::Batch(_))]));
+        assert_eq!((run.acks.len(), run.failure), (200, None));
+    }
+}
+
+#[test]
+fn a_response_above_the_limit_is_a_configuration_error() {
+    for (length, is_configuration) in [(1001_i32, true), (1000, false), (1, false), (-1, false)] {
+        let error = frame::split(&length.to_be_bytes(), frame::FrameKind::Response, 1000).unwrap_err();
+        assert_eq!(ShareError::from(error).is_configuration(), is_configuration, "{error}");
+        // The `io` module wraps the error like this.
+        assert_eq!(ShareError::from(ReadError::Decode(error)).is_configuration(), is_configuration, "{error}");
     }
 }
 

@@ -4,6 +4,6 @@ pub mod batches;
 mod builder;
 mod compress;
 mod compression;
-mod delivery;
+pub mod delivery;
 mod editing;
 pub mod share;

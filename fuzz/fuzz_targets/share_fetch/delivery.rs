@@ -54,7 +54,11 @@ fn check_partition<const N: usize>(
         }
     }
     let last_offset = |acks: &[acks::Ack]| acks.last().map(|(offsets, _)| *offsets.end());
-    let mut results = model.calls.iter().filter_map(|call| call.result.clone().transpose()).peekable();
+    let mut results = Vec::from_iter(model.calls.iter().filter_map(|call| call.result.clone().transpose()));
+    if let Some(index) = model.truncated_call {
+        results.insert(index, Err(Fault::Unreadable));
+    }
+    let mut results = results.into_iter().peekable();
     let mut sent = Vec::new();
     let mut failure = None;
     while results.peek().is_some() || last_offset(&sent) < last_offset(&expected) {

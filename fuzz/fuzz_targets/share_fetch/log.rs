@@ -74,8 +74,15 @@ impl From<RecordNumbers> for Record {
     }
 }
 
-/// Returns the entries of a field, without a truncated last one. `None` is an entry with an invalid length or magic.
-pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Vec<Option<Batch>> {
+/// The contents of a records field.
+pub struct Log {
+    /// The entries, without a truncated last one. `None` is an entry with an invalid length or magic.
+    pub entries: Vec<Option<Batch>>,
+    /// The base offset of a last entry that is truncated after that offset, and has no other fault.
+    pub truncated_offset: Option<i64>,
+}
+
+pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Log {
     let mut entries = Vec::new();
     while field.len() >= 12 {
         let length = int32(field, 8);
@@ -88,8 +95,8 @@ pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Vec<Option<Batch>> {
         if length < min_length || magic > 2 {
             entries.push(None);
         }
-        if length < min_length {
-            break;
+        if length < min_length || (magic > 2 && field.len() < 12 + length as usize) {
+            return Log { entries, truncated_offset: None };
         }
         let Some(entry) = field.split_off(..12 + length as usize) else { break };
         match magic {
@@ -98,7 +105,7 @@ pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Vec<Option<Batch>> {
             _ => {}
         }
     }
-    entries
+    Log { entries, truncated_offset: (field.len() >= 8).then(|| int64(field, 0)) }
 }
 
 fn batch(bytes: &[u8], memory: &mut [u8]) -> Batch {

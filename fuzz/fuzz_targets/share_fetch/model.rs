@@ -2,7 +2,7 @@
 
 use super::acks::{self, Ack};
 use super::generate::{Acquired, Partition};
-use super::log::{self, Batch, Item, Record};
+use super::log::{self, Batch, Item, Log, Record};
 use kafka_view::share::{AcknowledgeType as Type, ShareError};
 use kafka_view::{DecodeErrorKind, ReadError};
 use std::collections::VecDeque;
@@ -13,6 +13,8 @@ pub struct Model {
     ranges: Vec<Acquired>,
     /// The calls of `next_record`, up to the first one that returns `None`.
     pub calls: Vec<Call>,
+    /// The index of the call that first releases offsets of a truncated batch. Only `ShareDelivery` reports that.
+    pub truncated_call: Option<usize>,
 }
 
 pub struct Call {
@@ -57,11 +59,13 @@ pub struct Outcome {
 
 impl Model {
     pub fn new(partition: &Partition, memory: &mut [u8]) -> Self {
-        let entries = log::parse(&partition.records, memory);
+        let Log { entries, truncated_offset } = log::parse(&partition.records, memory);
         let pending = disjoint_ranges(&partition.ranges);
         let ranges = pending.iter().flatten().copied().collect();
-        let member = Member { pending, missing: Type::GAP, acks: Vec::new(), calls: Vec::new() };
-        Model { calls: member.read(&entries), entries, ranges }
+        let mut member = Member { pending, missing: Type::GAP, acks: Vec::new(), calls: Vec::new() };
+        member.read(&entries);
+        let truncated_call = member.release_rest(truncated_offset);
+        Model { entries, ranges, calls: member.calls, truncated_call }
     }
 
     /// Checks that a reader has delivered and acknowledged the same as the model.
@@ -193,7 +197,7 @@ struct Member {
 }
 
 impl Member {
-    fn read(mut self, entries: &[Option<Batch>]) -> Vec<Call> {
+    fn read(&mut self, entries: &[Option<Batch>]) {
         for batch in trusted_batches(entries) {
             if self.pending_through(i64::MAX).is_none() {
                 break;
@@ -203,10 +207,19 @@ impl Member {
                 self.missing = Type::RELEASE;
             }
         }
-        self.missing = Type::RELEASE;
-        self.pass_missing(i64::MAX);
+    }
+
+    /// Releases the offsets after the last whole batch. Returns the index of the first call that reaches `truncated_offset`.
+    fn release_rest(&mut self, truncated_offset: Option<i64>) -> Option<usize> {
+        let mut truncated_call = None;
+        while let Some(range) = self.take_through(i64::MAX) {
+            self.acks.push((range.first..=range.last, Type::RELEASE));
+            if truncated_offset.is_some_and(|offset| offset <= range.last) {
+                truncated_call.get_or_insert(self.calls.len());
+            }
+        }
         self.end_call(Ok(None));
-        self.calls
+        truncated_call
     }
 
     fn read_batch(&mut self, batch: &Batch) -> Result<(), Fault> {
