@@ -28,16 +28,22 @@ pub fn respond(groups: &Groups, request: &[u8], out: &mut [u8]) -> Result<usize>
         return Err("not an OffsetFetch request".into());
     }
     let (request, _) = OffsetFetchRequestView::decode_prefix(body, header.request_api_version)?;
+    // A server that answers Metadata should look in its list of topics, which includes those without offsets.
+    let topic_exists = |id| groups.values().flatten().any(|topic| topic.id == id);
     let response = request.answer(|group, topics| {
-        let stored = groups.get(group.group_id.as_bytes()).ok_or(ErrorCode::NOT_COORDINATOR)?;
+        // This server coordinates every group, so an unknown group is new, and has no offsets. Another server's group, or a
+        // lookup that fails, must get an error instead. Otherwise its consumers would reset their positions.
+        let stored = groups.get(group.group_id.as_bytes()).map(Vec::as_slice).unwrap_or_default();
         if let Some(requested) = group.topics() {
             for wanted in requested {
                 let by_id = wanted.topic_id != Uuid::ZERO; // from version 10
                 let topic =
                     stored.iter().find(|t| if by_id { wanted.topic_id == t.id } else { wanted.name == *t.name });
+                let is_unknown_id = by_id && topic.is_none() && !topic_exists(wanted.topic_id);
                 let partitions = wanted.partition_indexes.iter().map(|index| match topic {
-                    None if by_id => Partition::failed(index, ErrorCode::UNKNOWN_TOPIC_ID),
-                    _ => Partition::new(index, topic.and_then(|topic| topic.offsets.get(&index).copied())),
+                    Some(topic) => Partition::new(index, topic.offsets.get(&index).copied()),
+                    None if is_unknown_id => Partition::failed(index, ErrorCode::UNKNOWN_TOPIC_ID),
+                    None => Partition::new(index, None),
                 });
                 topics.push(wanted.name, wanted.topic_id, partitions);
             }

@@ -4,9 +4,10 @@ use crate::offset_server::{Groups, Topic, respond};
 use crate::support::java;
 use crate::support::servers::{TOPIC_ID, logs, offset_fetch_request, respond_to_share_fetch, share_fetch_request};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view::messages::header::ResponseHeaderView;
-use kafka_view::messages::{offset_fetch::OffsetFetchResponse, share_fetch::ShareFetchResponse};
-use kafka_view::{ApiKey, Encode, frame};
+use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
+use kafka_view::messages::offset_fetch::{OffsetFetchRequestView, OffsetFetchResponse, OffsetFetchResponsePartitions};
+use kafka_view::messages::share_fetch::ShareFetchResponse;
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode, frame};
 use serde_json::{Value, json};
 
 /// The header and body of the example's response. The group `g` has offsets for the first `partitions`.
@@ -16,6 +17,22 @@ fn offset_response(request: &[u8], partitions: i32) -> Vec<u8> {
     let mut out = vec![0; 1 << 20];
     let len = respond(&groups, request, &mut out).unwrap();
     out[frame::PREFIX..len].to_vec()
+}
+
+/// The header and body of the response of a server that coordinates only the group `g`, which has one offset.
+fn refuse_other_groups(request: &[u8]) -> Vec<u8> {
+    let (header, body) = RequestHeaderView::split(request).unwrap();
+    let version = header.request_api_version;
+    let response = OffsetFetchRequestView::decode(body, version).unwrap().answer(|group, topics| {
+        if group.group_id != "g" {
+            return Err(ErrorCode::NOT_COORDINATOR);
+        }
+        topics.push("orders", TOPIC_ID, [OffsetFetchResponsePartitions::new(0, Some(100))]);
+        Ok(())
+    });
+    let mut out = Vec::new();
+    frame::append_response(&response, version, header.correlation_id, &mut out).unwrap();
+    out.split_off(frame::PREFIX)
 }
 
 /// Checks that a release reads each response completely, and writes the same bytes both for what it read and for the JSON.
@@ -63,9 +80,12 @@ fn offset_cases(version: i16) -> Vec<(i16, Vec<u8>, Value)> {
                 json!({ "throttleTimeMs": 0, "groups": [{ "groupId": group, "topics": topics, "errorCode": error_code }] })
             }
         };
-        (version, offset_response(&offset_fetch_request(version, &[group], partitions), 10_000), expected)
+        let request = offset_fetch_request(version, &[group], partitions);
+        let response = if group == "other" { refuse_other_groups(&request) } else { offset_response(&request, 10_000) };
+        (version, response, expected)
     };
     let mut cases = vec![case("g", Some(10_001), topics_json((100..10_100).chain([-1]), 0), 0)];
+    cases.push(case("new", Some(2), topics_json([-1, -1], 0), 0));
     if version < 2 {
         cases.push(case("other", Some(2), topics_json([-1, -1], 16), 0));
     } else {
@@ -90,16 +110,20 @@ fn kafkas_consumer_finds_the_error_of_a_group() {
     let cases = [
         (1, &["g"][..], Some(3), "g:NONE 0=100 1=101 2=-1"),
         (1, &["other"], Some(3), "other:NOT_COORDINATOR (the broker's refusal)"),
+        (1, &["new"], Some(2), "new:NONE 0=-1 1=-1"),
+        (2, &["new"], None, "new:NONE"),
         (2, &["g"], None, "g:NONE 0=100 1=101"),
         (2, &["other"], None, "other:NOT_COORDINATOR (the broker's refusal)"),
-        (8, &["a", "g", "b"], Some(1), "a:NOT_COORDINATOR g:NONE 0=100 b:NOT_COORDINATOR"),
+        (8, &["other", "g", "b"], Some(1), "other:NOT_COORDINATOR g:NONE 0=100 b:NOT_COORDINATOR"),
     ];
     let mut questions = Vec::new();
     let mut expected = Vec::new();
     for (first_version, groups, partitions, line) in cases {
         for version in first_version..=*OffsetFetchResponse::SCHEMA.versions().end() {
             let request = offset_fetch_request(version, groups, partitions);
-            questions.push(format!("{} {}", hex::encode(&request), hex::encode(offset_response(&request, 2))));
+            let response =
+                if groups.contains(&"other") { refuse_other_groups(&request) } else { offset_response(&request, 2) };
+            questions.push(format!("{} {}", hex::encode(&request), hex::encode(response)));
             expected.push(line);
         }
     }

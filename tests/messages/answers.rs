@@ -56,6 +56,25 @@ fn the_example_answers_an_unknown_topic_as_kafka_does() {
 }
 
 #[test]
+fn the_example_answers_a_new_group_without_offsets() {
+    let topic = Topic { name: "orders".into(), id: TOPIC_ID, offsets: [(0, 42)].into() };
+    let groups = Groups::from([("g".into(), vec![topic])]);
+    for version in OffsetFetchRequest::SCHEMA.versions() {
+        let ask = |partitions| {
+            let mut out = [0; 100];
+            let len = respond(&groups, &offset_fetch_request(version, &["new"], partitions), &mut out).unwrap();
+            let (_, response) =
+                frame::decode_response::<OffsetFetchRequest>(&out[frame::PREFIX..len], version).unwrap();
+            Vec::from_iter(response.committed_offsets().map(|committed| committed?.offset))
+        };
+        assert_eq!(ask(Some(1)), [Ok(None)], "version {version}");
+        if version >= 2 {
+            assert_eq!(ask(None), [], "version {version}");
+        }
+    }
+}
+
+#[test]
 fn every_version_gets_the_fields_that_it_has() {
     for version in OffsetFetchRequest::SCHEMA.versions() {
         let mut answer = request(version, &["g"], Some(2)).answer(|_, topics| {

@@ -2,12 +2,23 @@
 
 use crate::armed;
 use crate::offset_server::{Groups, Topic, respond};
+use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::offset_fetch::*;
 use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::{Decode, Encode, ErrorCode, Request, array_from_fn, array_from_iter, frame};
 use test_support::servers::{TOPIC_ID, logs, offset_fetch_request, respond_to_share_fetch, share_fetch_request};
 
 const PARTITIONS: i32 = 10_000;
+
+#[test]
+fn refusing_a_group_does_not_allocate() {
+    for version in OffsetFetchRequest::SCHEMA.versions() {
+        let request = offset_fetch_request(version, &["other"], Some(2));
+        let (_, body) = RequestHeaderView::split(&request).unwrap();
+        let request = OffsetFetchRequestView::decode(body, version).unwrap();
+        armed(|| request.answer(|_, _| Err(ErrorCode::NOT_COORDINATOR)).encode(version, &mut [0; 128])).unwrap();
+    }
+}
 
 #[test]
 fn the_offset_server_does_not_allocate() {
@@ -24,7 +35,7 @@ fn the_offset_server_does_not_allocate() {
         };
         let all = Ok((0..i64::from(PARTITIONS)).map(Some).collect());
         assert_eq!(ask("g", Some(PARTITIONS)), all);
-        assert_eq!(ask("other", Some(PARTITIONS)).unwrap_err().code, ErrorCode::NOT_COORDINATOR);
+        assert_eq!(ask("new", Some(2)), Ok(vec![None, None]));
         if version >= 2 {
             assert_eq!(ask("g", None), all);
         }

@@ -27,18 +27,18 @@ impl<'a> OffsetFetchRequestView<'a> {
     /// | 2 to 7 | the response |
     /// | from 8 | the group |
     ///
+    /// A new group is not an error: its partitions have no offset. Return `NOT_COORDINATOR` only for another server's group, and
+    /// an error such as `COORDINATOR_NOT_AVAILABLE` if your lookup fails. "No offset" would make those consumers reset their positions.
     /// `Err(ErrorCode::NONE)` would read as a group without offsets, so it is sent as `UNKNOWN_SERVER_ERROR`.
     ///
     /// ```
     /// use kafka_view::messages::offset_fetch::{OffsetFetchRequestView, OffsetFetchResponsePartitions};
-    /// use kafka_view::{Decode, ErrorCode, frame};
+    /// use kafka_view::{Decode, frame};
     ///
     /// let request = OffsetFetchRequestView::decode(b"\0\x01g\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x07", 1)?;
+    /// // This server coordinates every group, and no group has committed an offset.
     /// let response = request.answer(|group, topics| {
-    ///     if group.group_id != "g" {
-    ///         return Err(ErrorCode::NOT_COORDINATOR);
-    ///     }
-    ///     // `None` asks for all topics with committed offsets. This group has not committed any.
+    ///     // `None` asks for all topics with committed offsets, so here it gets an empty list.
     ///     for topic in group.topics().into_iter().flatten() {
     ///         let partitions = topic.partition_indexes.iter().map(|index| OffsetFetchResponsePartitions::new(index, None));
     ///         topics.push(topic.name, topic.topic_id, partitions);
