@@ -1,5 +1,9 @@
 //! Relays one connection between a Kafka client and a broker, and shows the client another address instead of the broker's: `async`,
 //! without a heap or the standard library. A message may be much larger than the memory.
+//!
+//! A list of addresses has to fit into 10 KiB, before and after the change, or the connection ends. A FindCoordinator response
+//! has an address for each group, so an admin tool can ask for about 200 groups at once, if a group ID and a host name add
+//! up to 35 bytes. For more, enlarge `responses` and `changed` in [`Memory`].
 
 use core::cell::RefCell;
 use core::future::poll_fn;

@@ -53,7 +53,15 @@ type Halt = window::Halt<ReadError>;
 ///             let n = receive(window.space());
 ///             window.filled(n);
 ///         }
-///         Next::Event(Event::PartitionData(data)) => partition = data.partition_index().unwrap_or(partition),
+///         Next::Event(Event::PartitionData(data)) => {
+///             partition = data.partition_index().unwrap_or(partition);
+///             if let Some(code) = data.error_code().filter(|code| !code.is_ok()) {
+///                 println!("{partition}: fetching failed with {code}");
+///             }
+///             if let Some(code) = data.acknowledge_error_code().filter(|code| !code.is_ok()) {
+///                 println!("{partition}: acknowledging failed with {code}");
+///             }
+///         }
 ///         Next::Records(event) => match event {
 ///             Ok(BatchEvent::Record(record)) => println!("{partition}: {} {:?}", record.offset, record.value),
 ///             Ok(BatchEvent::End) => println!("the checksum of the batch matches"),

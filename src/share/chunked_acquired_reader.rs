@@ -22,6 +22,9 @@ use core::ops::RangeInclusive;
 /// 2. [`next_range`](Self::next_range) confirms the candidates that are acquired and intact. Act on those and
 ///    acknowledge them. Drop the others at the end of the partition.
 ///
+/// So it saves memory only if you keep less than the whole records. Compressed batches need
+/// [`next_with`](ChunkedEvents::next_with), a decompressor's memory, and a window that holds a whole compressed block.
+///
 /// ```
 /// use kafka_view::events::{ChunkedEvents, Next};
 /// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
@@ -51,6 +54,11 @@ use core::ops::RangeInclusive;
 ///         Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => failure = Some(error.into()),
 ///         Err(error) if error.is_configuration() => failure = Some(error),
 ///         Err(error) => eprintln!("partition {}: {error}", acquired.partition_index()),
+///     }
+///     if let Next::Event(Event::PartitionData(partition)) = &next {
+///         if let Some(code) = partition.acknowledge_error_code().filter(|code| !code.is_ok()) {
+///             eprintln!("acknowledging partition {} failed with {code}", acquired.partition_index());
+///         }
 ///     }
 ///     while let Some(range) = acquired.next_range(&mut acks) {
 ///         for (offset, timestamp) in timestamps.range(range.offsets()) {
@@ -166,7 +174,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
     ///
     /// # Errors
-    /// Any [`ShareError`] but `Full`, `Decode` and `Acknowledge`.
+    /// Any [`ShareError`] but `Full`, `Decode` and `Acknowledge`, so check each partition's `acknowledge_error_code` yourself.
     /// You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(kafka_view_small, inline(never))]

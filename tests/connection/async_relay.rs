@@ -3,9 +3,10 @@
 #[path = "../../examples/async_relay/device.rs"]
 mod device;
 
-use device::Memory;
+use device::{Memory, RelayError};
 use embedded_io_async::{ErrorType, Read, Write};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
+use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
 use kafka_view::{Request, Response, frame};
 use std::cell::{Cell, RefCell};
@@ -58,18 +59,18 @@ impl Write for Sent<'_> {
 }
 
 /// What the client receives for a request, through a relay at `device:100`.
-fn relayed<R: Request>(request: &R, response: &impl Response, version: i16) -> Vec<u8> {
+fn relayed<R: Request>(request: &R, response: &impl Response, version: i16) -> Result<Vec<u8>, RelayError> {
     let mut asked = Vec::new();
     frame::append_request(request, version, 5, None, &mut asked).unwrap();
     let mut answered = Vec::new();
     frame::append_response(response, version, 5, &mut answered).unwrap();
-    let (to_broker, to_client) = exchange(&asked, &answered);
+    let (to_broker, to_client) = exchange(&asked, &answered)?;
     assert_eq!(to_broker, asked);
-    to_client
+    Ok(to_client)
 }
 
 /// What the broker and the client receive.
-fn exchange(asked: &[u8], answered: &[u8]) -> (Vec<u8>, Vec<u8>) {
+fn exchange(asked: &[u8], answered: &[u8]) -> Result<(Vec<u8>, Vec<u8>), RelayError> {
     let (to_broker, to_client) = (RefCell::default(), RefCell::default());
     let client = Bytes { bytes: asked, at: Cell::new(0), after: None };
     let broker = Bytes { bytes: answered, at: Cell::new(0), after: Some((&to_broker, asked.len())) };
@@ -77,15 +78,15 @@ fn exchange(asked: &[u8], answered: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let peers = ((&client, Sent(&to_client)), (&broker, Sent(&to_broker)));
     let mut relay = pin!(device::relay(peers.0, peers.1, "device", 100, &mut memory));
     // The broker closes the connection after the response.
-    while relay.as_mut().poll(&mut Context::from_waker(Waker::noop())).map(Result::unwrap).is_pending() {}
-    (to_broker.take(), to_client.take())
+    while relay.as_mut().poll(&mut Context::from_waker(Waker::noop()))?.is_pending() {}
+    Ok((to_broker.take(), to_client.take()))
 }
 
 #[test]
 fn clients_see_the_device() {
     let brokers = [MetadataResponseBroker { node_id: 1, host: "far.away".into(), port: 9092, ..Default::default() }];
     let response = MetadataResponse { brokers: (&brokers).into(), ..Default::default() };
-    let received = relayed(&MetadataRequest::default(), &response, 12);
+    let received = relayed(&MetadataRequest::default(), &response, 12).unwrap();
     let (_, response) = frame::decode_response::<MetadataRequest>(&received[4..], 12).unwrap();
     let broker = response.brokers.iter().next().unwrap();
     assert_eq!((broker.host.to_string().as_str(), broker.port), ("device", 101));
@@ -98,7 +99,7 @@ fn messages_can_be_larger_than_memory() {
     let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
     let nodes = [NodeEndpoint { node_id: 2, host: "far.away".into(), port: 9092, ..Default::default() }];
     let response = FetchResponse { responses: (&topics).into(), node_endpoints: (&nodes).into(), ..Default::default() };
-    let received = relayed(&FetchRequest::default(), &response, 17);
+    let received = relayed(&FetchRequest::default(), &response, 17).unwrap();
     let (_, response) = frame::decode_response::<FetchRequest>(&received[4..], 17).unwrap();
     let topic = response.responses.iter().next().unwrap();
     assert_eq!(topic.partitions.iter().next().unwrap().records.unwrap().as_bytes(), records);
@@ -109,8 +110,25 @@ fn messages_can_be_larger_than_memory() {
 #[test]
 fn a_newer_client_learns_a_version_that_the_relay_can_read() {
     let refusal = b"\0\0\0\x10\0\0\0\x07\0\x23\0\0\0\x01\0\x12\0\0\0\x63";
-    let (to_broker, to_client) = exchange(b"\0\0\0\x0b\0\x12\0\x63\0\0\0\x07\xff\xff\0", refusal);
+    let (to_broker, to_client) = exchange(b"\0\0\0\x0b\0\x12\0\x63\0\0\0\x07\xff\xff\0", refusal).unwrap();
     assert_eq!(to_broker, b"\0\0\0\x0b\0\x12\x7f\xff\0\0\0\x07\xff\xff\0");
     let newest = *kafka_view::ApiKey::API_VERSIONS.versions().unwrap().end();
     assert_eq!(to_client, [&refusal[..18], &newest.to_be_bytes()].concat());
+}
+
+#[test]
+fn about_200_coordinators_fit() {
+    let coordinator = Coordinator {
+        key: "billing-service-1".into(),
+        host: "broker.example.org".into(),
+        port: 9092,
+        ..Default::default()
+    };
+    let find = |count| {
+        let coordinators = vec![coordinator; count];
+        let response = FindCoordinatorResponse { coordinators: (&coordinators).into(), ..Default::default() };
+        relayed(&FindCoordinatorRequest::default(), &response, 4)
+    };
+    find(200).unwrap();
+    assert!(matches!(find(220), Err(RelayError::Rewrite(_))));
 }

@@ -1,12 +1,14 @@
 //! Fetches records for a member of a share group: `async`, without a heap or the standard library, through a buffer
-//! that may be much smaller than the response, or than a record. The client's
-//! `ShareConsumer` does this for you, and keeps the membership and the session too.
+//! that may be much smaller than the response, or than a record. It reads only uncompressed batches, and the worker
+//! has to keep what it needs of a partition's records until their acquired ranges arrive.
+//!
+//! The client's `ShareConsumer` does this for you, and keeps the membership and the session too.
 
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseEvent as Event};
 use kafka_view::records::BatchEvent;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
-use kafka_view::{ErrorScope, ReadError, Uuid};
+use kafka_view::{ErrorCode, ErrorScope, ReadError, Uuid};
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{Connection, Network};
 
@@ -26,6 +28,8 @@ pub trait Worker {
     fn queue(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
     /// Notes a partition that has failed, or a damaged batch, which is released.
     fn report(&mut self, partition: i32, error: ShareError);
+    /// Notes that the broker has refused the request's acknowledgements for a partition, whose records may come again.
+    fn report_refused_acks(&mut self, partition: i32, code: ErrorCode);
 }
 
 /// Why a fetch failed.
@@ -64,6 +68,11 @@ pub async fn fetch(
             Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => failure = Some(error.into()),
             Err(error) if error.is_configuration() => failure = Some(error),
             Err(error) => worker.report(acquired.partition_index(), error),
+        }
+        if let Next::Event(Event::PartitionData(data)) = &next {
+            if let Some(code) = data.acknowledge_error_code().filter(|code| !code.is_ok()) {
+                worker.report_refused_acks(acquired.partition_index(), code);
+            }
         }
         while let Some(range) = acquired.next_range(&mut acks) {
             let kind = worker.commit(acquired.partition_index(), range);

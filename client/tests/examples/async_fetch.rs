@@ -17,6 +17,7 @@ struct Offsets {
     committed: Vec<(i32, i64)>,
     acks: Vec<(RangeInclusive<i64>, AcknowledgeType)>,
     errors: Vec<ShareError>,
+    refused_acks: Vec<(i32, ErrorCode)>,
 }
 
 impl device::Worker for Offsets {
@@ -37,6 +38,10 @@ impl device::Worker for Offsets {
 
     fn report(&mut self, _: i32, error: ShareError) {
         self.errors.push(error);
+    }
+
+    fn report_refused_acks(&mut self, partition: i32, code: ErrorCode) {
+        self.refused_acks.push((partition, code));
     }
 
     fn queue(&mut self, topic_id: Uuid, _: i32, acks: Acknowledgements<{ device::RANGES }>) {
@@ -73,13 +78,18 @@ fn a_device_fetches() {
     assert!(offsets.committed.is_empty() && offsets.acks.into_iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
 }
 
-/// A frame with a partition that has failed, and one with this log and these acquired ranges.
+/// A frame with a partition that has failed, and one with this log, these acquired ranges and refused acknowledgements.
 fn response(log: &[u8], ranges: impl Iterator<Item = RangeInclusive<i64>>) -> Vec<u8> {
     let range = |(first_offset, last_offset)| AcquiredRecords { first_offset, last_offset, ..Default::default() };
     let ranges: Vec<_> = ranges.map(RangeInclusive::into_inner).map(range).collect();
     let partitions = [
         PartitionData { partition_index: 1, error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() },
-        PartitionData { records: Some(log.into()), acquired_records: (&ranges).into(), ..Default::default() },
+        PartitionData {
+            acknowledge_error_code: ErrorCode::INVALID_RECORD_STATE,
+            records: Some(log.into()),
+            acquired_records: (&ranges).into(),
+            ..Default::default()
+        },
     ];
     let topics = [ShareFetchableTopicResponse {
         topic_id: Uuid([7; 16]),
@@ -107,6 +117,7 @@ fn every_committed_record_is_acknowledged() {
         let mut offsets = Offsets::default();
         assert_eq!(example::run(input, &mut offsets).is_ok(), *input == intact);
         assert!(matches!(offsets.errors[..], [ShareError::Broker(_)]));
+        assert_eq!(offsets.refused_acks, [(0, ErrorCode::INVALID_RECORD_STATE)]);
         assert_eq!(
             offsets.acks,
             Vec::from_iter(acquired.clone().map(|offset| (offset..=offset, AcknowledgeType::ACCEPT)))
