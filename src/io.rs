@@ -13,16 +13,18 @@
 //!
 //! ```
 //! # #[cfg(feature = "embedded-io")] {
-//! use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponseEvent as Event, OffsetFetchResponseView};
+//! use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+//! use kafka_view::messages::offset_fetch::{OffsetFetchResponseEvent as Event, OffsetFetchResponseView};
 //! use kafka_view::events::{ChunkedEvents, Next};
 //! use kafka_view::{ApiKey, Window, frame, io};
 //!
-//! # fn talk(mut socket: impl embedded_io::Read + embedded_io::Write) -> Result<i64, Box<dyn core::error::Error>> {
+//! # fn talk(mut socket: impl embedded_io::Read + embedded_io::Write) -> Result<(), Box<dyn core::error::Error>> {
 //! let mut buf = [0; 128];
-//! let n = frame::encode_request(&OffsetFetchRequest::default(), 9, 1, Some("me".into()), &mut buf)?;
+//! let groups = [OffsetFetchRequestGroup::all_topics("billing")];
+//! let n = frame::encode_request(&OffsetFetchRequest::new(&groups), 9, 1, Some("me".into()), &mut buf)?;
 //! io::send(&mut socket, &mut &buf[..n]).map_err(|_| "not sent")?;
 //!
-//! let (mut memory, mut committed) = ([0; 256], 0);
+//! let mut memory = [0; 256];
 //! let mut window = Window::new(&mut memory);
 //! let response =
 //!     io::read_response_preamble(&mut socket, &mut window, ApiKey::OFFSET_FETCH, 9, 1 << 20).map_err(|_| "not read")?;
@@ -33,9 +35,20 @@
 //!             io::fill(&mut socket, &mut window).map_err(|_| "not read")?;
 //!         }
 //!         Next::Event(Event::OffsetFetchResponsePartitions(partition)) => {
-//!             committed += partition.committed_offset().unwrap_or(0);
+//!             let Some(partition) = partition.whole() else { continue };
+//!             let index = partition.partition_index;
+//!             if partition.error_code.is_ok() {
+//!                 println!("partition {index} resumes at {}", partition.committed_offset);
+//!             } else {
+//!                 eprintln!("partition {index} failed with {}", partition.error_code);
+//!             }
 //!         }
-//!         Next::End => break Ok(committed),
+//!         Next::Event(Event::OffsetFetchResponseGroup(group)) => {
+//!             if let Some(code) = group.error_code().filter(|code| !code.is_ok()) {
+//!                 eprintln!("the group failed with {code}");
+//!             }
+//!         }
+//!         Next::End => break Ok(()),
 //!         _ => {}
 //!     }
 //! }

@@ -1,13 +1,14 @@
 //! A zero-copy, `no_std`, allocation-free core for the Apache Kafka wire protocol, with dedicated calls for ShareFetch and
 //! OffsetFetch.
 //!
-//! | message | as a client | as a server |
-//! |---|---|---|
-//! | [ShareFetch](messages::share_fetch) | [`share::ShareDelivery`] selects, verifies and acknowledges the acquired records | encode a [`ShareFetchResponse`](messages::share_fetch::ShareFetchResponse) |
-//! | [OffsetFetch](messages::offset_fetch) | [`committed_offsets`](messages::offset_fetch::OffsetFetchResponseView::committed_offsets) reads any version | [`answer`](messages::offset_fetch::OffsetFetchRequestView::answer) writes any version |
+//! | message | view of the response | as a client | as a server |
+//! |---|---|---|---|
+//! | [ShareFetch](messages::share_fetch) | [`ShareFetchResponseView`](messages::share_fetch::ShareFetchResponseView) | [`share::ShareDelivery`] selects, verifies and acknowledges the acquired records | encode a [`ShareFetchResponse`](messages::share_fetch::ShareFetchResponse) |
+//! | [OffsetFetch](messages::offset_fetch) | [`OffsetFetchResponseView`](messages::offset_fetch::OffsetFetchResponseView) | [`committed_offsets`](messages::offset_fetch::OffsetFetchResponseView::committed_offsets) reads any version | [`answer`](messages::offset_fetch::OffsetFetchRequestView::answer) writes any version |
 //!
 //! The crate turns bytes into borrowing views, and plain structs into bytes, for every API and version of Kafka 3.9 to 4.4.
-//! Decoding checks a message once and never panics, whatever the input.
+//! Decoding checks a message once and never panics, whatever the input. The rest is lazy: iterators walk
+//! [compact arrays](Array) and [tagged fields](TaggedFields), and [`records`] are parsed only when you ask for them.
 //!
 //! # Tour
 //!
@@ -38,19 +39,23 @@
 //! This is an OffsetFetch response:
 //!
 //! ```
-//! use kafka_view::{frame, messages::offset_fetch::OffsetFetchRequest};
+//! use kafka_view::{frame, messages::offset_fetch::{CommittedOffset, OffsetFetchRequest}};
 //!
 //! # let stream = b"\0\0\0\x29\0\0\0\x07\0\0\0\0\0\x02\x02g\x02\x02t\x02\0\0\0\x05\0\0\0\0\0\0\0\x2a\0\0\0\x01\x01\0\0\0\0\0\0\0\0";
 //! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
 //! let (correlation_id, response) = frame::decode_response::<OffsetFetchRequest>(content, 9)?;
 //! for committed in response.committed_offsets() {
-//!     let committed = committed?; // the request or the group may have failed
-//!     match committed.offset? {
-//!         Some(offset) => println!("partition {} resumes at {offset}", committed.partition_index),
-//!         None => println!("partition {} has no offset", committed.partition_index),
+//!     match committed {
+//!         Ok(CommittedOffset { partition_index, offset, .. }) => match offset {
+//!             Ok(Some(offset)) => println!("partition {partition_index} resumes at {offset}"),
+//!             Ok(None) => println!("partition {partition_index} has no offset"),
+//!             Err(error) => eprintln!("{error}"), // an offset may exist, so do not reset the position
+//!         },
+//!         Err(error) => eprintln!("{error}"), // the request or one group has failed
 //!     }
-//! #   assert_eq!((correlation_id, committed.offset, rest.len()), (7, Ok(Some(42)), 0));
 //! }
+//! # assert_eq!((correlation_id, rest.len()), (7, 0));
+//! # assert!(response.committed_offsets().map(|committed| committed?.offset).eq([Ok(Some(42))]));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -15,7 +15,10 @@
 //!     \x18\0\0\0\x02k\x02v\x02\x02h\x02!";
 //!
 //! for batch in Records::from(&bytes[..]).batches() {
-//!     let batch = batch?;
+//!     let batch = match batch {
+//!         Err(error) if error.is_incomplete() => break, // truncated by max_bytes
+//!         batch => batch?,
+//!     };
 //!     batch.verify_crc()?;
 //!     assert_eq!((batch.base_offset(), batch.next_offset()), (100, 101));
 //!     assert_eq!(batch.codec(), Codec::None);

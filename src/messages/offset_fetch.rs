@@ -1,5 +1,27 @@
 //! OffsetFetch: reads the committed offsets of consumer groups.
 //!
+//! An [`OffsetFetchResponseView`] borrows from the response's body. Its fields differ between versions, so read it with
+//! [`committed_offsets`](OffsetFetchResponseView::committed_offsets):
+//!
+//! ```
+//! use kafka_view::Decode;
+//! use kafka_view::messages::offset_fetch::{CommittedOffset, OffsetFetchResponseView};
+//!
+//! # let body = b"\0\0\0\0\x02\x02g\x02\x02t\x02\0\0\0\x05\0\0\0\0\0\0\0\x2a\0\0\0\x01\x01\0\0\0\0\0\0\0\0";
+//! let response = OffsetFetchResponseView::decode(body, 9)?;
+//! for committed in response.committed_offsets() {
+//!     match committed {
+//!         Ok(CommittedOffset { partition_index, offset, .. }) => match offset {
+//!             Ok(Some(offset)) => println!("partition {partition_index} resumes at {offset}"),
+//!             Ok(None) => println!("partition {partition_index} has no offset"),
+//!             Err(error) => eprintln!("{error}"), // an offset may exist, so do not reset the position
+//!         },
+//!         Err(error) => eprintln!("{error}"), // the request or one group has failed
+//!     }
+//! }
+//! # Ok::<(), kafka_view::DecodeError>(())
+//! ```
+//!
 //! [`NOTES`] has the version history, and the errors with what a client should do about each.
 //!
 //! A server should respond with [`OffsetFetchRequestView::answer`]. The versions report a group's error in three different
@@ -125,7 +147,8 @@ message! {
 impl<'a> OffsetFetchRequest<'a> {
     /// Asks for the offsets of groups. Needs version 8.
     ///
-    /// It sets `require_stable`, so that a consumer does not resume from an offset that a transaction is replacing.
+    /// It sets `require_stable`, so that a consumer does not resume from an offset that a transaction is replacing. A monitor
+    /// should clear it, to get the last committed offset instead of `UNSTABLE_OFFSET_COMMIT`.
     #[must_use]
     pub fn new(groups: impl Into<Items<'a, OffsetFetchRequestGroup<'a>, OffsetFetchRequestGroupView<'a>>>) -> Self {
         Self { groups: groups.into(), require_stable: true, ..Default::default() }

@@ -1,5 +1,28 @@
 //! ShareFetch: fetches records for a share group member, and acknowledges earlier ones (KIP-932).
 //!
+//! A [`ShareFetchResponseView`] borrows from the response's body, and decodes its arrays as you iterate:
+//!
+//! ```
+//! use kafka_view::{Decode, messages::share_fetch::ShareFetchResponseView};
+//!
+//! # let body = &include_bytes!("../../examples/data/share-fetch-response.bin")[9..];
+//! let response = ShareFetchResponseView::decode(body, 1)?;
+//! println!("request: {}", response.error_code);
+//! for topic in response.responses {
+//!     for partition in topic.partitions {
+//!         println!("{}-{}: {}", topic.topic_id, partition.partition_index, partition.error_code);
+//!         for range in partition.acquired_records {
+//!             println!("acquired offsets {} to {}", range.first_offset, range.last_offset);
+//! #           assert_eq!((range.first_offset, range.last_offset), (0, 7));
+//!         }
+//!     }
+//! }
+//! # Ok::<(), kafka_view::DecodeError>(())
+//! ```
+//!
+//! A partition's batches can also hold other members' records. To consume, pass the view to a
+//! [`ShareDelivery`](crate::share::ShareDelivery), which selects, verifies and acknowledges your member's records.
+//!
 //! [`NOTES`] has the version history, and the errors with what a client should do about each.
 
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
@@ -157,6 +180,11 @@ impl ShareAcquireMode {
 
 impl<'a> ShareFetchRequest<'a> {
     /// A request that waits up to 500 ms for a record, and asks for 500 records in at most 50 MiB. Needs version 1.
+    ///
+    /// `member_id` should be a random UUID in base64, as [`Uuid`] displays it. Kafka 4.1 refuses any other form.
+    ///
+    /// Lower `max_bytes` to suit your receive buffer. The broker exceeds that limit for a larger first batch. It also exceeds
+    /// `max_records` to finish a batch, unless you set [`ShareAcquireMode::RECORD_LIMIT`].
     ///
     /// If `topics` renews a lock, the request says so and all limits are 0, as the broker requires.
     ///

@@ -29,7 +29,10 @@ use core::fmt;
 ///     let mut filter = ReadCommitted::new(aborted, &mut table).expect("no more than 256");
 ///     let mut records = 0;
 ///     for batch in partition.records.unwrap_or_default().batches() {
-///         let batch = batch?;
+///         let batch = match batch {
+///             Err(error) if error.is_incomplete() => break, // truncated by max_bytes
+///             batch => batch?,
+///         };
 ///         if filter.admits(&batch)? {
 ///             records += batch.records()?.count();
 ///         }
@@ -37,6 +40,9 @@ use core::fmt;
 ///     Ok(records)
 /// }
 /// assert_eq!(committed(PartitionDataView::default()), Ok(0));
+/// # let mut truncated = PartitionDataView::default();
+/// # truncated.records = Some([0; 8][..].into());
+/// # assert_eq!(committed(truncated), Ok(0));
 /// ```
 ///
 /// When reading in chunks, collect the list from its events. Call [`admits_header`](Self::admits_header) when a batch begins,

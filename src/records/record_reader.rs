@@ -27,7 +27,11 @@ use crate::wire::SMALL;
 /// let mut memory = [0; 1000];
 /// let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
 /// for batch in Records::from(&bytes[..]).batches() {
-///     let mut records = RecordReader::new(&batch?, &mut decompressor)?;
+///     let batch = match batch {
+///         Err(error) if error.is_incomplete() => break, // truncated by max_bytes
+///         batch => batch?,
+///     };
+///     let mut records = RecordReader::new(&batch, &mut decompressor)?;
 ///     while let Some(record) = records.next_record()? {
 ///         assert_eq!((record.offset, record.key), (100, Some(&b"k"[..])));
 ///     }
