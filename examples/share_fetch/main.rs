@@ -1,29 +1,104 @@
-//! Runs the README's loop, in `work.rs`, on a response that a real broker has sent.
+//! Runs the README's loop, in `work.rs`, on a response that a real broker has sent, or on your own.
 //!
 //! ```console
-//! $ cargo run --example share_fetch
+//! $ cargo run -p kafka-view --example share_fetch
+//! $ cargo run -p kafka-view --example share_fetch FILE VERSION
 //! ```
-#![no_std]
-
-extern crate std; // only for `main`
+//!
+//! The file holds one ShareFetch response, with its four-byte length and its header. The version is that of the request.
 
 mod work;
 
+use kafka_view::compression::Decompressor;
+use kafka_view::frame::{self, FrameKind};
 use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
-use kafka_view::{compression::Decompressor, frame};
+use std::process::ExitCode;
 use work::work;
 
-fn main() -> Result<(), ShareError> {
-    let received = include_bytes!("../data/share-fetch-response.bin");
-    let (response, _next_frames) = frame::split(received, frame::FrameKind::Response, 64 << 20)?;
-    static MEMORY: std::sync::Mutex<[u8; 2 << 20]> = std::sync::Mutex::new([0; 2 << 20]); // only for compressed batches
-    let mut memory = MEMORY.lock().expect("no other thread uses it");
-    let mut decompressor = Decompressor::new(&mut *memory, 16 << 20);
+/// A broker's response in version 1.
+const RECORDED: &[u8] = include_bytes!("../data/share-fetch-response.bin");
+/// The largest response, and the largest batch after decompression.
+const LIMIT: usize = 64 << 20;
+
+fn main() -> ExitCode {
+    let args: Vec<_> = std::env::args().skip(1).collect();
+    if let Err(error) = run(&args) {
+        eprintln!("share_fetch: {error}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+fn run(args: &[String]) -> Result<(), String> {
+    match args {
+        [] => print_records(RECORDED, 1),
+        [path, version] => {
+            let version = version.parse().map_err(|error| format!("invalid version '{version}': {error}"))?;
+            let received = std::fs::read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+            print_records(&received, version).map_err(|error| format!("{path}: {error}"))
+        }
+        _ => Err("usage: share_fetch [FILE VERSION]".into()),
+    }
+}
+
+fn print_records(received: &[u8], version: i16) -> Result<(), String> {
+    let (response, rest) = frame::split(received, FrameKind::Response, LIMIT)
+        .map_err(|error| format!("expected a four-byte length and a whole response: {error}"))?;
+    let mut memory = vec![0; LIMIT]; // only for compressed batches
+    let mut decompressor = Decompressor::new(&mut memory, LIMIT as u64);
     let process = |record: &AcquiredRecord<'_>| {
         let value = record.value.unwrap_or(b"(null)").escape_ascii();
-        std::println!("offset {}, delivery {}: {value}", record.offset, record.delivery_count);
+        println!("offset {}, delivery {}: {value}", record.offset, record.delivery_count);
         AcknowledgeType::ACCEPT
     };
-    let report = |topic_id, partition, error| std::eprintln!("{topic_id}-{partition}: {error}");
-    work(response, 1, &mut decompressor, process, report, |topic| std::println!("send {topic:?}"))
+    let mut has_failed = false;
+    let report = |topic_id, partition, error| {
+        eprintln!("{topic_id}-{partition}: {error}");
+        has_failed = true;
+    };
+    match work(response, version, &mut decompressor, process, report, |topic| println!("send {topic:?}")) {
+        Err(ShareError::Decode(error)) => Err(format!("not a ShareFetch response of version {version}: {error}")),
+        Err(error) => Err(error.to_string()),
+        Ok(()) if has_failed => Err("a part of the response has failed".into()),
+        Ok(()) if !rest.is_empty() => Err(format!("{} unread bytes follow the response", rest.len())),
+        Ok(()) => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PATH: &str = "examples/data/share-fetch-response.bin";
+
+    #[track_caller]
+    fn assert_fails(result: Result<(), String>, cause: &str) {
+        let error = result.unwrap_err();
+        assert!(error.contains(cause), "{error}");
+    }
+
+    #[test]
+    fn reads_the_recording_or_a_file() {
+        assert_eq!(run(&[]), Ok(()));
+        assert_eq!(run(&[PATH.into(), "1".into()]), Ok(()));
+    }
+
+    #[test]
+    fn names_a_wrong_argument() {
+        assert_fails(run(&[PATH.into()]), "usage");
+        assert_fails(run(&["missing.bin".into(), "1".into()]), "cannot read missing.bin");
+        assert_fails(run(&[PATH.into(), "v1".into()]), "invalid version 'v1'");
+        assert_fails(run(&[PATH.into(), "99".into()]), "unsupported version");
+        assert_fails(run(&[PATH.into(), "0".into()]), "not a ShareFetch response of version 0");
+    }
+
+    #[test]
+    fn names_a_fault_in_the_file() {
+        assert_fails(print_records(&RECORDED[..100], 1), "incomplete at byte 100");
+        assert_fails(print_records(&RECORDED[9..], 1), "expected a four-byte length");
+        assert_fails(print_records(&RECORDED.repeat(2), 1), "unread bytes follow");
+        let mut corrupt = RECORDED.to_vec();
+        corrupt[200] ^= 1;
+        assert_fails(print_records(&corrupt, 1), "a part of the response has failed");
+    }
 }
