@@ -15,7 +15,7 @@ static BUG: LazyLock<String> = LazyLock::new(|| std::env::var("BUG").unwrap_or_d
 const TOPIC: &str = "orders";
 const COMMITTED_OFFSETS: [i64; 12] = [42; 12];
 
-/// Has the signature of the README's `respond`, but writes a response only for OffsetFetch.
+/// Has the signature of the manual's `respond`, but writes a response only for OffsetFetch.
 pub fn respond(request: &[u8], out: &mut [u8]) -> Result<usize> {
     let (header, body) = RequestHeaderView::split(request)?;
     let version = header.request_api_version;

@@ -7,6 +7,9 @@
 #[doc = include_str!("../../README.md")]
 mod readme {}
 
+#[doc = include_str!("../../client/README.md")]
+mod client_readme {}
+
 #[doc = include_str!("../../docs/architecture.md")]
 mod architecture {}
 
