@@ -12,6 +12,7 @@
 
 mod connection;
 mod kafka;
+mod manual;
 mod messages;
 #[path = "../examples/offset_server.rs"]
 #[allow(dead_code, reason = "the tests do not call its `main`")]

@@ -1,0 +1,43 @@
+//! Runs the manual's programs unchanged, on input that fails in part.
+//!
+//! `programs/` has a copy of each. A program's functions are private, so its tests are in the module that includes it.
+
+use std::cell::RefCell;
+use test_support::project;
+
+thread_local!(static PRINTED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) });
+
+/// Replaces the standard macro in the modules below, so that [`printed`] gets the line.
+macro_rules! println {
+    ($($argument:tt)*) => { $crate::manual::PRINTED.with_borrow_mut(|lines| lines.push(format!($($argument)*))) };
+}
+
+macro_rules! eprintln {
+    ($($argument:tt)*) => { println!("error: {}", format_args!($($argument)*)) };
+}
+
+/// Includes a program, and tests that the page shows the same code.
+macro_rules! program {
+    ($file:literal in $page:literal) => {
+        include!(concat!("programs/", $file));
+
+        #[test]
+        fn is_in_the_manual() {
+            let block = concat!("```rust\n", include_str!(concat!("programs/", $file)), "```");
+            assert!($crate::manual::read($page).contains(block), "copy the code from {} to {}", $page, $file);
+        }
+    };
+}
+
+mod offset_fetch;
+mod servers;
+mod share_fetch;
+
+/// Takes the lines that this thread has printed.
+fn printed() -> Vec<String> {
+    PRINTED.take()
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(project(path)).unwrap()
+}

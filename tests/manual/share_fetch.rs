@@ -1,0 +1,82 @@
+//! The programs for ShareFetch, except `work`, whose tests are in `tests/records/delivery.rs`.
+
+use super::read;
+use crate::records::delivery::partition;
+use crate::records::share::{three_batches, with_partitions};
+use kafka_view::compression::Codec;
+use kafka_view::messages::share_fetch::PartitionData;
+use kafka_view::{ErrorCode, Uuid};
+
+/// A partition that has failed, and one with refused acknowledgements, whose second batch of three is corrupt.
+fn body() -> Vec<u8> {
+    let failed = PartitionData { error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() };
+    let mut batches = three_batches(Codec::None);
+    batches[1][17] ^= 1; // in the checksum
+    let mut corrupt = partition(1, &batches.concat(), &[(0, 8)]);
+    corrupt.acknowledge_error_code = ErrorCode::INVALID_RECORD_STATE;
+    with_partitions(&[failed, corrupt])
+}
+
+#[test]
+fn the_member_id_is_a_uuid() {
+    let page = read("docs/writing.md");
+    let (_, rest) = page.split_once("let member_id = \"").unwrap();
+    let (member_id, _) = rest.split_once('"').unwrap();
+    member_id.parse::<Uuid>().unwrap();
+}
+
+mod inspect {
+    use crate::manual::printed;
+
+    program!("inspect.rs" in "README.md");
+
+    #[test]
+    fn continues_after_a_failed_partition_and_a_corrupt_batch() {
+        inspect(&super::body(), 1).unwrap();
+        let lines = printed();
+        assert_eq!(lines[1..4], ["partition 0: NOT_LEADER_OR_FOLLOWER", "partition 1: NONE", "offsets 0 to 2"]);
+        assert!(lines[4].starts_with("error: checksum mismatch"), "{lines:?}");
+        assert_eq!(lines[5..], ["offsets 6 to 8"]);
+    }
+}
+
+mod inspect_chunks {
+    use crate::manual::printed;
+
+    program!("inspect_chunks.rs" in "docs/reading.md");
+
+    #[test]
+    fn reports_each_failure_and_continues() {
+        let body = super::body();
+        inspect_chunks(&body[..], body.len(), 1).unwrap();
+        let lines = printed();
+        let errors = Vec::from_iter(lines.iter().filter_map(|line| line.strip_prefix("error: ")));
+        assert_eq!(errors[0], "fetching failed with NOT_LEADER_OR_FOLLOWER");
+        assert_eq!(errors[1], "acknowledging failed with INVALID_RECORD_STATE");
+        assert!(errors[2].starts_with("checksum mismatch"), "{errors:?}");
+        assert_eq!(lines.iter().filter(|line| *line == "End").count(), 2, "intact batches");
+    }
+
+    #[test]
+    fn stops_if_the_connection_ends() {
+        let body = super::body();
+        assert_eq!(inspect_chunks(&body[..100], body.len(), 1).unwrap_err().to_string(), "truncated");
+    }
+}
+
+mod fetch_ten {
+    use crate::records::share::encode;
+    use kafka_view::Decode;
+    use kafka_view::messages::share_fetch::ShareFetchRequestView;
+
+    program!("fetch_ten.rs" in "docs/reading.md");
+
+    #[test]
+    fn the_limit_is_strict_from_version_2() {
+        for (version, mode) in [(1, ShareAcquireMode::BATCH_OPTIMIZED), (2, ShareAcquireMode::RECORD_LIMIT)] {
+            let body = encode(&fetch_ten("S2Fma2EtVmlldy1EZXZpYw", 0, &[]), version);
+            let request = ShareFetchRequestView::decode(&body, version).unwrap();
+            assert_eq!((request.max_records, request.share_acquire_mode), (10, mode.0));
+        }
+    }
+}
