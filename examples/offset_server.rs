@@ -1,4 +1,5 @@
-//! Answers OffsetFetch in every version, straight from the server's own data: `cargo run --example offset_server 127.0.0.1:0`
+//! Answers OffsetFetch in every version, straight from the server's own data:
+//! `cargo run -p kafka-view --example offset_server 127.0.0.1:0`
 //!
 //! Kafka's clients also send ApiVersions, Metadata and FindCoordinator. docs/proxies.md shows how to answer more APIs.
 
@@ -28,6 +29,7 @@ pub fn respond(groups: &Groups, request: &[u8], out: &mut [u8]) -> Result<usize>
         return Err("not an OffsetFetch request".into());
     }
     let (request, _) = OffsetFetchRequestView::decode_prefix(body, header.request_api_version)?;
+    let by_id = header.request_api_version >= 10;
     // A server that answers Metadata should look in its list of topics, which includes those without offsets.
     let topic_exists = |id| groups.values().flatten().any(|topic| topic.id == id);
     let response = request.answer(|group, topics| {
@@ -36,7 +38,6 @@ pub fn respond(groups: &Groups, request: &[u8], out: &mut [u8]) -> Result<usize>
         let stored = groups.get(group.group_id.as_bytes()).map(Vec::as_slice).unwrap_or_default();
         if let Some(requested) = group.topics() {
             for wanted in requested {
-                let by_id = wanted.topic_id != Uuid::ZERO; // from version 10
                 let topic =
                     stored.iter().find(|t| if by_id { wanted.topic_id == t.id } else { wanted.name == *t.name });
                 let is_unknown_id = by_id && topic.is_none() && !topic_exists(wanted.topic_id);

@@ -9,15 +9,15 @@
 //! use kafka_view::messages::offset_fetch::{OffsetFetchResponseEvent as Event, OffsetFetchResponseView};
 //!
 //! let bytes = b"\0\0\0\0\x02\x02g\x02\x02t\x02\0\0\0\x05\0\0\0\0\0\0\0\x2a\0\0\0\x01\x01\0\0\0\0\0\0\0\0";
-//! let mut committed = 0;
+//! let mut partitions = Vec::new();
 //! for event in Events::<OffsetFetchResponseView>::new(bytes, 9)? {
 //!     match event? {
 //!         Event::OffsetFetchResponseGroup(group) if group.is_start() => assert!(group.group_id() == Some("g".into())),
-//!         Event::OffsetFetchResponsePartitions(partition) => committed += partition.committed_offset().unwrap_or(0),
+//!         Event::OffsetFetchResponsePartitions(partition) => partitions.extend(partition.partition_index()),
 //!         _ => {}
 //!     }
 //! }
-//! assert_eq!(committed, 42);
+//! assert_eq!(partitions, [5]);
 //! # Ok::<(), kafka_view::DecodeError>(())
 //! ```
 //!

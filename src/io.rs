@@ -37,10 +37,10 @@
 //!         Next::Event(Event::OffsetFetchResponsePartitions(partition)) => {
 //!             let Some(partition) = partition.whole() else { continue };
 //!             let index = partition.partition_index;
-//!             if partition.error_code.is_ok() {
-//!                 println!("partition {index} resumes at {}", partition.committed_offset);
-//!             } else {
-//!                 eprintln!("partition {index} failed with {}", partition.error_code);
+//!             match partition.committed_offset {
+//!                 _ if !partition.error_code.is_ok() => eprintln!("partition {index} failed with {}", partition.error_code),
+//!                 ..0 => println!("partition {index} has no offset"),
+//!                 offset => println!("partition {index} resumes at {offset}"),
 //!             }
 //!         }
 //!         Next::Event(Event::OffsetFetchResponseGroup(group)) => {

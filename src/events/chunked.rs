@@ -30,7 +30,7 @@ type Halt = window::Halt<ReadError>;
 /// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 /// use kafka_view::records::BatchEvent;
 /// use kafka_view::events::{ChunkedEvents, Next};
-/// use kafka_view::Window;
+/// use kafka_view::{ReadError, Window};
 ///
 /// # let body = b"\0\0\0\0\0\0\0\0\0\x3a\x98\x02AAAAAAAAAAAAAAAA\x02\0\0\0\x07\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x4b\
 /// #     \0\0\0\0\0\0\0\x64\0\0\0\x3e\0\0\0\x07\x02\xac\x43\x92\x70\0\0\0\0\0\0\0\0\0\0\0\0\x03\xe8\0\0\0\0\0\0\x03\xe8\
@@ -49,9 +49,14 @@ type Halt = window::Halt<ReadError>;
 /// let (mut partition, mut acquired) = (-1, 0);
 /// loop {
 ///     match events.next(&mut window)? {
-///         Next::More => {
-///             let n = receive(window.space());
-///             window.filled(n);
+///         Next::More => match receive(window.space()) {
+///             0 => return Err("the connection was closed".into()),
+///             n => window.filled(n),
+///         },
+///         Next::Event(Event::ShareFetchResponse(response)) => {
+///             if let Some(code) = response.error_code().filter(|code| !code.is_ok()) {
+///                 println!("the request failed with {code}");
+///             }
 ///         }
 ///         Next::Event(Event::PartitionData(data)) => {
 ///             partition = data.partition_index().unwrap_or(partition);
@@ -66,6 +71,7 @@ type Halt = window::Halt<ReadError>;
 ///             Ok(BatchEvent::Record(record)) => println!("{partition}: {} {:?}", record.offset, record.value),
 ///             Ok(BatchEvent::End) => println!("the checksum of the batch matches"),
 ///             Ok(_) => {}
+///             Err(ReadError::Decode(error)) if error.is_incomplete() => {} // truncated by max_bytes
 ///             Err(error) => println!("{partition}: {error}"),
 ///         },
 ///         Next::Event(Event::AcquiredRecords(range)) => {
@@ -78,7 +84,7 @@ type Halt = window::Halt<ReadError>;
 ///     }
 /// }
 /// assert_eq!((partition, acquired), (7, 1));
-/// # Ok::<(), kafka_view::ReadError>(())
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
 /// This prints every record in the response. A share consumer passes the events to a

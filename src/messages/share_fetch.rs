@@ -183,8 +183,8 @@ impl<'a> ShareFetchRequest<'a> {
     ///
     /// `member_id` should be a random UUID in base64, as [`Uuid`] displays it. Kafka 4.1 refuses any other form.
     ///
-    /// Lower `max_bytes` to suit your receive buffer. The broker exceeds that limit for a larger first batch. It also exceeds
-    /// `max_records` to finish a batch, unless you set [`ShareAcquireMode::RECORD_LIMIT`].
+    /// Lower `max_bytes` to suit your receive buffer. The broker can exceed that limit by one batch, or by two if you fetch
+    /// several partitions. It also exceeds `max_records` to finish a batch, unless you set [`ShareAcquireMode::RECORD_LIMIT`].
     ///
     /// If `topics` renews a lock, the request says so and all limits are 0, as the broker requires.
     ///

@@ -32,8 +32,10 @@ use crate::wire::SMALL;
 /// let mut window = Window::new(&mut memory);
 /// let mut payload = ChunkedPayload::new(&header);
 /// while payload.left() > 0 {
-///     let n = std::io::Read::read(&mut socket, window.space())?;
-///     window.filled(n);
+///     match std::io::Read::read(&mut socket, window.space())? {
+///         0 => return Err("the connection was closed".into()),
+///         n => window.filled(n),
+///     }
 ///     stored.extend_from_slice(payload.take(&mut window));
 /// }
 /// payload.verify_crc()?;

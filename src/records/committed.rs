@@ -34,7 +34,10 @@ use core::fmt;
 ///             batch => batch?,
 ///         };
 ///         if filter.admits(&batch)? {
-///             records += batch.records()?.count();
+///             for record in batch.records()? {
+///                 println!("{:?}", record?.value);
+///                 records += 1;
+///             }
 ///         }
 ///     }
 ///     Ok(records)

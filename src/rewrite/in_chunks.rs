@@ -65,16 +65,16 @@ use core::fmt;
 /// let mut request = ChunkedRewrite::request(window.unread(), 100 << 20)?; // needs the header
 /// loop {
 ///     match request.next(&mut rewriter, &mut window, &mut out)? {
-///         Piece::More => {
-///             let n = receive(window.space());
-///             window.filled(n);
-///         }
+///         Piece::More => match receive(window.space()) {
+///             0 => return Err("the connection was closed".into()),
+///             n => window.filled(n),
+///         },
 ///         Piece::Send(bytes) => sent.extend(bytes),
 ///         Piece::End => break,
 ///     }
 /// }
 /// # assert_eq!(sent, data("tenant.orders".into(), records[..].into()));
-/// # Ok::<(), kafka_view::rewrite::RewriteError>(())
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct ChunkedRewrite {
     head: FrameHead,

@@ -45,7 +45,8 @@ pub enum Step<'x, const N: usize> {
     /// for it. Unreadable records are released for you.
     ///
     /// A truncated batch is reported once, as an [`InvalidLength`](crate::DecodeErrorKind::InvalidLength), if the acquired offsets
-    /// reach its base offset. Otherwise it is not a failure, because brokers truncate the last batch at `max_bytes`.
+    /// reach its base offset. Otherwise it is not a failure, because brokers truncate the last batch at `max_bytes`. A fragment of
+    /// under eight bytes has no base offset, so it is never reported.
     Report(ShareError),
     /// Send these acknowledgements. They are never empty, and the next step clears them.
     ///

@@ -64,9 +64,14 @@ mod respond {
 
     #[test]
     fn an_unknown_topic_fails_only_by_id() {
+        assert_fails_only_by_id(Uuid([2; 16]));
+        assert_fails_only_by_id(Uuid::ZERO);
+    }
+
+    fn assert_fails_only_by_id(topic_id: Uuid) {
         let topics = [OffsetFetchRequestTopics {
             name: "other".into(),
-            topic_id: Uuid([2; 16]),
+            topic_id,
             partition_indexes: (&[0]).into(),
             ..Default::default()
         }];

@@ -7,12 +7,14 @@ use kafka_view::compression::Codec;
 use kafka_view::messages::share_fetch::PartitionData;
 use kafka_view::{ErrorCode, Uuid};
 
-/// A partition that has failed, and one with refused acknowledgements, whose second batch of three is corrupt.
+/// A partition that has failed, and one with refused acknowledgements, whose second batch of three is corrupt. A truncated
+/// batch follows them, which is no failure.
 fn body() -> Vec<u8> {
     let failed = PartitionData { error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() };
     let mut batches = three_batches(Codec::None);
     batches[1][17] ^= 1; // in the checksum
-    let mut corrupt = partition(1, &batches.concat(), &[(0, 8)]);
+    let records = [&batches.concat()[..], &batches[2][..30]].concat();
+    let mut corrupt = partition(1, &records, &[(0, 8)]);
     corrupt.acknowledge_error_code = ErrorCode::INVALID_RECORD_STATE;
     with_partitions(&[failed, corrupt])
 }
@@ -54,6 +56,7 @@ mod inspect_chunks {
         assert_eq!(errors[0], "fetching failed with NOT_LEADER_OR_FOLLOWER");
         assert_eq!(errors[1], "acknowledging failed with INVALID_RECORD_STATE");
         assert!(errors[2].starts_with("checksum mismatch"), "{errors:?}");
+        assert_eq!(errors.len(), 3, "{errors:?}");
         assert_eq!(lines.iter().filter(|line| *line == "End").count(), 2, "intact batches");
     }
 

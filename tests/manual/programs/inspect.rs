@@ -9,6 +9,7 @@ fn inspect(body: &[u8], version: i16) -> Result<(), DecodeError> {
             for batch in partition.records.unwrap_or_default().batches() {
                 match batch.and_then(|batch| batch.verify_crc().map(|()| batch)) {
                     Ok(batch) => println!("offsets {} to {}", batch.base_offset(), batch.last_offset()),
+                    Err(error) if error.is_incomplete() => break, // truncated by max_bytes
                     Err(error) => eprintln!("{error}"),
                 }
             }

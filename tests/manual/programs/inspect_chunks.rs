@@ -1,6 +1,6 @@
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
-use kafka_view::{ChunkedEvents, ErrorCode, Window};
+use kafka_view::{ChunkedEvents, ErrorCode, ReadError, Window};
 use std::io::Read;
 
 fn inspect_chunks(mut socket: impl Read, body_len: usize, version: i16) -> Result<(), Box<dyn std::error::Error>> {
@@ -19,6 +19,7 @@ fn inspect_chunks(mut socket: impl Read, body_len: usize, version: i16) -> Resul
                 report("acknowledging", part.acknowledge_error_code());
             }
             Next::Records(Ok(event)) => println!("{event:?}"),
+            Next::Records(Err(ReadError::Decode(error))) if error.is_incomplete() => {} // truncated by max_bytes
             Next::Records(Err(error)) => eprintln!("{error}"), // other batches and partitions may follow
             Next::End => return Ok(()),
             _ => {}

@@ -8,7 +8,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 const ORDERS_ID: Uuid = Uuid([1; 16]);
 
 /// The only topic is `orders`, and only the group `billing` has committed an offset, for partition 0.
-fn push_offsets(group: RequestedGroup<'_>, topics: &mut TopicsWriter<'_, '_>) {
+fn push_offsets(group: RequestedGroup<'_>, version: i16, topics: &mut TopicsWriter<'_, '_>) {
     let offset = (group.group_id == "billing").then_some(42);
     let Some(requested) = group.topics() else {
         // The request asks for all topics with committed offsets.
@@ -19,7 +19,7 @@ fn push_offsets(group: RequestedGroup<'_>, topics: &mut TopicsWriter<'_, '_>) {
     };
     for topic in requested {
         let is_orders = topic.name == "orders" || topic.topic_id == ORDERS_ID; // by ID from version 10
-        let is_unknown_id = !is_orders && topic.topic_id != Uuid::ZERO;
+        let is_unknown_id = !is_orders && version >= 10;
         let partitions = topic.partition_indexes.iter().map(|index| match index {
             0 if is_orders => OffsetFetchResponsePartitions::new(index, offset),
             _ if is_unknown_id => OffsetFetchResponsePartitions::failed(index, ErrorCode::UNKNOWN_TOPIC_ID),
@@ -37,7 +37,7 @@ fn respond(request: &[u8], out: &mut [u8]) -> Result<usize> {
         ApiKey::OFFSET_FETCH => {
             let (request, _) = OffsetFetchRequestView::decode_prefix(body, version)?;
             let response = request.answer(|group, topics| {
-                push_offsets(group, topics);
+                push_offsets(group, version, topics);
                 Ok(())
             });
             Ok(frame::encode_response(&response, version, header.correlation_id, out)?)
