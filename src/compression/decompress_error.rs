@@ -48,8 +48,10 @@ pub enum DecompressErrorKind {
     /// The memory of the [`Decompressor`](super::Decompressor) cannot hold the next piece and the history that the format
     /// refers to.
     MemoryTooSmall {
-        /// A size that is sufficient for the next piece or record. With `zstd-decode`, less may be enough, and a later block may
-        /// need more: the size about doubles with each error, so growing to it succeeds in a few steps.
+        /// A size that is sufficient for the next piece or record.
+        ///
+        /// With `zstd-decode`, it covers the rest of the frame. Unless the frame states its size, each block counts as 128 KiB, so
+        /// less may be enough. If you read in chunks, the size about doubles with each error instead.
         needed: usize,
     },
     /// The [`Decompressor`](super::Decompressor) was used for another payload, or not passed in, before this one was finished. Or

@@ -24,25 +24,32 @@ fn runs(window_log: u8, block_count: usize) -> Vec<u8> {
     [&header[..], &[2, 0, 0x10, 7].repeat(block_count), &[1, 0, 0]].concat()
 }
 
+/// Each step costs a share consumer one of its five deliveries.
 #[test]
-fn growing_the_memory_takes_few_steps() {
+fn growing_the_memory_takes_one_step() {
     for (name, batch) in ZSTD_BATCHES {
         let sizes = sizes_asked_for(&batch[HEADER_LEN..]);
-        assert!((1..=3).contains(&sizes.len()), "{name}: {sizes:?}");
+        assert_eq!(sizes.len(), 1, "{name}: {sizes:?}");
     }
-    assert_eq!(sizes_asked_for(&runs(21, 8)).len(), 4);
-    assert_eq!(sizes_asked_for(&runs(27, 128)).len(), 7);
+    assert_eq!(sizes_asked_for(&runs(21, 8)), [1 << 20]);
+    assert_eq!(sizes_asked_for(&runs(27, 128)), [16 << 20]);
 }
 
 #[test]
 fn the_error_asks_for_little_more_than_the_window() {
     let window = 2 << 20;
-    let largest = sizes_asked_for(&runs(21, 100)).pop().unwrap();
-    assert!((window..=window + window / 32 + MAX_BLOCK_SIZE).contains(&largest), "{largest}");
+    assert_eq!(sizes_asked_for(&runs(21, 100)), [window + window / 32 + MAX_BLOCK_SIZE]);
 }
 
 #[test]
-fn the_error_asks_for_a_stated_size_at_once() {
+fn the_memory_doubles_if_the_last_block_has_not_arrived() {
+    let payload = runs(27, 9);
+    let result = streamed(&payload[..payload.len() - 3], 1 << 20);
+    assert!(matches!(result, Err(Kind::MemoryTooSmall { needed: 2_100_000..2_300_000 })));
+}
+
+#[test]
+fn the_error_asks_for_a_stated_size() {
     for len in [1, 1000, 500_000] {
         assert_eq!(sizes_asked_for(&zstd::bulk::compress(&content("text", len), 1).unwrap()), [len]);
     }

@@ -138,6 +138,9 @@ fn main() -> ! {
     region("a record: the README's loop on a broker's response of 8 records", 8, || {
         readme::read_recording(decompressor)
     });
+    region("a record: the same on 170 zstd records, with a checksum of each value", 170, || {
+        readme::read_zstd_recording(decompressor)
+    });
     region("a record: in chunks through 512 bytes, with checksum", RECORDS, || {
         let (mut memory, mut rest, mut count) = ([0; 512], body, 0);
         let mut window = Window::new(&mut memory);

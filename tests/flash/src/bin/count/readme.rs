@@ -4,6 +4,7 @@
 mod example;
 
 use core::hint::black_box;
+use kafka_view::records::crc32c;
 use kafka_view::share::{AcknowledgeType, AcquiredRecord};
 use kafka_view::{compression::Decompressor, frame};
 
@@ -26,6 +27,20 @@ pub fn read_recording(decompressor: &mut Decompressor<'_>) -> usize {
         assert!(first_values.next().is_none_or(|value| value == record.value));
     });
     assert!(offsets.is_empty());
+    accepted
+}
+
+/// The same for a real broker's response with zstd batches from Java and librdkafka.
+#[inline(never)]
+pub fn read_zstd_recording(decompressor: &mut Decompressor<'_>) -> usize {
+    /// The sum of the CRC-32C of each value that was given to the producers.
+    const EXPECTED_SUM: u64 = 304_998_276_978;
+    let received = include_bytes!("../../../../data/zstd/share-fetch-response.bin");
+    let mut sum = 0;
+    let accepted = accept(black_box(&received[frame::PREFIX..]), decompressor, |record| {
+        sum += u64::from(crc32c(record.value.unwrap_or_default()));
+    });
+    assert!(sum == EXPECTED_SUM);
     accepted
 }
 
