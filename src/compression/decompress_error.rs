@@ -49,12 +49,15 @@ pub enum DecompressErrorKind {
     /// refers to.
     MemoryTooSmall {
         /// A size that is sufficient for the next piece or record.
+        ///
+        /// With `zstd-decode`, it covers the rest of the frame. Unless the frame states its size, each block counts as 128 KiB, so
+        /// less may be enough. If you read in chunks, the size about doubles with each error instead.
         needed: usize,
     },
     /// The [`Decompressor`](super::Decompressor) was used for another payload, or not passed in, before this one was finished. Or
     /// [`start`](super::Decompressor::start) was not called.
     Interrupted,
-    /// libzstd could not allocate memory. Only the feature `zstd-native` reports this.
+    /// The window of a zstd frame could not be allocated. Only the features `zstd` and `zstd-native` report this.
     OutOfMemory,
 }
 
@@ -83,6 +86,7 @@ impl fmt::Display for DecompressErrorKind {
                 Kind::SizeMismatch => "decompressed size differs from the stated size",
                 Kind::Interrupted => "decompression was interrupted",
                 Kind::OutOfMemory => "out of memory",
+                Kind::Unavailable(Codec::Zstd) => "the feature `zstd-decode` or `zstd` is needed for the data",
                 Kind::TooLarge { needed } => {
                     return write!(f, "decompressed data above the limit: {needed} bytes or more");
                 }

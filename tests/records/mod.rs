@@ -4,6 +4,7 @@ pub mod batches;
 mod builder;
 mod compress;
 mod compression;
-mod delivery;
+pub mod delivery;
 mod editing;
 pub mod share;
+mod zstd_blocks;
