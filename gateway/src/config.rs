@@ -18,7 +18,7 @@ pub use address::{Address, Advertised, Bootstrap, socket_address};
 pub use limits::Limits;
 pub use masked::masked;
 pub use secret::SecretError;
-pub use spool::{SpoolTopic, is_same_dir, is_topic_name};
+pub use spool::{SpoolTopic, is_topic_name};
 pub use subject::Subject;
 pub use types::{Compression, Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 

@@ -22,6 +22,8 @@ const ZERO_FILL_CHUNK_LEN: usize = 64 << 10;
 ///
 /// Like SQLite and PostgreSQL, it appends within blocks that have been synced, and relies on the device not to damage their
 /// other bytes in a power cut.
+///
+/// Dropping it unlocks the file for every process that has inherited it, so open it after `fork`.
 #[derive(Debug)]
 pub struct FileStorage {
     file: File,

@@ -3,8 +3,7 @@
 use super::forms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::os::unix::fs::MetadataExt;
-use std::path::{self, Path, PathBuf};
+use std::path::PathBuf;
 
 /// Makes a listener store records on disk, and forward them when the cluster is reachable.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
@@ -67,23 +66,6 @@ pub fn is_topic_name(name: &str) -> bool {
     (1..=249).contains(&name.len())
         && !matches!(name, "." | "..")
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
-}
-
-/// Whether two paths lead to the same directory now, or will once it has been created.
-pub fn is_same_dir(a: &Path, b: &Path) -> bool {
-    let (Ok(a), Ok(b)) = (path::absolute(a), path::absolute(b)) else { return a == b };
-    for (a, b) in a.ancestors().zip(b.ancestors()) {
-        if a == b {
-            return true;
-        }
-        if let (Ok(a), Ok(b)) = (a.metadata(), b.metadata()) {
-            return a.dev() == b.dev() && a.ino() == b.ino();
-        }
-        if a.file_name() != b.file_name() {
-            return false;
-        }
-    }
-    false
 }
 
 fn default_refused_size() -> u64 {

@@ -3,7 +3,7 @@
 use super::address::is_host;
 use super::limits::{DEFAULT_BUFFER_LEN, Limits};
 use super::masked::masked;
-use super::spool::{Spool, SpoolTopic, is_same_dir, is_topic_name};
+use super::spool::{Spool, SpoolTopic, is_topic_name};
 use super::types::{Config, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
@@ -193,9 +193,7 @@ fn check_spool_topic(topic: &SpoolTopic) -> Result<(), Invalid> {
 
 /// Listeners with the same `dir` share the outbox of a topic that both have.
 fn check_shared_topics(a: &Listener, b: &Listener) -> Result<(), Invalid> {
-    let Some((own, other)) =
-        a.spool.as_ref().zip(b.spool.as_ref()).filter(|(own, other)| is_same_dir(&own.path(), &other.path()))
-    else {
+    let Some((own, other)) = a.spool.as_ref().zip(b.spool.as_ref()).filter(|(own, other)| own.dir == other.dir) else {
         return Ok(());
     };
     let forward_alike = (a.compress, &own.cluster_id, own.producer_expiry_seconds)

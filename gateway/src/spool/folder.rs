@@ -1,7 +1,7 @@
 //! The paths and files of a topic's folder, and the check that the disk has room for them.
 
-use super::outbox_file::{FileId, OutboxFile, file_id};
-use crate::config::{Config, SpoolTopic, is_same_dir, is_topic_name};
+use super::outbox_file::{FileId, OutboxFile, file_id, is_missing};
+use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
 use kafka_view_client::adapters::{FileStorage, block_on};
 use kafka_view_client::outbox::{Contents, OutboxError, Status};
@@ -242,8 +242,21 @@ fn warn_if_unreadable<T>(dir: &Path, result: io::Result<T>) -> Option<T> {
     }
 }
 
-pub fn is_missing(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+/// Whether two paths lead to the same directory now, or will once it has been created.
+fn is_same_dir(a: &Path, b: &Path) -> bool {
+    let (Ok(a), Ok(b)) = (std::path::absolute(a), std::path::absolute(b)) else { return a == b };
+    for (a, b) in a.ancestors().zip(b.ancestors()) {
+        if a == b {
+            return true;
+        }
+        if let (Ok(a), Ok(b)) = (a.metadata(), b.metadata()) {
+            return file_id(&a) == file_id(&b);
+        }
+        if a.file_name() != b.file_name() {
+            return false;
+        }
+    }
+    false
 }
 
 fn remove_if_present(path: &Path) -> io::Result<()> {

@@ -1,6 +1,5 @@
 //! A topic's open `outbox` file, which notices when an operator deletes, replaces or overwrites it.
 
-use super::folder::is_missing;
 use kafka_view_client::adapters::FileStorage;
 use kafka_view_client::outbox::{Geometry, Storage};
 use std::fs::{File, Metadata};
@@ -48,6 +47,10 @@ enum Witness {
     Modified(SystemTime),
     /// The first bytes of the gateway's latest write.
     Written { position: u64, bytes: Vec<u8> },
+}
+
+pub fn is_missing(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
 impl OutboxFile {

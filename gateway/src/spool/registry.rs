@@ -37,6 +37,7 @@ struct Workers {
 }
 
 /// What a configuration wants of a topic's worker.
+#[derive(PartialEq)]
 struct WantedTopic {
     name: String,
     forwarding: ForwardingSettings,
@@ -248,10 +249,17 @@ fn wanted_topics(config: &Config) -> io::Result<BTreeMap<TopicFolder, WantedTopi
             found.push((TopicFolder::new(&dir, &name), topic(name, TopicRole::Retired)));
         }
     }
-    let mut wanted = BTreeMap::new();
+    let mut wanted: BTreeMap<TopicFolder, WantedTopic> = BTreeMap::new();
     for (folder, topic) in configured.into_iter().chain(found) {
-        if !wanted.keys().any(|known| folder.is_same_as(known)) {
+        let Some((_, first)) = wanted.iter().find(|(known, _)| folder.is_same_as(known)) else {
             wanted.insert(folder, topic);
+            continue;
+        };
+        if topic.role != TopicRole::Retired && topic != *first {
+            warn!(
+                topic = topic.name,
+                "listeners share this topic's folder with different settings: the first listener's apply"
+            );
         }
     }
     Ok(wanted)

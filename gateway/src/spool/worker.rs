@@ -244,7 +244,10 @@ impl TopicWorker {
         let records = closed.status.records;
         match state {
             // A reload during the wait may have brought a drained topic back.
-            FileState::Current | FileState::Unreadable(_) => return result.map(|_| OutboxCloseReason::Reopen),
+            FileState::Current => return result.map(|_| OutboxCloseReason::Reopen),
+            FileState::Unreadable(_) => {
+                error!(topic, %dir, records, "the spool's file is still unreadable: if it was replaced, its backlog is lost");
+            }
             FileState::Replaced => {
                 info!(topic, %dir, records, "the spool's file has been replaced, and the new one is opened");
                 self.replaced.push(file, closed);

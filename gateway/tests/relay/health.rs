@@ -1,12 +1,8 @@
 //! The health check, through outages.
 
-use crate::support::{Broker, Fault, Gateway, eventually, poll};
+use crate::support::{BEFORE_ROUTINE_PROBE, Broker, Fault, Gateway, eventually, poll};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
-use std::time::Duration;
-
-/// Less than the minute between the gateway's routine probes, so that only a health check can cause the probe that a test waits for.
-const BEFORE_ROUTINE_PROBE: Duration = Duration::from_secs(55);
 
 /// No client helps, and no attempt times out during the test.
 #[test]

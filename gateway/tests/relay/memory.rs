@@ -1,7 +1,7 @@
 //! Large messages and slow clients.
 
 use crate::relay::{all_topics, topics_with};
-use crate::support::{self, Broker, Client, FixedTimer, Gateway, TOPICS};
+use crate::support::{self, Broker, Client, FixedTimer, Gateway, PATIENCE, TOPICS, poll};
 use kafka_view::messages::create_acls::CreateAclsRequest;
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint};
@@ -41,23 +41,30 @@ fn messages_can_be_larger_than_memory() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn large_messages_share_memory() {
-    let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    let records = vec![7; 900_000];
-    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-    let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
-    let request =
-        support::content_of(&ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() }, 12);
-    // The gateway disconnects a client that holds contended memory for this long, or waits for it even longer.
-    let max_hold = FixedTimer::start(Duration::from_secs(20));
-    std::thread::scope(|scope| {
-        for _ in 0..20 {
-            scope.spawn(|| assert!(gateway.client().survives(&request) || max_hold.may_have_expired()));
+    poll(PATIENCE, || {
+        let broker = Broker::start();
+        let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+        let records = vec![7; 900_000];
+        let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+        let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
+        let request =
+            support::content_of(&ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() }, 12);
+        // The gateway disconnects a client that holds contended memory for this long, or waits for it even longer.
+        let max_hold = FixedTimer::start(Duration::from_secs(20));
+        std::thread::scope(|scope| {
+            for _ in 0..20 {
+                scope.spawn(|| assert!(gateway.client().survives(&request) || max_hold.may_have_expired()));
+            }
+        });
+        let forwarded = broker.count(ApiKey::PRODUCE);
+        if forwarded < 20 && max_hold.may_have_expired() {
+            return Err("clients are disconnected for holding memory too long");
         }
+        assert_eq!(forwarded, 20);
+        let peak = gateway.peak_data_memory();
+        assert!(peak < 16_000, "{peak} KB");
+        Ok(())
     });
-    assert!(broker.count(ApiKey::PRODUCE) == 20 || max_hold.may_have_expired());
-    let peak = gateway.peak_data_memory();
-    assert!(peak < 16_000, "{peak} KB");
 }
 
 /// Sends the start of a request, and returns when the gateway has turned to it.

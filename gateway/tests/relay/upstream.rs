@@ -1,6 +1,6 @@
 //! Finding the cluster and logging in to it.
 
-use crate::support::{self, Broker, Fault, Gateway, NONE, Scratch, eventually, ports};
+use crate::support::{self, BEFORE_ROUTINE_PROBE, Broker, Fault, Gateway, NONE, Scratch, eventually, poll, ports};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::MetadataRequest;
@@ -43,7 +43,7 @@ fn the_cluster_can_come_later() {
     assert!(status == 503 && reason.contains(&address), "{status} {reason}");
     let _broker = Broker::listen(TcpListener::bind(&address).unwrap());
     gateway.wait_for("the node has a new address");
-    eventually(|| gateway.page("/health") == (200, "ok\n".into()));
+    wait_until_healthy(&gateway);
 }
 
 /// A load balancer, for example, accepts connections although its broker is down.
@@ -92,7 +92,7 @@ fn known_nodes_stand_in_for_the_bootstrap_address() {
     assert_eq!(ports(&mut gateway.client()).len(), 2);
     first.state().fault = Some(Fault::HangsUp);
     eventually(|| is_served(&gateway));
-    eventually(|| gateway.page("/health").0 == 200);
+    wait_until_healthy(&gateway);
 }
 
 #[test]
@@ -152,4 +152,9 @@ fn an_open_connection_renews_its_login_with_a_reloaded_password() {
     gateway.reload(&node.address, &login);
     std::thread::sleep(std::time::Duration::from_millis(1100));
     assert_eq!(ports(&mut client), before);
+}
+
+fn wait_until_healthy(gateway: &Gateway) {
+    let is_healthy = || gateway.page("/health") == (200, "ok\n".into());
+    poll(BEFORE_ROUTINE_PROBE, || is_healthy().then_some(()).ok_or("the gateway stays unhealthy"));
 }

@@ -12,6 +12,9 @@ use std::time::{Duration, Instant};
 /// So a test cannot pass because of those timers.
 pub const PATIENCE: Duration = Duration::from_secs(240);
 
+/// Less than the minute between the gateway's routine probes, so that only a health check can cause the probe that a test waits for.
+pub const BEFORE_ROUTINE_PROBE: Duration = Duration::from_secs(55);
+
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// Waits for a condition.
@@ -47,7 +50,7 @@ pub fn poll<T, E: Display>(timeout: Duration, mut attempt: impl FnMut() -> Resul
 /// Follows a timer of the gateway that no setting can lengthen.
 ///
 /// A stalled machine can outlast any such timer, and the gateway is then right to act on it. A test accepts that outcome only if the
-/// time has really passed.
+/// time has really passed. If the rest of the test then proves nothing, it must not pass: [`poll`] waits for a run without a stall.
 pub struct FixedTimer {
     earliest_expiry: Instant,
 }

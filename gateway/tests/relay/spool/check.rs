@@ -30,7 +30,6 @@ fn it_explains_each_conflict() {
         (SPOOL.replace("= 2", "= 0"), "partitions must be at least 1"),
         (twice(&SPOOL.replace("16MiB", "32MiB")), shared),
         (twice(&with("spool.producer_expiry_seconds = 60")), shared),
-        (twice(&SPOOL.replace("16MiB", "32MiB").replace("'spool'", "'./spool'")), shared),
         (twice(&with("compress = 'lz4'")), shared),
         (twice(&SPOOL.replace("= 2", "= 2, linger_seconds = '60s'")), shared),
         (twice(&with("spool.cluster_id = 'other'")), shared),

@@ -130,3 +130,15 @@ fn a_link_to_an_empty_dir_leaves_the_backlog_in_the_old_one() {
     assert!(site.gateway.line_with("its backlog has drained").contains("link/readings"));
     expect_forwarded(&site, "b a");
 }
+
+#[test]
+fn different_settings_under_two_names_are_warned_of() {
+    let scratch = linked_dirs();
+    let first = spool(&scratch.path("link"), READINGS);
+    let second = spool(&scratch.path("disk"), &READINGS.replace("16MiB", "32MiB"));
+    let listeners = format!("{first}\n[[listener]]\nlisten = {}\nports = 8\n{second}", free_ports());
+    let site = Site::with_own_dir(scratch, &listeners);
+    site.gateway.wait_for("with different settings");
+    site.store("readings", "a");
+    assert_eq!(fs::metadata(site.path("disk/readings/outbox")).unwrap().len(), 16 << 20);
+}

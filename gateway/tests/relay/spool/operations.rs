@@ -251,7 +251,12 @@ fn a_raised_limit_takes_effect_within_seconds() {
     let send = || site.send("readings", PLAIN, &[large("a", 2000)]);
     assert_eq!(send(), ErrorCode::MESSAGE_TOO_LARGE);
     site.cluster.state().configs.clear();
-    eventually(|| send() == NONE);
+    // The gateway doubts a description after two seconds. A stall uses up no attempts, so it cannot fail the test.
+    let is_accepted = (0..60).any(|_| {
+        std::thread::sleep(Duration::from_millis(500));
+        send() == NONE
+    });
+    assert!(is_accepted);
 }
 
 #[test]

@@ -2,23 +2,29 @@
 
 use super::records::{PLAIN, in_file, large, records, words};
 use super::site::{BOTH, READINGS, Site};
-use crate::support::{FixedTimer, NONE, eventually, wait_for_exit};
+use crate::support::{FixedTimer, NONE, PATIENCE, eventually, poll, wait_for_exit};
 use kafka_view::{ApiKey, ErrorCode};
 use std::time::Duration;
 
 #[test]
 fn a_shutdown_waits_for_the_clusters_answer() {
-    let mut site = Site::online(READINGS, &[]);
-    site.cluster.broker.withhold(ApiKey::PRODUCE);
-    site.store("readings", "sent");
-    eventually(|| !site.cluster.records("readings").is_empty());
-    let settle_timeout = FixedTimer::start(Duration::from_secs(5));
-    site.gateway.signal("TERM");
-    site.gateway.wait_for("requests in flight may finish");
-    site.cluster.broker.release();
-    assert!(wait_for_exit(&mut site.gateway.process).success());
-    let may_have_given_up = settle_timeout.may_have_expired();
-    assert!(in_file(&site.path("readings/outbox")).is_empty() || may_have_given_up);
+    poll(PATIENCE, || {
+        let mut site = Site::online(READINGS, &[]);
+        site.cluster.broker.withhold(ApiKey::PRODUCE);
+        site.store("readings", "sent");
+        eventually(|| !site.cluster.records("readings").is_empty());
+        let settle_timeout = FixedTimer::start(Duration::from_secs(5));
+        site.gateway.signal("TERM");
+        site.gateway.wait_for("requests in flight may finish");
+        site.cluster.broker.release();
+        assert!(wait_for_exit(&mut site.gateway.process).success());
+        let backlog = in_file(&site.path("readings/outbox"));
+        if !backlog.is_empty() && settle_timeout.may_have_expired() {
+            return Err("the shutdown reaches its timeout");
+        }
+        assert_eq!(backlog, []);
+        Ok(())
+    });
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::records::{PLAIN, in_file, large, records, words};
 use super::site::{READINGS, Site};
-use crate::support::{FixedTimer, NONE, eventually, retry};
+use crate::support::{FixedTimer, NONE, PATIENCE, eventually, poll, retry};
 use kafka_view::ErrorCode;
 use std::fs;
 use std::io::Write;
@@ -52,46 +52,50 @@ fn the_records_of_both_files_are_forwarded() {
 
 #[test]
 fn a_folder_can_be_swapped_in_two_steps_while_a_producer_sends() {
-    let site = Site::online(READINGS, &[]);
-    site.store("readings", "1 2 3 4");
-    site.drain("readings", 4);
-    site.cluster.go_down();
-    send(&site, 0, "old");
-    let other = other_spool("new");
-    let quiet_time = FixedTimer::start(QUIET_TIME);
-    fs::remove_dir_all(site.path("readings")).unwrap();
-    let error = site.send("readings", (1, 0, 1), &records("later"));
-    let renamed = fs::rename(other.path("readings"), site.path("readings"));
-    if quiet_time.may_have_expired() {
-        // The gateway may rightly have taken the folder for deleted.
-        return;
-    }
-    assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
-    renamed.unwrap();
-    send(&site, 1, "later");
-    assert_eq!(words(&site.drain("readings", 3)), "1 2 3 4 new old later");
+    poll(PATIENCE, || {
+        let site = Site::online(READINGS, &[]);
+        site.store("readings", "1 2 3 4");
+        site.drain("readings", 4);
+        site.cluster.go_down();
+        send(&site, 0, "old");
+        let other = other_spool("new");
+        let quiet_time = FixedTimer::start(QUIET_TIME);
+        fs::remove_dir_all(site.path("readings")).unwrap();
+        let error = site.send("readings", (1, 0, 1), &records("later"));
+        let renamed = fs::rename(other.path("readings"), site.path("readings"));
+        if quiet_time.may_have_expired() {
+            return Err("the swap outlasts the quiet time, so the folder may rightly count as deleted");
+        }
+        assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
+        renamed.unwrap();
+        send(&site, 1, "later");
+        assert_eq!(words(&site.drain("readings", 3)), "1 2 3 4 new old later");
+        Ok(())
+    });
 }
 
 /// That is how `mv` brings a file from another file system.
 #[test]
 fn a_file_that_is_still_being_copied_is_not_opened() {
-    let site = Site::offline(READINGS);
-    send(&site, 0, "old");
-    let bytes = fs::read(other_spool("new").path("readings/outbox")).unwrap();
-    let quiet_time = FixedTimer::start(QUIET_TIME);
-    fs::remove_file(site.path("readings/outbox")).unwrap();
-    let mut file = fs::File::create(site.path("readings/outbox")).unwrap();
-    for piece in bytes.chunks(bytes.len() / 4) {
-        let error = site.send("readings", PLAIN, &records("refused"));
-        file.write_all(piece).unwrap();
-        if quiet_time.may_have_expired() {
-            // The gateway may rightly have taken the copy for finished.
-            return;
+    poll(PATIENCE, || {
+        let site = Site::offline(READINGS);
+        send(&site, 0, "old");
+        let bytes = fs::read(other_spool("new").path("readings/outbox")).unwrap();
+        let quiet_time = FixedTimer::start(QUIET_TIME);
+        fs::remove_file(site.path("readings/outbox")).unwrap();
+        let mut file = fs::File::create(site.path("readings/outbox")).unwrap();
+        for piece in bytes.chunks(bytes.len() / 4) {
+            let error = site.send("readings", PLAIN, &records("refused"));
+            file.write_all(piece).unwrap();
+            if quiet_time.may_have_expired() {
+                return Err("the copy outlasts the quiet time, so it may rightly count as finished");
+            }
+            assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
         }
-        assert_eq!(error, ErrorCode::KAFKA_STORAGE_ERROR);
-    }
-    send(&site, 1, "later");
-    assert_eq!(words(&site.drain("readings", 3)), "new old later");
+        send(&site, 1, "later");
+        assert_eq!(words(&site.drain("readings", 3)), "new old later");
+        Ok(())
+    });
 }
 
 #[test]
