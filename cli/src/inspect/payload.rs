@@ -108,7 +108,7 @@ mod tests {
     /// A raw snappy block of 1 MiB that lacks its last element. The codec returns none of its output.
     #[test]
     fn lost_output_is_charged() {
-        let mut payload = vec![0x80, 0x80, 0x40, 0, b'x'];
+        let mut payload = vec![0x80, 0x80, 0x40, 1 << 2, b'x', b'y']; // the size, and two literals
         (0..16_383).for_each(|_| payload.extend([0xfe, 1, 0])); // repeats the last byte 64 times
         let mut bytes = vec![0; 61];
         bytes[8..12].copy_from_slice(&u32::try_from(49 + payload.len()).unwrap().to_be_bytes());
