@@ -13,11 +13,12 @@
 //! | `notes.rs`, `sequences.rs` | store the topic's settings, its codec and the clients' sequence numbers in the outbox |
 //! | `pending_retries.rs` | keeps batches in order while a refused one is being retried |
 //! | `linger.rs`, `codec.rs` | when records are forwarded, and with which codec |
-//! | `link_budget.rs`, `window.rs`, `turn.rs` | share the link among the topics |
+//! | `link_budget.rs`, `window.rs`, `turn.rs`, `attempt.rs` | share the link among the topics |
 //! | `problem.rs`, `report.rs`, `backoff.rs` | why a backlog is stuck, what the operator sees of that, and when to try again |
 //! | `folder.rs`, `outbox_file.rs`, `refused.rs`, `replaced.rs`, `resize.rs` | the files |
 
 mod append;
+mod attempt;
 mod backoff;
 mod broker;
 mod codec;

@@ -25,6 +25,6 @@ pub use discovery::discover;
 pub use error::{Error, SetupError};
 pub use facts::{Description, TopicFacts};
 pub use link::Link;
-pub use network::{Network, Unanswered};
+pub use network::{ConnectionFailure, Network, Unanswered};
 pub use nodes::MAX_NODES;
 pub use router::Upstream;

@@ -1,5 +1,7 @@
 //! The async outbox. Its calls alternate between work on the storage and I/O on the network, until a condition holds.
 
+mod attempts;
+
 use super::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use super::network::Network;
 use crate::error::Error;
@@ -30,8 +32,6 @@ enum OutboxWaitCondition {
     Empty,
     /// The open round has ended, or the outbox is paused.
     Settled,
-    /// Like `StorageWork`, but an obstacle does not fail the call.
-    Checkpoint,
     /// Only the deadline ends the call.
     Deadline,
 }
@@ -146,14 +146,6 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
         let mut held_since = NEVER;
         self.forward_until(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
-    }
-
-    /// Like `run_for`, but returns as soon as a round may have started or ended. The gateway's topics take turns with it.
-    #[doc(hidden)]
-    pub async fn run_until_checkpoint(&mut self, limit: Duration) -> Result<(), OutboxError<S::Error>> {
-        let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
-        let mut held_since = NEVER;
-        self.forward_until(OutboxWaitCondition::Checkpoint, deadline, &mut held_since).await
     }
 
     /// Confirms the accepted records, and forwards until no record is left. It waits through any outage.
@@ -284,7 +276,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 self.machine.work(now).await?;
             }
             let is_reached = match condition {
-                OutboxWaitCondition::StorageWork | OutboxWaitCondition::Checkpoint => is_due,
+                OutboxWaitCondition::StorageWork => is_due,
                 OutboxWaitCondition::Empty => self.machine.is_empty(),
                 OutboxWaitCondition::Settled => {
                     self.machine.is_settled() || self.machine.obstacle() == Some(Obstacle::Paused)

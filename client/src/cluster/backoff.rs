@@ -54,6 +54,11 @@ impl Backoff {
         self.ends_at = 0;
     }
 
+    /// Makes the current pause end no later than `time`.
+    pub fn end_pause_by(&mut self, time: u64) {
+        self.ends_at = self.ends_at.min(time);
+    }
+
     /// Makes the next pause the shortest one. The current pause is unchanged.
     pub fn reset_failures(&mut self) {
         self.failures = 0;

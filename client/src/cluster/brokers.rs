@@ -209,13 +209,25 @@ impl<'m> Brokers<'m> {
                 self.any_broker.prefer_node(Some(node));
             }
         }
+        self.end_reconnect_backoffs();
+        if self.context.last_error().is_some_and(Error::is_retriable) {
+            self.context.clear_last_error();
+        }
+    }
+
+    pub(super) fn end_reconnect_backoffs(&mut self) {
         self.any_broker.connect_state().end_backoff();
         for (_, state) in self.nodes.connect_states() {
             state.end_backoff();
         }
-        if self.context.last_error().is_some_and(Error::is_retriable) {
-            self.context.clear_last_error();
-        }
+    }
+
+    /// Whether a socket is connecting, waiting for a response, throttled or closing.
+    pub fn has_busy_socket(&self) -> bool {
+        self.sockets.iter().any(|pooled| {
+            let is_free = pooled.connection.is_idle() && pooled.accepts_requests();
+            !is_free && !pooled.connection.is_closed()
+        })
     }
 
     /// The view of a socket for the code that performs the I/O.

@@ -81,6 +81,12 @@ impl<'m> Cluster<'m> {
         self.metadata.on_disconnected();
     }
 
+    /// Lets the client connect and refresh its metadata at once.
+    pub(crate) fn end_backoffs(&mut self) {
+        self.brokers.end_reconnect_backoffs();
+        self.metadata.end_backoff();
+    }
+
     /// Begins a step: updates the connections and the metadata.
     pub(crate) fn begin_step(&mut self, now: Time) {
         let brokers = &mut self.brokers;

@@ -242,6 +242,18 @@ impl<'m> OutboxForwarder<'m> {
         }
     }
 
+    /// Whether records are held up although no broker has anything left to answer.
+    pub fn is_stalled(&self) -> bool {
+        let is_held_up = match self.phase {
+            ForwarderPhase::Idle => false,
+            ForwarderPhase::Waiting(_) | ForwarderPhase::Refusing { .. } => true,
+            ForwarderPhase::Sending(_) => !self.producer.is_empty(),
+        };
+        let brokers = &self.producer.cluster.brokers;
+        let is_step_due = brokers.context.next_step_at() <= brokers.context.now();
+        is_held_up && !is_step_due && !brokers.has_busy_socket()
+    }
+
     pub fn obstacle(&self) -> Option<Obstacle> {
         let blocking_error = match self.phase {
             _ if self.is_corrupt() => return Some(Obstacle::Fault(Error::Internal)),

@@ -200,6 +200,19 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.forwarder.producer.limit_next_round(len);
     }
 
+    /// Lets the outbox retry whatever has failed. The gateway calls it when a topic's turn starts.
+    #[doc(hidden)]
+    pub fn end_backoffs(&mut self) {
+        self.forwarder.producer.end_backoffs();
+    }
+
+    /// Whether records wait for nothing but the end of a backoff. The answer holds only right after `advance`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        !self.was_work_due() && self.forwarder.is_stalled()
+    }
+
     /// Whether no round is open, and the stored checkpoint confirms that. Nothing is then sent again after a restart.
     #[must_use]
     pub fn is_settled(&self) -> bool {

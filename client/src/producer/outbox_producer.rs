@@ -164,6 +164,22 @@ impl<'m> OutboxProducer<'m> {
         }
     }
 
+    /// Lets all connections, requests and batches be tried again.
+    pub fn end_backoffs(&mut self) {
+        let now = self.cluster.brokers.context.now();
+        self.cluster.end_backoffs();
+        self.producer_ids.end_backoff();
+        let RecordAccumulator { sequencers, pool, ready, .. } = &mut self.accumulator;
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let Some(batch) = sequencers[slot].queue.first().map(|first| &pool[first]) else { continue };
+            // Only a connection that stays open without the batch shows that the batch is to blame for the closed ones.
+            let is_suspect = batch.retries.was_closed_at_once();
+            let pause_ms = if is_suspect { batch.retries.min_pause_ms(batch.encoded.front.len, None) } else { 0 };
+            sequencers[slot].backoff.end_pause_by(now + pause_ms);
+            ready.mark_changed(slot);
+        }
+    }
+
     pub fn limit_next_round(&mut self, len: usize) {
         self.next_round_limit = HostOnly::new(|| len);
     }

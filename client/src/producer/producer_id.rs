@@ -102,6 +102,10 @@ impl ProducerIdManager {
         }
     }
 
+    pub fn end_backoff(&mut self) {
+        self.request.backoff().end_pause();
+    }
+
     /// Forgets the request in flight, and lets the next one start at once.
     pub fn on_disconnected(&mut self) {
         self.request.on_disconnected();

@@ -126,9 +126,14 @@ impl RetryHistory {
         (pause_ms as u64).min(limit_ms.into())
     }
 
+    /// Whether the latest failure was [`AttemptFailure::ClosedAtOnce`], and no outage explains it.
+    pub fn was_closed_at_once(&self) -> bool {
+        self.closes_in_a_row > 0
+    }
+
     /// Whether the broker's request limit could explain the latest failure of a batch of `len` bytes.
     pub fn may_exceed_request_limit(&self, len: usize) -> bool {
-        len > MIN_REQUEST_LIMIT && self.closes_in_a_row > 0
+        len > MIN_REQUEST_LIMIT && self.was_closed_at_once()
     }
 
     /// Whether a batch of `len` bytes seems to exceed the broker's request limit. The broker has answered other requests on each

@@ -1,202 +1,195 @@
-//! Pauses forwarding during a fault that only an operator can repair. The outbox would otherwise retry every second.
+//! How long a topic pauses after a failed attempt to forward.
 
 use super::problem::ForwardingProblem;
 use crate::upstream::Upstream;
+use kafka_view_client::Error;
 use kafka_view_client::outbox::Obstacle;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const MAX_PAUSE: Duration = Duration::from_secs(300);
-
 /// A pause lasts for the fault's age divided by this number. Pauses therefore start short, and a quick repair is noticed soon.
 const PAUSE_DIVISOR: u32 = 4;
 
-/// The minimum length of a trial, which is the time that the outbox runs between two pauses. It exceeds the outbox's own backoff,
-/// so each trial includes a retry. A slow link gets longer trials.
-const MIN_TRIAL_DURATION: Duration = Duration::from_millis(1500);
+pub const MIN_PAUSE: Duration = Duration::from_millis(250);
+const MAX_RECONNECT_PAUSE: Duration = Duration::from_secs(1);
+const MAX_TRANSIENT_PAUSE: Duration = Duration::from_secs(30);
+const MAX_OPERATOR_PAUSE: Duration = Duration::from_secs(300);
 
-/// How long a leader may be unreachable before that counts as a fault. An election takes less.
+/// How long a leader may be unreachable before the pauses grow. An election takes less.
 const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
-/// Alternates short trials with pauses that grow with the age of a fault.
+/// Pauses that grow with the age of a fault.
 #[derive(Default)]
 pub struct ForwardingBackoff {
     /// When each fault began. A new one starts with short pauses, and two that alternate both keep aging.
-    faults: Vec<(RetryPolicy, Instant)>,
-    phase: BackoffPhase,
+    faults: Vec<(Fault, Instant)>,
+    pause: Option<Pause>,
 }
 
-/// Whether the outbox is running normally, on trial or paused.
-#[derive(Clone, Copy, Default, PartialEq)]
-enum BackoffPhase {
-    #[default]
-    Running,
-    /// The outbox runs until this time, even if it still shows the fault.
-    Trying(Instant),
-    /// The outbox does not run until this time.
-    Paused(Instant),
-}
-
-/// Whether the outbox may run.
+/// When a pause ends.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum BackoffDecision {
-    Run,
-    /// The outbox runs for the first time after a pause.
-    Retry,
-    Pause,
+pub enum Pause {
+    Until(Instant),
+    /// Discovery, which probes the cluster in the background, has to notice the repair.
+    UntilRepaired,
 }
 
-/// When to retry after a forwarding problem.
-#[derive(Clone, Copy, PartialEq)]
-pub enum RetryPolicy {
-    /// The cluster refuses the login, or lacks the topic. Forwarding pauses until discovery, which probes the cluster in the
-    /// background, notices the repair.
-    AfterDiscovery,
-    /// The cluster refuses this topic's records, for this reason.
-    BackOff(Obstacle),
+/// A forwarding problem, classified by how soon it may end.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Fault {
+    /// No broker has refused anything. At most, a connection has failed.
+    Connection,
+    /// The whole cluster is unreachable, which may end at any moment.
+    Outage,
     /// The leader is unreachable, but other brokers answer. An election may be under way.
-    BackOffAfterGracePeriod,
-    /// The whole cluster is unreachable. Forwarding does not pause, because the outage may end at any moment.
-    Immediately,
+    UnreachableLeader,
+    /// The cluster refuses the records for a reason that heals by itself, such as a lack of replicas.
+    Transient(Error),
+    /// The records are held until an operator acts.
+    NeedsOperator(Obstacle),
+    /// The cluster refuses the login or lacks the topic, and discovery sees that too.
+    KnownToDiscovery,
 }
 
-impl RetryPolicy {
-    /// Chooses the policy for a problem. Returns `None` if the problem is no reason to pause.
-    pub fn of(problem: &ForwardingProblem, topic: &str, upstream: &Upstream) -> Option<Self> {
+impl Fault {
+    pub fn of(problem: Option<&ForwardingProblem>, topic: &str, upstream: &Upstream) -> Self {
+        let Some(problem) = problem else { return Fault::Connection };
         match problem {
-            _ if problem.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
-            _ if problem.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
-            ForwardingProblem::OtherCluster(_) => Some(RetryPolicy::BackOff(Obstacle::OtherCluster)),
-            ForwardingProblem::Obstacle(obstacle) if problem.needs_operator() => Some(RetryPolicy::BackOff(*obstacle)),
-            _ if upstream.is_down(None) => Some(RetryPolicy::Immediately),
-            ForwardingProblem::Unanswered(_) => Some(RetryPolicy::BackOffAfterGracePeriod),
-            ForwardingProblem::Obstacle(_) => None,
+            _ if problem.is_link_down() && upstream.needs_operator() => Fault::KnownToDiscovery,
+            _ if problem.needs_operator() && upstream.spooled.is_missing(topic) => Fault::KnownToDiscovery,
+            _ if !problem.needs_operator() && upstream.is_down(None) => Fault::Outage,
+            ForwardingProblem::Unanswered(_) => Fault::UnreachableLeader,
+            ForwardingProblem::Obstacle(Obstacle::Outage(Error::Network(_) | Error::TimedOut)) => Fault::Connection,
+            ForwardingProblem::Obstacle(Obstacle::Outage(error)) => Fault::Transient(*error),
+            ForwardingProblem::Obstacle(obstacle) => Fault::NeedsOperator(*obstacle),
+            ForwardingProblem::OtherCluster(_) => Fault::NeedsOperator(Obstacle::OtherCluster),
+        }
+    }
+
+    fn max_pause(self, age: Duration) -> Duration {
+        match self {
+            Fault::Connection | Fault::Outage => MAX_RECONNECT_PAUSE,
+            Fault::UnreachableLeader if age < LEADER_GRACE_PERIOD => MAX_RECONNECT_PAUSE,
+            Fault::UnreachableLeader | Fault::Transient(_) => MAX_TRANSIENT_PAUSE,
+            Fault::NeedsOperator(_) | Fault::KnownToDiscovery => MAX_OPERATOR_PAUSE,
         }
     }
 }
 
 impl ForwardingBackoff {
-    /// Forgets the fault and ends any pause, for example because the backlog has moved or the worker's configuration has changed.
+    /// Forgets the faults and ends any pause, for example because the backlog has moved or the worker's configuration has changed.
     pub fn reset(&mut self) {
         *self = ForwardingBackoff::default();
     }
 
-    /// Decides whether the outbox may run now. `latency` is how long it takes to connect, log in and get an answer.
-    pub fn decide(&mut self, policy: Option<RetryPolicy>, latency: Duration) -> BackoffDecision {
-        let now = Instant::now();
-        let fault = match policy {
-            Some(RetryPolicy::AfterDiscovery) => {
-                *self = ForwardingBackoff { phase: BackoffPhase::Paused(now), ..ForwardingBackoff::default() };
-                return BackoffDecision::Pause;
-            }
-            Some(RetryPolicy::Immediately) => {
+    pub fn start_pause(&mut self, fault: Fault) {
+        let age = self.age_of(fault);
+        let duration = (age / PAUSE_DIVISOR).clamp(MIN_PAUSE, fault.max_pause(age));
+        self.pause = Some(Pause::Until(Instant::now() + duration));
+    }
+
+    /// Applies what discovery has found out about the fault, which may change between two attempts.
+    pub fn observe(&mut self, fault: Fault) {
+        let has_earlier_faults = self.faults.iter().any(|(known, _)| *known != fault);
+        match fault {
+            Fault::KnownToDiscovery => self.pause = Some(Pause::UntilRepaired),
+            _ if self.pause == Some(Pause::UntilRepaired) => self.reset(),
+            // The cluster that returns may no longer have those faults.
+            Fault::Outage if has_earlier_faults => {
                 self.reset();
-                return BackoffDecision::Run;
+                self.start_pause(fault);
             }
-            Some(fault @ RetryPolicy::BackOffAfterGracePeriod) => Some((self.age_of(fault, now), LEADER_GRACE_PERIOD)),
-            Some(fault @ RetryPolicy::BackOff(_)) => Some((self.age_of(fault, now), Duration::ZERO)),
-            None => None,
-        };
-        let trial = BackoffPhase::Trying(now + trial_duration(latency));
-        match (self.phase, fault) {
-            (BackoffPhase::Paused(until), Some(_)) if now < until => return BackoffDecision::Pause,
-            (BackoffPhase::Paused(_), _) => {
-                self.phase = trial;
-                return BackoffDecision::Retry;
-            }
-            (BackoffPhase::Running, Some(_)) => self.phase = trial,
-            (BackoffPhase::Trying(until), Some((age, grace_period))) if now >= until && age >= grace_period => {
-                self.phase = BackoffPhase::Paused(now + (age / PAUSE_DIVISOR).min(MAX_PAUSE));
-                return BackoffDecision::Pause;
-            }
-            (BackoffPhase::Running | BackoffPhase::Trying(_), _) => {}
+            _ => {}
         }
-        BackoffDecision::Run
     }
 
-    pub fn is_paused(&self) -> bool {
-        matches!(self.phase, BackoffPhase::Paused(_))
+    /// The pause, unless it has ended.
+    pub fn pause(&self) -> Option<Pause> {
+        self.pause.filter(|pause| match pause {
+            Pause::Until(end) => Instant::now() < *end,
+            Pause::UntilRepaired => true,
+        })
     }
 
-    fn age_of(&mut self, fault: RetryPolicy, now: Instant) -> Duration {
+    fn age_of(&mut self, fault: Fault) -> Duration {
         if let Some((_, since)) = self.faults.iter().find(|(known, _)| *known == fault) {
-            return now - *since;
+            return since.elapsed();
         }
-        self.faults.push((fault, now));
+        self.faults.push((fault, Instant::now()));
         Duration::ZERO
     }
-
-    /// Starts a trial again, because the outbox has had to wait for the link.
-    pub fn restart_trial(&mut self, latency: Duration) {
-        if let BackoffPhase::Trying(until) = &mut self.phase {
-            *until = Instant::now() + trial_duration(latency);
-        }
-    }
-}
-
-fn trial_duration(latency: Duration) -> Duration {
-    MIN_TRIAL_DURATION + latency * 2
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kafka_view_client::Error;
-    use tokio::time::advance;
+    use kafka_view::{ApiKey, ErrorCode};
+    use tokio::time::sleep_until;
 
-    const REFUSED: RetryPolicy = RetryPolicy::BackOff(Obstacle::OtherCluster);
+    const HELD: Fault = Fault::NeedsOperator(Obstacle::OtherCluster);
+    const NO_REPLICAS: Fault = Fault::Transient(Error::Broker(ApiKey::PRODUCE, ErrorCode::NOT_ENOUGH_REPLICAS));
+    const NOT_LEADER: Fault = Fault::Transient(Error::Broker(ApiKey::PRODUCE, ErrorCode::NOT_LEADER_OR_FOLLOWER));
 
-    /// The seconds in which the outbox runs.
-    async fn running(backoff: &mut ForwardingBackoff, policy: RetryPolicy, seconds: u64) -> Vec<u64> {
-        let mut running = Vec::new();
-        for second in 0..seconds {
-            if backoff.decide(Some(policy), Duration::ZERO) != BackoffDecision::Pause {
-                running.push(second);
-            }
-            advance(Duration::from_secs(1)).await;
+    /// Lets attempts fail for a time, and returns the longest pause in milliseconds.
+    async fn fail_for(backoff: &mut ForwardingBackoff, fault: Fault, seconds: u64) -> u128 {
+        let started_at = Instant::now();
+        let mut longest = Duration::ZERO;
+        while started_at.elapsed().as_secs() < seconds {
+            backoff.start_pause(fault);
+            backoff.observe(fault);
+            let Some(Pause::Until(end)) = backoff.pause() else { panic!("{fault:?} starts no timed pause") };
+            longest = longest.max(end - Instant::now());
+            sleep_until(end).await;
+            assert_eq!(backoff.pause(), None);
         }
-        running
+        longest.as_millis()
     }
 
     #[tokio::test(start_paused = true)]
-    async fn pauses_grow_to_five_minutes_and_a_reset_ends_them() {
-        for policy in [REFUSED, RetryPolicy::BackOffAfterGracePeriod] {
-            let mut backoff = ForwardingBackoff::default();
-            let seconds = running(&mut backoff, policy, 3000).await;
-            assert!(seconds.windows(2).all(|pair| pair[1] - pair[0] <= (pair[0] / 4 + 3).min(301)));
-            assert_eq!(running(&mut backoff, policy, 3020).await.len(), 20);
-            backoff.reset();
-            assert_eq!(running(&mut backoff, policy, 2).await, [0, 1]);
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_new_kind_of_fault_starts_with_short_pauses() {
-        for earlier in [RetryPolicy::BackOffAfterGracePeriod, RetryPolicy::BackOff(Obstacle::Fault(Error::Internal))] {
-            let mut backoff = ForwardingBackoff::default();
-            running(&mut backoff, earlier, 3000).await;
-            backoff.decide(None, Duration::ZERO);
-            assert!(running(&mut backoff, REFUSED, 20).await.len() >= 10);
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn neither_an_outage_nor_an_election_causes_a_pause() {
-        let mut backoff = ForwardingBackoff::default();
-        for (policy, seconds) in [
-            (RetryPolicy::BackOffAfterGracePeriod, 60),
-            (RetryPolicy::Immediately, 1000),
-            (RetryPolicy::BackOffAfterGracePeriod, 60),
+    async fn pauses_grow_to_the_limit_of_their_fault_until_a_reset() {
+        for (fault, limit_ms) in [
+            (Fault::Connection, 1000),
+            (Fault::Outage, 1000),
+            (Fault::UnreachableLeader, 30_000),
+            (NO_REPLICAS, 30_000),
+            (HELD, 300_000),
         ] {
-            assert_eq!(running(&mut backoff, policy, seconds).await.len() as u64, seconds);
+            let mut backoff = ForwardingBackoff::default();
+            assert_eq!(fail_for(&mut backoff, fault, 3000).await, limit_ms);
+            backoff.start_pause(fault);
+            backoff.reset();
+            assert_eq!(backoff.pause(), None);
+            assert_eq!(fail_for(&mut backoff, fault, 1).await, 250);
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_outbox_pauses_until_discovery_notices_the_repair() {
+    async fn an_election_has_short_pauses_even_after_an_old_fault() {
         let mut backoff = ForwardingBackoff::default();
-        assert_eq!(running(&mut backoff, RetryPolicy::AfterDiscovery, 1000).await, [0; 0]);
-        // The outbox shows its old fault until it has run.
-        assert_eq!(running(&mut backoff, REFUSED, 2).await, [0, 1]);
+        fail_for(&mut backoff, NO_REPLICAS, 3000).await;
+        assert!(fail_for(&mut backoff, NOT_LEADER, 6).await <= 1500);
+        assert_eq!(fail_for(&mut backoff, Fault::UnreachableLeader, 60).await, 1000);
+        assert_eq!(fail_for(&mut backoff, NO_REPLICAS, 1).await, 30_000);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_outage_ends_a_long_pause_and_the_aging_of_its_fault() {
+        let mut backoff = ForwardingBackoff::default();
+        fail_for(&mut backoff, Fault::UnreachableLeader, 1000).await;
+        backoff.start_pause(Fault::UnreachableLeader);
+        backoff.observe(Fault::Outage);
+        assert_eq!(backoff.pause(), Some(Pause::Until(Instant::now() + MIN_PAUSE)));
+        assert_eq!(fail_for(&mut backoff, Fault::UnreachableLeader, 60).await, 1000);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_topic_pauses_until_discovery_notices_the_repair() {
+        let mut backoff = ForwardingBackoff::default();
+        backoff.observe(Fault::KnownToDiscovery);
+        tokio::time::advance(2 * MAX_OPERATOR_PAUSE).await;
+        assert_eq!(backoff.pause(), Some(Pause::UntilRepaired));
+        // The outbox shows its old obstacle until it has run.
+        backoff.observe(HELD);
+        assert_eq!(backoff.pause(), None);
     }
 }

@@ -29,7 +29,7 @@ const MIN_OVERDUE_TIME: Duration = Duration::from_secs(1);
 const ROUND_OVERHEAD: u64 = 512;
 
 /// A first round up to this size counts as a part of the handshake.
-pub const SMALL_ROUND_LEN: u64 = 1 << 10;
+const SMALL_ROUND_LEN: u64 = 1 << 10;
 
 /// The budget of one link, and the topics that use it or wait for it.
 pub struct LinkBudget(Mutex<State>);
@@ -179,6 +179,23 @@ impl Ticket {
             }
             entry.need = need;
         });
+    }
+
+    /// Gives up the turn, but keeps the place in the queue.
+    pub fn requeue(&self, need: Need) {
+        self.budget.change(|state| {
+            let entry = state.entry_of(self);
+            entry.need = need;
+            entry.grant = None;
+        });
+    }
+
+    /// Notes that the cluster has refused a round. Its time shows how long rounds take, but a refusal never grows the budget.
+    pub fn on_round_refused(&self) {
+        let mut state = lock(&self.budget.0);
+        if let Entry { need: Need::Send(_) | Need::Connect(_), grant: Some(grant), .. } = *state.entry_of(self) {
+            state.add_round_time(grant.round_started_at.elapsed());
+        }
     }
 
     /// Notes that the cluster has acknowledged a round of `len` bytes.

@@ -49,15 +49,6 @@ impl ForwardingProblem {
         )
     }
 
-    /// Whether a broker has answered with an error, or keeps refusing connections. An overloaded link would not cause that.
-    pub fn is_refusal(&self) -> bool {
-        match self {
-            ForwardingProblem::Unanswered(unanswered) => unanswered.error != NetworkError::TimedOut,
-            ForwardingProblem::Obstacle(Obstacle::Outage(Error::Network(_) | Error::TimedOut)) => false,
-            ForwardingProblem::Obstacle(_) | ForwardingProblem::OtherCluster(_) => true,
-        }
-    }
-
     /// Whether the link or a broker is to blame, and not the topic.
     pub fn is_link_down(&self) -> bool {
         !self.needs_operator() || self.is_refused_login()

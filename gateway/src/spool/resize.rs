@@ -1,6 +1,7 @@
 //! Changes the size of a topic's outbox, by copying the backlog to a new file that then replaces the old one.
 
 use super::append::TopicOutbox;
+use super::attempt::settle;
 use super::folder::TopicFolder;
 use super::outbox_file::FileState;
 use kafka_view_client::adapters::FileStorage;
@@ -44,7 +45,7 @@ impl OutboxResizer {
         let copied = match folder.create_resized(size) {
             Ok(target) => {
                 if let Some(timeout) = settle_timeout {
-                    outbox.settle(timeout).await?;
+                    settle(outbox, timeout).await?;
                 }
                 outbox.machine_mut().copy_to(target, &mut vec![0; COPY_BUFFER_LEN]).await
             }

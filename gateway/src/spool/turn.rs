@@ -1,13 +1,15 @@
 //! When a topic asks the [`LinkBudget`] for a turn, and when it gives the turn back.
 //!
-//! A turn lasts for one round if other topics wait, and otherwise for as long as the topic has something to forward. A
-//! [`Setback`] ends it too.
+//! Every attempt to forward needs a turn. A turn is one attempt: it ends with a [`Setback`], or with its round if other topics wait.
 
 use super::append::MAX_RECORD_LEN;
-use super::link_budget::{LinkBudget, Need, SMALL_ROUND_LEN, Ticket};
+use super::link_budget::{LinkBudget, Need, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// After this many breaks in a row, a topic loses its place in the queue, because its own broker may be closing the connections.
+const MAX_BREAKS: u32 = 3;
 
 /// One topic's use of the link.
 pub struct TurnTaker {
@@ -15,6 +17,8 @@ pub struct TurnTaker {
     turn: Option<Turn>,
     /// The latest setback since the backlog last moved.
     setback: Option<Setback>,
+    /// The breaks since the cluster last answered a round.
+    breaks: u32,
     /// How long the topic's connections stay open without a request.
     idle_time: Duration,
     /// The bytes of the backlog when it was last observed.
@@ -23,8 +27,8 @@ pub struct TurnTaker {
     record_len: u64,
     /// The limit with which the open round was built. It is unknown for a round that was recovered from the file.
     open_round_limit: u64,
-    /// When the backlog last shrank, unless the topic's connections have closed since.
-    forwarded_at: Option<Instant>,
+    /// When the cluster last answered a round, unless the topic's connections have closed since.
+    answered_at: Option<Instant>,
 }
 
 struct Turn {
@@ -39,16 +43,19 @@ enum TurnStage {
     HasForwarded,
 }
 
-/// Why a topic loses its turn.
-#[derive(Clone, Copy, PartialEq)]
+/// How an attempt has failed.
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Setback {
-    /// A connection has timed out or broken. The link may be unable to carry so many rounds, so the topic queues again.
+    /// A working connection has broken. The topic keeps its place in the queue, because the next one may have to bootstrap first,
+    /// and the link may not last that long.
+    Break,
+    /// A connection has timed out, or its handshake was cut. The link may be unable to carry so many rounds.
     Loss,
-    /// No topic reaches the cluster. A few keep trying, and the others queue behind them.
+    /// No topic reaches the cluster. A few keep their turns, and the others queue behind them.
     Outage,
-    /// The link works, but a broker refuses the topic's connections or records. The topic retries without a turn
-    /// whenever its backoff allows. Its new rounds are small, but an open round or a large record may exceed the budget.
-    Refusal,
+    RefusedConnection,
+    /// The topic's connections work, but the cluster does not take its records.
+    RefusedRequest,
 }
 
 /// What the topic may do now.
@@ -67,18 +74,19 @@ impl TurnTaker {
             budget,
             turn: None,
             setback: None,
+            breaks: 0,
             idle_time,
             backlog_len: 0,
             record_len: 0,
             open_round_limit: u64::MAX,
-            forwarded_at: None,
+            answered_at: None,
         }
     }
 
     /// Counts the bytes by which the backlog has shrunk as forwarded. Call it between forwarding and appending, and vice versa.
     pub fn observe_backlog(&mut self, len: u64, records: u64) {
         if len < self.backlog_len {
-            self.forwarded_at = Some(Instant::now());
+            self.on_round_answered();
             self.setback = None;
             if let Some(turn) = self.turn.as_mut().filter(|turn| turn.stage != TurnStage::Queued) {
                 turn.stage = TurnStage::HasForwarded;
@@ -93,24 +101,42 @@ impl TurnTaker {
         self.budget.set_latency(latency);
     }
 
-    /// Ends the turn. A topic that is already retrying during an outage keeps its turn.
-    pub fn on_setback(&mut self, setback: Setback) {
-        match (self.setback, setback) {
-            (Some(Setback::Outage), Setback::Outage) => return,
-            (_, Setback::Outage) => self.budget.on_outage(),
+    /// Ends the turn after a failed attempt.
+    pub fn on_setback(&mut self, setback: Setback, has_open_round: bool) {
+        let previous = self.setback.replace(setback);
+        match setback {
+            Setback::Outage if previous == Some(Setback::Outage) => return,
+            Setback::Outage => self.budget.on_outage(),
             // Only the first loss counts, or a silent broker would keep the budget small.
-            (None, Setback::Loss) => self.budget.on_loss(),
-            (_, Setback::Loss | Setback::Refusal) => {}
+            Setback::Break | Setback::Loss if previous.is_none() => self.budget.on_loss(),
+            Setback::Break | Setback::Loss => {}
+            Setback::RefusedConnection => self.answered_at = None,
+            Setback::RefusedRequest => {
+                self.on_round_answered();
+                self.turn.iter().for_each(|turn| turn.ticket.on_round_refused());
+            }
         }
-        self.setback = Some(setback);
-        self.leave();
+        let need = self.need(has_open_round);
+        match &mut self.turn {
+            Some(turn) if setback == Setback::Break && self.breaks < MAX_BREAKS => {
+                self.breaks += 1;
+                turn.stage = TurnStage::Queued;
+                turn.ticket.requeue(need);
+            }
+            _ => self.leave(),
+        }
+    }
+
+    fn on_round_answered(&mut self) {
+        self.answered_at = Some(Instant::now());
+        self.breaks = 0;
     }
 
     /// Ends an outage. The topic then connects like a new one, so it need not wait for retries at a silent broker.
     pub fn on_link_up(&mut self) {
         if self.setback == Some(Setback::Outage) {
             self.setback = None;
-            self.forwarded_at = None;
+            self.answered_at = None;
         }
     }
 
@@ -138,13 +164,9 @@ impl TurnTaker {
     pub fn decide(&mut self, has_open_round: bool) -> TurnDecision {
         // Connections are idle only between turns.
         if self.turn.is_none() || self.is_queued() {
-            self.forwarded_at.take_if(|at| at.elapsed() >= self.idle_time);
+            self.answered_at.take_if(|at| at.elapsed() >= self.idle_time);
         }
-        let decision = match self.need(has_open_round) {
-            Some(need) => self.take_turn(need, has_open_round),
-            None if has_open_round => TurnDecision::FinishRound,
-            None => TurnDecision::Forward(SMALL_ROUND_LEN),
-        };
+        let decision = self.take_turn(self.need(has_open_round), has_open_round);
         if let (TurnDecision::Forward(limit), false) = (decision, has_open_round) {
             self.open_round_limit = limit;
         }
@@ -168,17 +190,16 @@ impl TurnTaker {
         TurnDecision::Forward(turn.ticket.max_round_len())
     }
 
-    fn need(&self, has_open_round: bool) -> Option<Need> {
-        let is_connected = self.forwarded_at.is_some();
+    fn need(&self, has_open_round: bool) -> Need {
+        let is_connected = self.answered_at.is_some();
         let largest_round_len = self.backlog_len.min(MAX_RECORD_LEN as u64);
         // Neither an open round nor a record can be made smaller.
         let open_round_len = if has_open_round { self.open_round_limit.min(largest_round_len) } else { 0 };
         let first_round_len = open_round_len.max(self.record_len);
         match self.setback {
-            None if is_connected => Some(Need::Send(largest_round_len)),
-            None => Some(Need::Connect(first_round_len)),
-            Some(Setback::Loss | Setback::Outage) => Some(Need::Retry(first_round_len)),
-            Some(Setback::Refusal) => None,
+            Some(Setback::Break | Setback::Loss | Setback::Outage) => Need::Retry(first_round_len),
+            _ if is_connected => Need::Send(largest_round_len),
+            _ => Need::Connect(first_round_len),
         }
     }
 }
@@ -233,21 +254,47 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn refused_topics_neither_hold_a_turn_nor_wait_for_one() {
-        let mut topics = topics::<34>();
-        assert_eq!(running(&mut topics), [0, 1, 2, 3]);
-        topics[..30].iter_mut().for_each(|topic| topic.on_setback(Setback::Refusal));
-        assert_eq!(running(&mut topics).len(), 34);
-        assert_eq!([topics[0].decide(false), topics[0].decide(true)], [Forward(SMALL_ROUND_LEN), FinishRound]);
+    async fn a_refused_topic_needs_a_new_turn_for_each_attempt() {
+        for setback in [Setback::RefusedRequest, Setback::RefusedConnection] {
+            let mut topics = topics::<12>();
+            topics.iter_mut().for_each(|topic| topic.on_setback(setback, false));
+            for expected in [[0, 1, 2, 3], [4, 5, 6, 7], [8, 9, 10, 11], [0, 1, 2, 3]] {
+                assert_eq!(running(&mut topics), expected);
+                for index in expected {
+                    topics[index].on_setback(setback, false);
+                }
+            }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_topic_keeps_its_place_through_a_few_breaks() {
+        let mut topics = topics::<6>();
+        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Loss, false));
+        for _ in 0..=MAX_BREAKS {
+            assert_eq!(running(&mut topics), [0, 1, 2, 3]);
+            topics[0].on_setback(Setback::Break, false);
+        }
+        assert_eq!(running(&mut topics), [1, 2, 3, 4]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_break_lets_no_more_topics_reconnect_than_the_budget_allows() {
+        let mut topics = topics::<8>();
+        running(&mut topics);
+        topics[..4].iter_mut().for_each(end_round);
+        assert_eq!(running(&mut topics).len(), 8);
+        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Break, false));
+        assert_eq!(running(&mut topics).len(), 4);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_few_topics_keep_trying_in_an_outage_and_one_that_times_out_makes_way() {
         let mut topics = topics::<6>();
-        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Outage));
+        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Outage, false));
         assert_eq!(running(&mut topics), [0, 1, 2, 3]);
-        topics[0].on_setback(Setback::Outage);
-        topics[1].on_setback(Setback::Loss);
+        topics[0].on_setback(Setback::Outage, false);
+        topics[1].on_setback(Setback::Loss, false);
         assert_eq!(running(&mut topics), [0, 2, 3, 4]);
     }
 
@@ -256,7 +303,7 @@ mod tests {
         for (setback, expected) in [(Setback::Outage, 8), (Setback::Loss, 4)] {
             let mut topics = topics::<12>();
             topics[0].observe_latency(Duration::from_millis(10));
-            topics.iter_mut().for_each(|topic| topic.on_setback(setback));
+            topics.iter_mut().for_each(|topic| topic.on_setback(setback, false));
             running(&mut topics);
             advance(Duration::from_secs(3600)).await;
             topics.iter_mut().for_each(TurnTaker::on_link_up);

@@ -9,6 +9,7 @@ mod intake;
 mod serve;
 
 use super::append::{self, BatchAppender};
+use super::attempt::disable_retries;
 use super::codec::to_producer_compression;
 use super::folder::TopicFolder;
 use super::link_budget::LinkBudget;
@@ -344,6 +345,7 @@ impl TopicWorker {
         let bearer = access.bearer();
         let mut outbox_config = OutboxConfig::new("");
         outbox_config.producer.client = access.config(bearer.as_ref());
+        disable_retries(&mut outbox_config.producer.client);
         outbox_config.producer.linger_ms = LINGER_MS;
         if let Some(seconds) = config.forwarding.producer_expiry_seconds {
             outbox_config.producer.producer_expiry_ms = seconds.saturating_mul(1000).try_into().unwrap_or(u32::MAX);

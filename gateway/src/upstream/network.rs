@@ -1,5 +1,5 @@
 //! The network of a spool's outbox. It observes what the outbox's status does not say: which address does not answer, how long
-//! handshakes take, and when a connection is lost.
+//! handshakes take, and how connections fail.
 
 use super::dialer::{BrokerStream, User, reset_on_close};
 use super::error::Cause;
@@ -24,7 +24,8 @@ pub struct Network {
     silent: BTreeMap<usize, Handshake>,
     /// The addresses whose latest connections have ended without an answer.
     failures: RefCell<BTreeMap<Address, Failures>>,
-    has_lost_connection: Cell<bool>,
+    /// The gravest failure in the current attempt.
+    connection_failure: Cell<Option<ConnectionFailure>>,
     on_handshake: Box<dyn Fn(Duration)>,
 }
 
@@ -36,6 +37,20 @@ struct Handshake {
 struct Failures {
     count: u32,
     latest: NetworkError,
+    /// Whether the address has failed in the current attempt. If not, the outbox may no longer need it.
+    is_current: bool,
+}
+
+/// How a connection has failed. The later variants say more about the link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ConnectionFailure {
+    /// It could not be opened, for a reason that an overloaded link would not cause.
+    Refused,
+    /// It was closed before the first response.
+    CutHandshake,
+    /// It was closed after the broker had answered.
+    Broken,
+    TimedOut,
 }
 
 /// An address that has repeatedly failed to answer.
@@ -59,20 +74,29 @@ impl Network {
             inner,
             silent: BTreeMap::new(),
             failures: RefCell::default(),
-            has_lost_connection: Cell::new(false),
+            connection_failure: Cell::new(None),
             on_handshake: Box::new(on_handshake),
         })
     }
 
-    /// Whether a connection has timed out or broken since the last call.
-    pub fn take_loss(&self) -> bool {
-        self.has_lost_connection.take()
+    /// Notes that the outbox starts a new attempt to forward.
+    pub fn start_attempt(&self) {
+        self.connection_failure.set(None);
+        for failures in self.failures.borrow_mut().values_mut() {
+            failures.is_current = false;
+        }
     }
 
-    /// The address that has failed most often.
+    /// The gravest failure in the current attempt.
+    pub fn connection_failure(&self) -> Option<ConnectionFailure> {
+        self.connection_failure.get()
+    }
+
+    /// The address that has failed most often, among those that have failed in the current attempt.
     pub fn unanswered(&self) -> Option<Unanswered> {
         let all = self.failures.borrow();
-        let (address, failures) = all.iter().max_by_key(|(_, failures)| failures.count)?;
+        let current = all.iter().filter(|(_, failures)| failures.is_current);
+        let (address, failures) = current.max_by_key(|(_, failures)| failures.count)?;
         (failures.count >= MIN_FAILURES).then(|| Unanswered { address: address.clone(), error: failures.latest })
     }
 
@@ -81,17 +105,21 @@ impl Network {
     }
 
     fn failed(&mut self, socket: usize, error: NetworkError) {
-        if error == NetworkError::TimedOut || !self.silent.contains_key(&socket) {
-            self.has_lost_connection.set(true);
-        }
+        let failure = match error {
+            NetworkError::TimedOut => ConnectionFailure::TimedOut,
+            _ if !self.silent.contains_key(&socket) => ConnectionFailure::Broken,
+            NetworkError::Closed | NetworkError::TlsInterrupted => ConnectionFailure::CutHandshake,
+            _ => ConnectionFailure::Refused,
+        };
+        self.connection_failure.set(self.connection_failure().max(Some(failure)));
         self.count_if_silent(socket, error);
     }
 
     fn count_if_silent(&mut self, socket: usize, error: NetworkError) {
         if let Some(Handshake { address, .. }) = self.silent.remove(&socket) {
-            let failures = self.failures.get_mut().entry(address).or_insert(Failures { count: 0, latest: error });
-            failures.count = failures.count.saturating_add(1);
-            failures.latest = error;
+            let all = self.failures.get_mut();
+            let count = all.get(&address).map_or(1, |failures| failures.count.saturating_add(1));
+            all.insert(address, Failures { count, latest: error, is_current: true });
         }
     }
 }

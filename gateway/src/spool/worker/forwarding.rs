@@ -1,7 +1,8 @@
 //! Decides what an open outbox may do on the link, given its backoff, its linger and its turn.
 
 use crate::spool::append::TopicOutbox;
-use crate::spool::backoff::{BackoffDecision, ForwardingBackoff, RetryPolicy};
+use crate::spool::attempt::Attempt;
+use crate::spool::backoff::{Fault, ForwardingBackoff, Pause};
 use crate::spool::linger::LingerTracker;
 use crate::spool::link_budget::LinkBudget;
 use crate::spool::problem::ForwardingProblem;
@@ -11,12 +12,14 @@ use kafka_view_client::outbox::{OutboxError, Status};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::debug;
 
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The forwarding of one open outbox.
 pub(super) struct Forwarding {
+    attempt: Attempt,
     backoff: ForwardingBackoff,
     linger: LingerTracker,
     turns: TurnTaker,
@@ -37,10 +40,17 @@ pub(super) enum ForwardingMode {
 impl Forwarding {
     pub fn new(status: &Status, config: &WorkerConfig, link_budget: Arc<LinkBudget>) -> Self {
         Forwarding {
+            attempt: Attempt::Ended,
             backoff: ForwardingBackoff::default(),
             linger: LingerTracker::with_backlog_due(status),
             turns: TurnTaker::new(link_budget, config.upstream.spool_idle_time()),
         }
+    }
+
+    /// Notes that the backlog has moved or is empty.
+    pub fn on_progress(&mut self) {
+        self.attempt = Attempt::Ended;
+        self.backoff.reset();
     }
 
     pub fn reset_backoff(&mut self) {
@@ -75,43 +85,26 @@ impl Forwarding {
         if !upstream.is_down(None) {
             self.turns.on_link_up();
         }
-        if let Some(setback) = self.find_setback(outbox, problem, upstream.is_down(None)) {
-            self.turns.on_setback(setback);
+        let fault = Fault::of(problem, topic, upstream);
+        let has_open_round = !outbox.machine().is_settled();
+        if let Some(setback) = self.attempt.end_if_failed(outbox.network().connection_failure(), fault) {
+            debug!(topic, ?setback, ?fault, "an attempt to forward has failed");
+            self.turns.on_setback(setback, has_open_round);
+            if !self.turns.is_queued() {
+                self.backoff.start_pause(fault);
+            }
+        } else if self.turns.is_queued() {
+            if upstream.is_down(None) && self.turns.setback().is_some() {
+                self.turns.on_setback(Setback::Outage, has_open_round);
+            }
+            if self.attempt == Attempt::Interrupted {
+                // What is still in flight would use the link without a turn.
+                outbox.disconnect().await;
+                self.attempt = Attempt::Ended;
+            }
+            return;
         }
-        if self.turns.is_queued() {
-            return self.prepare_retry(outbox).await;
-        }
-        let policy = problem.and_then(|problem| RetryPolicy::of(problem, topic, upstream));
-        if self.backoff.decide(policy, upstream.latency()) == BackoffDecision::Retry {
-            outbox.network().forget_failures();
-        }
-    }
-
-    fn find_setback(
-        &self,
-        outbox: &mut TopicOutbox<'_>,
-        problem: Option<&ForwardingProblem>,
-        is_outage: bool,
-    ) -> Option<Setback> {
-        let has_lost_connection = outbox.network().take_loss() && outbox.status().records > 0;
-        // A queued outbox does not run, so its own problem is old.
-        if self.turns.is_queued() {
-            return (is_outage && self.turns.setback().is_some()).then_some(Setback::Outage);
-        }
-        match problem {
-            Some(problem) if is_outage && problem.is_link_down() => Some(Setback::Outage),
-            Some(problem) if problem.is_refusal() => Some(Setback::Refusal),
-            _ => has_lost_connection.then_some(Setback::Loss),
-        }
-    }
-
-    /// Makes a turn after a setback start with a new attempt, rather than with the end of an old one and its backoff.
-    async fn prepare_retry(&self, outbox: &mut TopicOutbox<'_>) {
-        let Some(setback) = self.turns.setback() else { return };
-        outbox.disconnect().await;
-        if setback == Setback::Outage {
-            outbox.network().forget_failures();
-        }
+        self.backoff.observe(fault);
     }
 
     /// Chooses what the outbox may do next. No new round starts while the records linger, or while a change of codec is pending.
@@ -126,8 +119,16 @@ impl Forwarding {
         let has_open_round = !outbox.machine().is_settled();
         let remaining = self.linger.remaining_wait(config.role.linger(), &status);
         let wait = if has_pending_codec_change { Some(Duration::ZERO) } else { remaining };
+        match self.backoff.pause() {
+            Some(Pause::Until(end)) => return ForwardingMode::Wait(end - Instant::now()),
+            Some(Pause::UntilRepaired) => {
+                self.turns.leave();
+                self.attempt = Attempt::Ended;
+                return ForwardingMode::Wait(Duration::MAX);
+            }
+            None => {}
+        }
         let wanted = match wait {
-            _ if self.backoff.is_paused() => ForwardingMode::Wait(Duration::MAX),
             // With `Forward`, the next round would start as soon as this one ends, with the few records that arrived meanwhile.
             _ if has_open_round && (wait.is_some() || self.linger.has_lingering_records()) => {
                 ForwardingMode::FinishRound
@@ -139,30 +140,30 @@ impl Forwarding {
             self.turns.leave();
             return wanted;
         }
-        if self.turns.is_queued() {
-            self.backoff.restart_trial(config.upstream.latency());
-        }
-        match self.turns.decide(has_open_round) {
-            TurnDecision::Wait => ForwardingMode::AwaitTurn,
+        let mode = match self.turns.decide(has_open_round) {
+            TurnDecision::Wait => return ForwardingMode::AwaitTurn,
             TurnDecision::Forward(max_round_len) => {
                 outbox.machine_mut().limit_next_round(max_round_len.try_into().unwrap_or(usize::MAX));
                 wanted
             }
             TurnDecision::FinishRound => ForwardingMode::FinishRound,
-        }
+        };
+        self.attempt.start_if_ended(outbox);
+        mode
     }
 
     /// Lets the outbox forward for at most `limit`. It returns sooner when the next mode may differ.
     pub async fn run(
-        &self,
+        &mut self,
         outbox: &mut TopicOutbox<'_>,
         mode: ForwardingMode,
         limit: Duration,
     ) -> Result<(), OutboxError<io::Error>> {
         match mode {
-            ForwardingMode::Forward if limit.is_zero() => outbox.run_for(limit).await?,
-            ForwardingMode::Forward => outbox.run_until_checkpoint(limit).await?,
-            ForwardingMode::FinishRound => _ = outbox.settle(limit).await?,
+            ForwardingMode::Forward | ForwardingMode::FinishRound => {
+                outbox.machine_mut().set_settling(matches!(mode, ForwardingMode::FinishRound));
+                self.attempt.run(outbox, limit).await?;
+            }
             // Even an empty sleep lasts until the timer's next millisecond.
             ForwardingMode::Wait(_) | ForwardingMode::AwaitTurn if limit.is_zero() => {}
             ForwardingMode::Wait(duration) => sleep(duration.min(limit)).await,

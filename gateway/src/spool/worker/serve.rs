@@ -5,6 +5,7 @@ use super::forwarding::Forwarding;
 use super::{FileOutboxError, OutboxCloseReason, ServeResult, TICK_INTERVAL, TopicWorker};
 use crate::config::SpoolTopic;
 use crate::spool::append::TopicOutbox;
+use crate::spool::attempt::settle;
 use crate::spool::outbox_file::FileState;
 use crate::spool::problem::ForwardingProblem;
 use crate::spool::report::StatusReporter;
@@ -38,7 +39,7 @@ impl TopicWorker {
                 FileState::Replaced | FileState::Gone | FileState::Unreadable(_) => {
                     // The records of the open round would otherwise be sent again from the new file.
                     if let Some(timeout) = forwarding.settle_timeout(&outbox.status()) {
-                        outbox.settle(timeout).await?;
+                        settle(outbox, timeout).await?;
                     }
                     return Ok(OutboxCloseReason::Reopen);
                 }
@@ -51,7 +52,7 @@ impl TopicWorker {
             }
             if status.records == 0 || reporter.has_progressed(&status) {
                 outbox.network().forget_failures();
-                forwarding.reset_backoff();
+                forwarding.on_progress();
             }
             let other_cluster_id =
                 config.found_cluster_id.as_deref().filter(|id| !outbox.machine().accepts_cluster(id));
@@ -72,7 +73,7 @@ impl TopicWorker {
                 // Finish the open round first. Otherwise it is sent again after reopening, which duplicates records that have old
                 // timestamps.
                 if let Some(timeout) = settle_timeout.filter(|_| has_forwarded) {
-                    outbox.settle(timeout).await?;
+                    settle(outbox, timeout).await?;
                 }
                 if let (TopicRole::Stopping, records @ 1..) = (config.role, outbox.status().records) {
                     info!(topic = self.topic_name, dir = %self.folder.path().display(), records, "a backlog stays in the spool");

@@ -1,5 +1,6 @@
 //! An outbox in scripted situations. `Site::check` compares the cluster's logs with what it has confirmed and counted.
 
+mod attempts;
 mod golden;
 mod golden_rounds;
 mod limits;

@@ -54,7 +54,7 @@ fn a_duplicate_probe_restores_the_original_unless_the_probe_itself_may_be_stored
     }
 }
 
-fn rig_for_large_records() -> Rig {
+pub(super) fn rig_for_large_records() -> Rig {
     let mut rig = Rig::new(Geometry::new(Medium::Disk, 4, 512 << 10, 1));
     rig.config.buffer_len = 256 << 10;
     rig
