@@ -209,16 +209,17 @@ impl<'m> Brokers<'m> {
                 self.any_broker.prefer_node(Some(node));
             }
         }
-        self.end_reconnect_backoffs();
+        self.end_reconnect_backoffs_by(0);
         if self.context.last_error().is_some_and(Error::is_retriable) {
             self.context.clear_last_error();
         }
     }
 
-    pub(super) fn end_reconnect_backoffs(&mut self) {
-        self.any_broker.connect_state().end_backoff();
+    /// With a `time` of 0, the brokers also count as [reachable](Self::is_reachable) again.
+    pub(super) fn end_reconnect_backoffs_by(&mut self, time: u64) {
+        self.any_broker.connect_state().end_backoff_by(time);
         for (_, state) in self.nodes.connect_states() {
-            state.end_backoff();
+            state.end_backoff_by(time);
         }
     }
 

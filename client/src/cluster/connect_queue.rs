@@ -39,9 +39,9 @@ impl BrokerConnectState {
         &self.backoff
     }
 
-    /// Allows the next attempt at once.
-    pub fn end_backoff(&mut self) {
-        self.backoff.end_pause();
+    /// Allows the next attempt from the uptime `time` on, at the latest.
+    pub fn end_backoff_by(&mut self, time: u64) {
+        self.backoff.end_pause_by(time);
     }
 
     pub fn is_waiting(&self) -> bool {

@@ -83,7 +83,7 @@ impl<'m> Cluster<'m> {
 
     /// Lets the client connect and refresh its metadata at once.
     pub(crate) fn end_backoffs(&mut self) {
-        self.brokers.end_reconnect_backoffs();
+        self.brokers.end_reconnect_backoffs_by(self.brokers.context.now());
         self.metadata.end_backoff();
     }
 

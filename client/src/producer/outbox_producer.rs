@@ -172,7 +172,7 @@ impl<'m> OutboxProducer<'m> {
         let RecordAccumulator { sequencers, pool, ready, .. } = &mut self.accumulator;
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = sequencers[slot].queue.first().map(|first| &pool[first]) else { continue };
-            // Only a connection that stays open without the batch shows that the batch is to blame for the closed ones.
+            // A batch that may have caused a disconnect keeps a pause. If the connection survives it, the link is not to blame.
             let is_suspect = batch.retries.was_closed_at_once();
             let pause_ms = if is_suspect { batch.retries.min_pause_ms(batch.encoded.front.len, None) } else { 0 };
             sequencers[slot].backoff.end_pause_by(now + pause_ms);

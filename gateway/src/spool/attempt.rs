@@ -1,7 +1,7 @@
 //! Runs an outbox one attempt at a time.
 //!
 //! In an *attempt*, the outbox tries each connection and each request once. It never retries on its own, so the gateway decides
-//! whenever a topic uses the link. An attempt fails when nothing is left to try, or when a connection is lost.
+//! when a topic uses the link. An attempt fails when nothing is left to try, or when a connection is lost.
 
 use super::append::TopicOutbox;
 use super::backoff::{Fault, MIN_PAUSE};
@@ -21,7 +21,7 @@ pub enum Attempt {
     /// Nothing is left to try.
     Stalled,
     Ended,
-    /// It has ended with a lost connection. Its other connections may still be in use.
+    /// It has ended with a lost connection. Its other connections may be dead, or still in use.
     Interrupted,
 }
 
@@ -37,7 +37,7 @@ impl Attempt {
 
     /// Forwards for at most `limit`. It returns sooner if a round may have started or ended, or if the attempt stalls.
     pub async fn run(&mut self, outbox: &mut TopicOutbox<'_>, limit: Duration) -> Result<(), OutboxError<io::Error>> {
-        let is_stalled = outbox.run_attempt(limit).await?;
+        let is_stalled = outbox.run_until_checkpoint_or_stall(limit).await?;
         if is_stalled {
             *self = Attempt::Stalled;
         }
@@ -47,9 +47,11 @@ impl Attempt {
     /// Ends the attempt if it has failed, and returns how.
     pub fn end_if_failed(&mut self, connection_failure: Option<ConnectionFailure>, fault: Fault) -> Option<Setback> {
         *self = match (*self, connection_failure) {
+            // The other connections may be dead too, so the attempt does not wait for them.
+            (Attempt::Running | Attempt::Stalled, Some(ConnectionFailure::Broken | ConnectionFailure::TimedOut)) => {
+                Attempt::Interrupted
+            }
             (Attempt::Stalled, _) => Attempt::Ended,
-            // Its other connections may be dead too, so it does not wait for them.
-            (Attempt::Running, Some(ConnectionFailure::Broken | ConnectionFailure::TimedOut)) => Attempt::Interrupted,
             _ => return None,
         };
         Some(match (connection_failure, fault) {
@@ -70,7 +72,7 @@ pub fn disable_retries(config: &mut Config<'_>) {
     config.max_backoff_ms = u32::MAX;
 }
 
-/// Tries for at most `limit` to finish the open round, before the outbox closes.
+/// Tries for about `limit` to finish the open round, before the outbox is closed or resized. These retries need no turn.
 pub async fn settle(outbox: &mut TopicOutbox<'_>, limit: Duration) -> Result<(), OutboxError<io::Error>> {
     let started_at = Instant::now();
     loop {
@@ -105,6 +107,7 @@ mod tests {
             let mut attempt = Attempt::Stalled;
             assert_eq!(attempt.end_if_failed(failure, fault), Some(setback));
             assert_eq!(attempt.end_if_failed(failure, fault), None);
+            assert_eq!(attempt == Attempt::Interrupted, failure == Some(Broken));
         }
     }
 

@@ -4,6 +4,7 @@ use super::problem::ForwardingProblem;
 use crate::upstream::Upstream;
 use kafka_view_client::Error;
 use kafka_view_client::outbox::Obstacle;
+use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -18,11 +19,14 @@ const MAX_OPERATOR_PAUSE: Duration = Duration::from_secs(300);
 /// How long a leader may be unreachable before the pauses grow. An election takes less.
 const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
+/// A fault is forgotten after this many attempts without it. If it returns, as in a second election, its pauses start short again.
+const REMEMBERED_ATTEMPTS: usize = 4;
+
 /// Pauses that grow with the age of a fault.
 #[derive(Default)]
 pub struct ForwardingBackoff {
-    /// When each fault began. A new one starts with short pauses, and two that alternate both keep aging.
-    faults: Vec<(Fault, Instant)>,
+    /// The faults of the latest attempts, and when each began. Two faults that alternate both keep aging.
+    faults: VecDeque<(Fault, Instant)>,
     pause: Option<Pause>,
 }
 
@@ -83,7 +87,7 @@ impl ForwardingBackoff {
     }
 
     pub fn start_pause(&mut self, fault: Fault) {
-        let age = self.age_of(fault);
+        let age = self.remember(fault).elapsed();
         let duration = (age / PAUSE_DIVISOR).clamp(MIN_PAUSE, fault.max_pause(age));
         self.pause = Some(Pause::Until(Instant::now() + duration));
     }
@@ -94,7 +98,7 @@ impl ForwardingBackoff {
         match fault {
             Fault::KnownToDiscovery => self.pause = Some(Pause::UntilRepaired),
             _ if self.pause == Some(Pause::UntilRepaired) => self.reset(),
-            // The cluster that returns may no longer have those faults.
+            // The earlier faults may be gone when the cluster returns.
             Fault::Outage if has_earlier_faults => {
                 self.reset();
                 self.start_pause(fault);
@@ -111,12 +115,13 @@ impl ForwardingBackoff {
         })
     }
 
-    fn age_of(&mut self, fault: Fault) -> Duration {
-        if let Some((_, since)) = self.faults.iter().find(|(known, _)| *known == fault) {
-            return since.elapsed();
-        }
-        self.faults.push((fault, Instant::now()));
-        Duration::ZERO
+    /// Returns when the fault began.
+    fn remember(&mut self, fault: Fault) -> Instant {
+        let earlier = self.faults.iter().find(|(known, _)| *known == fault);
+        let began_at = earlier.map_or_else(Instant::now, |(_, began_at)| *began_at);
+        self.faults.push_front((fault, began_at));
+        self.faults.truncate(REMEMBERED_ATTEMPTS);
+        began_at
     }
 }
 
@@ -166,10 +171,18 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_election_has_short_pauses_even_after_an_old_fault() {
         let mut backoff = ForwardingBackoff::default();
+        backoff.start_pause(NOT_LEADER);
         fail_for(&mut backoff, NO_REPLICAS, 3000).await;
         assert!(fail_for(&mut backoff, NOT_LEADER, 6).await <= 1500);
         assert_eq!(fail_for(&mut backoff, Fault::UnreachableLeader, 60).await, 1000);
-        assert_eq!(fail_for(&mut backoff, NO_REPLICAS, 1).await, 30_000);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lost_connection_does_not_make_a_fault_young_again() {
+        let mut backoff = ForwardingBackoff::default();
+        fail_for(&mut backoff, HELD, 3000).await;
+        backoff.start_pause(Fault::Connection);
+        assert_eq!(fail_for(&mut backoff, HELD, 1).await, 300_000);
     }
 
     #[tokio::test(start_paused = true)]

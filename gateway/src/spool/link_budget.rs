@@ -41,7 +41,9 @@ pub enum Need {
     Send(u64),
     /// To connect, and send a first round.
     Connect(u64),
-    /// To connect again after a loss, or during an outage. Retries never keep all other topics from connecting.
+    /// To connect again after a first loss.
+    Reconnect(u64),
+    /// To connect again after repeated losses, or during an outage. Such topics never keep all others from connecting.
     Retry(u64),
 }
 
@@ -92,6 +94,7 @@ struct Usage {
     express_bytes: u64,
     first_round_bytes: u64,
     connects: u64,
+    reconnects: u64,
     retries: u64,
 }
 
@@ -213,7 +216,7 @@ impl Ticket {
                 // The time includes the handshakes, so it says little about the link's rate.
                 Need::Connect(_) => state.add_round_time(time),
                 // It may have lasted for a whole outage.
-                Need::Retry(_) => {}
+                Need::Reconnect(_) | Need::Retry(_) => {}
             }
         });
     }
@@ -225,7 +228,7 @@ impl Ticket {
         match state.entry_of(self).need {
             Need::Send(_) => state.usage().is_overdrawn() || state.entries.iter().any(is_waiting_to_send),
             // A turn for connecting covers only the first round.
-            Need::Connect(_) | Need::Retry(_) => state.entries.len() > 1,
+            Need::Connect(_) | Need::Reconnect(_) | Need::Retry(_) => state.entries.len() > 1,
         }
     }
 
@@ -236,7 +239,7 @@ impl Ticket {
         match state.entry_of(self).need {
             _ if topics == 1 => u64::MAX,
             Need::Send(_) => state.rounds.size() / topics.min(MIN_TURNS),
-            Need::Connect(_) | Need::Retry(_) => SMALL_ROUND_LEN.max(state.rounds.size() / topics),
+            Need::Connect(_) | Need::Reconnect(_) | Need::Retry(_) => SMALL_ROUND_LEN.max(state.rounds.size() / topics),
         }
     }
 
@@ -267,8 +270,8 @@ impl State {
         let overdue_time = (self.latency.max(self.round_time) * OVERDUE_FACTOR).max(MIN_OVERDUE_TIME);
         for entry in &self.entries {
             let Some(grant) = entry.grant else { continue };
-            // A slow link may be what has made a topic fail, so retries always count.
-            let can_be_overdue = !matches!(entry.need, Need::Retry(_)) && !self.latency.is_zero();
+            // A slow link may have caused a loss, so the turn after a loss always counts.
+            let can_be_overdue = matches!(entry.need, Need::Send(_) | Need::Connect(_)) && !self.latency.is_zero();
             if !can_be_overdue || grant.round_started_at.elapsed() < overdue_time {
                 usage.add(entry.need, grant.lane);
             }
@@ -283,14 +286,12 @@ impl Usage {
         match (need, lane) {
             (Need::Send(_), Lane::Main) => self.main_bytes += cost,
             (Need::Send(_), Lane::Express) => self.express_bytes += cost,
-            (Need::Connect(_), _) => {
-                self.connects += 1;
-                self.first_round_bytes += cost;
-            }
-            (Need::Retry(_), _) => {
-                self.retries += 1;
-                self.first_round_bytes += cost;
-            }
+            (Need::Connect(_), _) => self.connects += 1,
+            (Need::Reconnect(_), _) => self.reconnects += 1,
+            (Need::Retry(_), _) => self.retries += 1,
+        }
+        if !matches!(need, Need::Send(_)) {
+            self.first_round_bytes += cost;
         }
     }
 
@@ -302,12 +303,13 @@ impl Usage {
             (Need::Send(_), Lane::Main) => self.main_bytes + cost <= self.capacity,
             (Need::Send(_), Lane::Express) => self.express_bytes + cost <= self.capacity / EXPRESS_DIVISOR,
             (Need::Connect(_), _) => can_connect || self.connects == 0,
+            (Need::Reconnect(_), _) => can_connect || self.reconnects == 0,
             (Need::Retry(_), _) => can_connect,
         }
     }
 
     fn handshakes(&self) -> u64 {
-        self.connects + self.retries
+        self.connects + self.reconnects + self.retries
     }
 
     fn is_overdrawn(&self) -> bool {
@@ -319,7 +321,7 @@ impl Usage {
     fn cost_of(&self, need: Need) -> u64 {
         let len = match need {
             Need::Send(len) => len.saturating_add(ROUND_OVERHEAD),
-            Need::Connect(len) | Need::Retry(len) => len.saturating_sub(SMALL_ROUND_LEN),
+            Need::Connect(len) | Need::Reconnect(len) | Need::Retry(len) => len.saturating_sub(SMALL_ROUND_LEN),
         };
         len.min(self.capacity / MIN_TURNS)
     }

@@ -13,6 +13,9 @@ use tracing::{error, info, warn};
 /// The most problems that are remembered while a backlog is stuck.
 const MAX_PROBLEMS: usize = 16;
 
+/// A shorter outage is not reported. One failed attempt is normal, for example at a former leader or an unused bootstrap address.
+const MIN_REPORTED_OUTAGE: Duration = Duration::from_secs(1);
+
 const REPARTITION_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Updates a topic's metrics, and logs each forwarding problem once.
@@ -24,6 +27,8 @@ pub struct StatusReporter {
     /// The distinct problems since the backlog last moved, with the latest at the end. They are remembered because a problem
     /// disappears from the outbox's status during each retry, although only success ends it.
     problems: Vec<ForwardingProblem>,
+    /// The first outage since the backlog last moved, and when it began, until a problem is reported.
+    young_outage: Option<(Obstacle, Instant)>,
     /// Whether the current backlog has moved since the last problem, and is not yet empty.
     is_draining: bool,
     logged_warnings: Vec<Error>,
@@ -44,6 +49,7 @@ impl StatusReporter {
             metrics,
             previous: status,
             problems: Vec::new(),
+            young_outage: None,
             is_draining: false,
             logged_warnings: Vec::new(),
             next_repartition_warning_at: Instant::now(),
@@ -73,7 +79,7 @@ impl StatusReporter {
         if has_progressed || status.records == 0 {
             self.clear_problems(config, &status, has_progressed);
         }
-        if let Some(problem) = problem {
+        if let Some(problem) = self.hold_back_young_outage(problem) {
             self.add_problem(config, problem);
         }
         let problem = self.problems.last();
@@ -87,6 +93,22 @@ impl StatusReporter {
         if config.role.repartitions() {
             self.warn_of_repartition();
         }
+    }
+
+    /// Returns the problem to report now.
+    fn hold_back_young_outage(&mut self, problem: Option<ForwardingProblem>) -> Option<ForwardingProblem> {
+        match problem {
+            Some(ForwardingProblem::Obstacle(outage @ Obstacle::Outage(_))) if self.problems.is_empty() => {
+                self.young_outage.get_or_insert((outage, Instant::now()));
+            }
+            Some(problem) => {
+                self.young_outage = None;
+                return Some(problem);
+            }
+            None => {}
+        }
+        let (outage, _) = self.young_outage.take_if(|(_, began_at)| began_at.elapsed() >= MIN_REPORTED_OUTAGE)?;
+        Some(ForwardingProblem::Obstacle(outage))
     }
 
     /// After a reconnect, librdkafka no longer sends its records for a missing partition, so the gateway cannot tell whether such a
@@ -104,6 +126,7 @@ impl StatusReporter {
 
     /// Forgets all problems, because the backlog has moved or is empty, and tells discovery if the cluster has stored records.
     fn clear_problems(&mut self, config: &WorkerConfig, status: &Status, has_progressed: bool) {
+        self.young_outage = None;
         if !self.problems.is_empty() {
             info!(topic = self.topic, records = status.records, "the spool forwards again");
             self.problems.clear();

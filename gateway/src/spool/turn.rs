@@ -1,6 +1,7 @@
 //! When a topic asks the [`LinkBudget`] for a turn, and when it gives the turn back.
 //!
 //! Every attempt to forward needs a turn. A turn is one attempt: it ends with a [`Setback`], or with its round if other topics wait.
+//! During an outage, a few topics keep their turns between attempts.
 
 use super::append::MAX_RECORD_LEN;
 use super::link_budget::{LinkBudget, Need, Ticket};
@@ -17,8 +18,8 @@ pub struct TurnTaker {
     turn: Option<Turn>,
     /// The latest setback since the backlog last moved.
     setback: Option<Setback>,
-    /// The breaks since the cluster last answered a round.
-    breaks: u32,
+    /// The breaks and losses since the cluster last answered a round.
+    losses: u32,
     /// How long the topic's connections stay open without a request.
     idle_time: Duration,
     /// The bytes of the backlog when it was last observed.
@@ -46,8 +47,8 @@ enum TurnStage {
 /// How an attempt has failed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Setback {
-    /// A working connection has broken. The topic keeps its place in the queue, because the next one may have to bootstrap first,
-    /// and the link may not last that long.
+    /// A working connection has broken. The topic keeps its place in the queue, because the next topic may have to bootstrap,
+    /// and the link may break again before that topic can send.
     Break,
     /// A connection has timed out, or its handshake was cut. The link may be unable to carry so many rounds.
     Loss,
@@ -74,7 +75,7 @@ impl TurnTaker {
             budget,
             turn: None,
             setback: None,
-            breaks: 0,
+            losses: 0,
             idle_time,
             backlog_len: 0,
             record_len: 0,
@@ -101,25 +102,30 @@ impl TurnTaker {
         self.budget.set_latency(latency);
     }
 
-    /// Ends the turn after a failed attempt.
+    /// Ends the turn after a failed attempt, unless an outage continues.
     pub fn on_setback(&mut self, setback: Setback, has_open_round: bool) {
         let previous = self.setback.replace(setback);
         match setback {
             Setback::Outage if previous == Some(Setback::Outage) => return,
             Setback::Outage => self.budget.on_outage(),
-            // Only the first loss counts, or a silent broker would keep the budget small.
-            Setback::Break | Setback::Loss if previous.is_none() => self.budget.on_loss(),
-            Setback::Break | Setback::Loss => {}
+            Setback::Break | Setback::Loss => {
+                self.losses = self.losses.saturating_add(1);
+                // Only the first loss counts, or a silent broker would keep the budget small.
+                if previous.is_none() {
+                    self.budget.on_loss();
+                }
+            }
             Setback::RefusedConnection => self.answered_at = None,
             Setback::RefusedRequest => {
                 self.on_round_answered();
-                self.turn.iter().for_each(|turn| turn.ticket.on_round_refused());
+                if let Some(turn) = &self.turn {
+                    turn.ticket.on_round_refused();
+                }
             }
         }
         let need = self.need(has_open_round);
         match &mut self.turn {
-            Some(turn) if setback == Setback::Break && self.breaks < MAX_BREAKS => {
-                self.breaks += 1;
+            Some(turn) if setback == Setback::Break && self.losses <= MAX_BREAKS => {
                 turn.stage = TurnStage::Queued;
                 turn.ticket.requeue(need);
             }
@@ -129,7 +135,7 @@ impl TurnTaker {
 
     fn on_round_answered(&mut self) {
         self.answered_at = Some(Instant::now());
-        self.breaks = 0;
+        self.losses = 0;
     }
 
     /// Ends an outage. The topic then connects like a new one, so it need not wait for retries at a silent broker.
@@ -197,6 +203,7 @@ impl TurnTaker {
         let open_round_len = if has_open_round { self.open_round_limit.min(largest_round_len) } else { 0 };
         let first_round_len = open_round_len.max(self.record_len);
         match self.setback {
+            Some(Setback::Break | Setback::Loss) if self.losses == 1 => Need::Reconnect(first_round_len),
             Some(Setback::Break | Setback::Loss | Setback::Outage) => Need::Retry(first_round_len),
             _ if is_connected => Need::Send(largest_round_len),
             _ => Need::Connect(first_round_len),
@@ -270,12 +277,21 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_topic_keeps_its_place_through_a_few_breaks() {
         let mut topics = topics::<6>();
-        topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Loss, false));
         for _ in 0..=MAX_BREAKS {
             assert_eq!(running(&mut topics), [0, 1, 2, 3]);
             topics[0].on_setback(Setback::Break, false);
         }
         assert_eq!(running(&mut topics), [1, 2, 3, 4]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn topics_at_a_silent_broker_do_not_keep_another_from_reconnecting() {
+        let mut topics = topics::<10>();
+        for _ in 0..2 {
+            topics[..9].iter_mut().for_each(|topic| topic.on_setback(Setback::Loss, false));
+        }
+        topics[9].on_setback(Setback::Break, false);
+        assert_eq!(running(&mut topics), [0, 1, 2, 3, 9]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -289,11 +305,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_few_topics_keep_trying_in_an_outage_and_one_that_times_out_makes_way() {
+    async fn a_few_topics_keep_trying_in_an_outage_and_one_that_keeps_timing_out_makes_way() {
         let mut topics = topics::<6>();
         topics.iter_mut().for_each(|topic| topic.on_setback(Setback::Outage, false));
         assert_eq!(running(&mut topics), [0, 1, 2, 3]);
         topics[0].on_setback(Setback::Outage, false);
+        topics[1].on_setback(Setback::Loss, false);
         topics[1].on_setback(Setback::Loss, false);
         assert_eq!(running(&mut topics), [0, 2, 3, 4]);
     }

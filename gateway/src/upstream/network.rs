@@ -24,7 +24,7 @@ pub struct Network {
     silent: BTreeMap<usize, Handshake>,
     /// The addresses whose latest connections have ended without an answer.
     failures: RefCell<BTreeMap<Address, Failures>>,
-    /// The gravest failure in the current attempt.
+    /// The most severe failure in the current attempt.
     connection_failure: Cell<Option<ConnectionFailure>>,
     on_handshake: Box<dyn Fn(Duration)>,
 }
@@ -41,7 +41,7 @@ struct Failures {
     is_current: bool,
 }
 
-/// How a connection has failed. The later variants say more about the link.
+/// How a connection has failed, from least to most severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConnectionFailure {
     /// It could not be opened, for a reason that an overloaded link would not cause.
@@ -87,7 +87,7 @@ impl Network {
         }
     }
 
-    /// The gravest failure in the current attempt.
+    /// The most severe failure in the current attempt.
     pub fn connection_failure(&self) -> Option<ConnectionFailure> {
         self.connection_failure.get()
     }

@@ -15,7 +15,7 @@ impl<S: Storage, N: Network, H: Handler> Outbox<'_, S, N, H> {
     /// Forwards until a round may have started or ended, until the outbox stalls, or for at most `limit`. Returns whether it has
     /// stalled. Unlike the other calls, it leaves `set_settling` to the caller.
     #[doc(hidden)]
-    pub async fn run_attempt(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
+    pub async fn run_until_checkpoint_or_stall(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         let mut deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
         loop {
             let now = self.network.now();

@@ -8,6 +8,7 @@ use crate::spool::link_budget::LinkBudget;
 use crate::spool::problem::ForwardingProblem;
 use crate::spool::turn::{Setback, TurnDecision, TurnTaker};
 use crate::spool::worker_config::WorkerConfig;
+use crate::upstream::ConnectionFailure;
 use kafka_view_client::outbox::{OutboxError, Status};
 use std::io;
 use std::sync::Arc;
@@ -35,6 +36,8 @@ pub(super) enum ForwardingMode {
     Wait(Duration),
     /// The outbox does not run until it gets its turn.
     AwaitTurn,
+    /// The outbox does not run until discovery has noticed a repair.
+    AwaitRepair,
 }
 
 impl Forwarding {
@@ -85,26 +88,34 @@ impl Forwarding {
         if !upstream.is_down(None) {
             self.turns.on_link_up();
         }
+        if self.turns.is_queued() {
+            return self.update_while_queued(outbox, upstream.is_down(None)).await;
+        }
         let fault = Fault::of(problem, topic, upstream);
-        let has_open_round = !outbox.machine().is_settled();
-        if let Some(setback) = self.attempt.end_if_failed(outbox.network().connection_failure(), fault) {
+        // The outbox itself closes the connection after a failed login, so the network does not see that failure.
+        let refused_login =
+            problem.is_some_and(ForwardingProblem::is_refused_login).then_some(ConnectionFailure::Refused);
+        let connection_failure = outbox.network().connection_failure().or(refused_login);
+        if let Some(setback) = self.attempt.end_if_failed(connection_failure, fault) {
             debug!(topic, ?setback, ?fault, "an attempt to forward has failed");
-            self.turns.on_setback(setback, has_open_round);
-            if !self.turns.is_queued() {
+            self.turns.on_setback(setback, !outbox.machine().is_settled());
+            let has_kept_place = self.turns.is_queued();
+            if !has_kept_place {
                 self.backoff.start_pause(fault);
             }
-        } else if self.turns.is_queued() {
-            if upstream.is_down(None) && self.turns.setback().is_some() {
-                self.turns.on_setback(Setback::Outage, has_open_round);
-            }
-            if self.attempt == Attempt::Interrupted {
-                // What is still in flight would use the link without a turn.
-                outbox.disconnect().await;
-                self.attempt = Attempt::Ended;
-            }
-            return;
         }
         self.backoff.observe(fault);
+    }
+
+    /// A queued outbox does not run, so its own problem is old.
+    async fn update_while_queued(&mut self, outbox: &mut TopicOutbox<'_>, is_outage: bool) {
+        if is_outage && self.turns.setback().is_some() {
+            self.turns.on_setback(Setback::Outage, !outbox.machine().is_settled());
+        }
+        if self.attempt == Attempt::Interrupted {
+            outbox.disconnect().await;
+            self.attempt = Attempt::Ended;
+        }
     }
 
     /// Chooses what the outbox may do next. No new round starts while the records linger, or while a change of codec is pending.
@@ -124,7 +135,7 @@ impl Forwarding {
             Some(Pause::UntilRepaired) => {
                 self.turns.leave();
                 self.attempt = Attempt::Ended;
-                return ForwardingMode::Wait(Duration::MAX);
+                return ForwardingMode::AwaitRepair;
             }
             None => {}
         }
@@ -165,8 +176,9 @@ impl Forwarding {
                 self.attempt.run(outbox, limit).await?;
             }
             // Even an empty sleep lasts until the timer's next millisecond.
-            ForwardingMode::Wait(_) | ForwardingMode::AwaitTurn if limit.is_zero() => {}
+            _ if limit.is_zero() => {}
             ForwardingMode::Wait(duration) => sleep(duration.min(limit)).await,
+            ForwardingMode::AwaitRepair => sleep(limit).await,
             ForwardingMode::AwaitTurn => _ = timeout(limit, self.turns.granted()).await,
         }
         Ok(())
