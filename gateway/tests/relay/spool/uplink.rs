@@ -105,8 +105,9 @@ fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
 
     files.write("password", "right");
     site.reload(&settings);
-    // This broker has no topics, so the outboxes get no further than the login.
-    site.expect("readings", &[("held", 0)]);
+    // This broker serves no producers, which an outbox finds out after its login.
+    site.gateway.wait_for("no suitable version of InitProducerId");
+    site.expect("readings", &[("link_up", 1)]);
 }
 
 #[test]
