@@ -26,6 +26,8 @@ fn without_retries(mut rig: Rig) -> Rig {
 /// Runs one attempt, and returns whether it has emptied the outbox.
 fn attempt(app: &mut OutboxApp<'_, '_>) -> bool {
     app.outbox.end_backoffs();
+    // Like the adapters, read the sockets before the first step.
+    app.wait(0);
     app.run_until("the attempt has ended", |app| !app.work() && (app.outbox.is_stalled() || app.outbox.is_empty()));
     app.outbox.is_empty()
 }
