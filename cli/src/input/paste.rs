@@ -9,6 +9,7 @@ mod digits;
 mod dump;
 mod ellipsis;
 mod escaped_dump;
+mod heading;
 mod lists;
 mod log;
 mod packets;

@@ -4,7 +4,7 @@ use super::candidate::{Candidate, LONG, TRUNCATED};
 use super::pieces::{self, Piece};
 use super::runs::{self, Run};
 use super::sides::Side;
-use super::{unquoted, whole};
+use super::{heading, unquoted, whole};
 use crate::input::reading::Reading;
 use crate::input::unicode;
 
@@ -106,10 +106,15 @@ fn value(entry: &str, reading: Reading<'_>) -> Option<Value> {
     }
     let text = join_literals(&without_comments(&unicode::plain_text(entry)));
     let (mut best, mut rivals): (Option<(Value, &str)>, usize) = (None, 0);
-    for (value, before) in runs::find(&text).filter_map(|run| Some((read_run(run, reading)?, run.before))) {
+    for run in runs::find(&text) {
+        let (run, remark) = heading::resolve(run, reading);
+        let Some(mut value) = read_run(run, reading) else { continue };
+        if let Ok(found) = &mut value.found {
+            found.remarks.extend(remark);
+        }
         rivals += usize::from(value.rank.fits || value.rank.is_substantial);
         if best.as_ref().is_none_or(|(best, _)| value.rank > best.rank) {
-            best = Some((value, before));
+            best = Some((value, run.before));
         }
     }
     let Some((best, before)) = best.filter(|(best, _)| embedded.is_none() || best.rank.is_substantial) else {
@@ -158,7 +163,7 @@ fn read_run(run: Run<'_>, reading: Reading<'_>) -> Option<Value> {
     let before = near(run.before).trim_end();
     let precedes_word = run.after.trim_start_matches(' ').starts_with(char::is_alphabetic);
     let is_log_text = runs::ends_with_source_location(before) && !precedes_word;
-    let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || is_log_text;
+    let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || is_log_text || run.heading.is_some();
     // In prose, a short number is a count, a port or a version.
     if !is_marked && !begins_line(run.before) && !run.begins_with_zero() && run.text.len() < 2 * LONG {
         return None;
@@ -211,7 +216,7 @@ fn near(before: &str) -> &str {
 
 /// The last word before a value on its line. In a system call such as `write(3, `, it includes the descriptor, and
 /// in a source location the line number.
-fn label(before: &str) -> String {
+pub(super) fn label(before: &str) -> String {
     let line = near(before).rsplit('\n').next().unwrap_or_default();
     if let Some(location) = line.split_whitespace().next_back().filter(|word| runs::ends_with_source_location(word)) {
         // The file's name is left out, because a name such as `request.go` says nothing about the value.

@@ -10,6 +10,17 @@ pub(super) struct Run<'a> {
     pub(super) before: &'a str,
     pub(super) text: &'a str,
     pub(super) after: &'a str,
+    /// The number at the end of `before`, if it could also be the start of the run.
+    pub(super) heading: Option<HeadingNumber<'a>>,
+}
+
+/// A number between words and a run, as in `len=53`.
+#[derive(Clone, Copy)]
+pub(super) struct HeadingNumber<'a> {
+    pub(super) before: &'a str,
+    pub(super) text: &'a str,
+    /// The text from the number to the end of the run.
+    pub(super) with_run: &'a str,
 }
 
 impl Run<'_> {
@@ -33,9 +44,16 @@ pub(super) fn has_bytes(text: &str) -> bool {
 pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
     let mut tokens = tokens(text).peekable();
     std::iter::from_fn(move || {
+        let mut heading: Option<Token<'_>> = None;
         loop {
             let first = tokens.next()?;
+            let before = text.get(..first.start)?;
+            let previous = heading.take();
             if ends_with_source_location(text.get(..first.end())?) {
+                continue;
+            }
+            if tokens.peek().is_some_and(|next| first.may_end_heading(before, next)) {
+                heading = Some(first);
                 continue;
             }
             let end = if first.is_number() || tokens.peek().is_some_and(|next| first.is_typo_beside(next)) {
@@ -44,14 +62,22 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
                 base64(first, &mut tokens)
             };
             if let Some(end) = end {
-                return Some(Run {
-                    before: text.get(..first.start)?,
-                    text: text.get(first.start..end)?,
-                    after: text.get(end..)?,
+                let (head, after) = text.split_at(end);
+                let heading = previous.map(|number| {
+                    let (before, with_run) = head.split_at(number.start);
+                    HeadingNumber { before, text: number.text, with_run }
                 });
+                return Some(Run { before, text: head.get(first.start..)?, after, heading });
             }
         }
     })
+}
+
+/// Whether a text ends with the label of a length, such as `len=` or `frameSize: `.
+pub(super) fn ends_with_length_label(text: &str) -> bool {
+    let label = text.trim_end_matches([' ', '\t', '=', ':']).as_bytes();
+    let ends_with = |name: &[u8]| label.rchunks(name.len()).next().is_some_and(|end| end.eq_ignore_ascii_case(name));
+    ends_with(b"len") || ends_with(b"length") || ends_with(b"size")
 }
 
 /// Whether a text ends with a source file and a line number, such as `main.go:42`.
@@ -66,20 +92,15 @@ pub(super) fn ends_with_source_location(text: &str) -> bool {
 /// Returns the end of the numbers that begin with `first`, or `None` if it is a word or a count before the bytes.
 fn numbers<'a>(first: Token<'a>, tokens: &mut Peekable<impl Iterator<Item = Token<'a>>>) -> Option<usize> {
     let (mut last, mut count) = (first, 1_usize);
-    while let Some(next) = tokens.peek().filter(|next| next.is_number() || next.is_typo_beside(&last)) {
-        let gap = last.gap_to(next);
-        if !gap.chars().all(|c| c.is_whitespace() || c == ',') {
-            break;
-        }
+    while let Some(next) = tokens.peek().filter(|next| next.continues(&last)) {
         let (width, next_width) = (last.text.len(), next.text.len());
         let is_count = next.text.parse().is_ok_and(|it: usize| it == count || width != next_width);
-        if is_count && next.after.trim_start_matches(' ').starts_with("bytes") {
+        if is_count && next.precedes_unit() {
             break;
         }
         if count == 1 && width != next_width && !first.text.starts_with('0') && width < 2 * LONG {
             let is_word = width % 2 == 1 && first.text.bytes().all(|byte| byte.is_ascii_alphabetic());
-            let ends_heading = gap.contains('\n') && !first.begins_line;
-            if is_word || ends_heading || (next_width >= 2 * LONG && next.text.starts_with("00")) {
+            if is_word || (next_width >= 2 * LONG && next.text.starts_with("00")) {
                 return None;
             }
         }
@@ -133,6 +154,24 @@ impl<'a> Token<'a> {
 
     fn gap_to(&self, next: &Token<'_>) -> &'a str {
         self.after.get(..next.start.saturating_sub(self.end())).unwrap_or_default()
+    }
+
+    /// Whether it is the next number in a list.
+    fn continues(&self, previous: &Token<'_>) -> bool {
+        let is_adjacent = previous.gap_to(self).chars().all(|c| c.is_whitespace() || c == ',');
+        is_adjacent && (self.is_number() || self.is_typo_beside(previous))
+    }
+
+    fn precedes_unit(&self) -> bool {
+        self.after.trim_start_matches(' ').starts_with("bytes")
+    }
+
+    /// Whether it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
+    fn may_end_heading(&self, before: &str, next: &Token<'_>) -> bool {
+        let digits = self.text.strip_prefix("0x").unwrap_or(self.text);
+        let is_quantity = self.is_number() && !digits.starts_with('0') && self.text.len() < 2 * LONG;
+        let is_set_apart = !self.begins_line && (next.begins_line || ends_with_length_label(before));
+        is_quantity && is_set_apart && next.continues(self) && !next.precedes_unit()
     }
 
     /// Whether a value follows it, as in `a=1`. The padding of base64 has none.

@@ -161,6 +161,64 @@ fn the_line_number_of_a_source_file_is_not_a_byte() {
     }
 }
 
+/// Reads a text whose only valid message is `valid`. Returns the bytes in hex, and the notes.
+fn read_expecting(text: &str, valid: &str) -> (String, String) {
+    let reading = Reading { fits: &|found| hex::encode(found) == valid, ..Reading::frames(None) };
+    let pasted = parse(text.as_bytes(), reading).unwrap_or_else(|error| panic!("{text}: {error}"));
+    (hex::encode(pasted.bytes), pasted.notes.concat())
+}
+
+#[test]
+fn a_length_in_a_heading_is_not_a_byte() {
+    let frame = "000000080012000000000001";
+    let headings =
+        ["len=12\n", "len=53\r\n", "len=12 ", "len=128 ", "Size: 1200, ", "length 0x35\n", "bytes=12\n", "n=12\n"];
+    for heading in headings {
+        for bytes in [frame, "00 00 00 08 00 12\n00 00 00 00 00 01", "0000 0008 0012 0000 0000 0001"] {
+            let text = format!("received {heading}{bytes}");
+            assert_eq!(read_expecting(&text, frame).0, frame, "{text}");
+            assert_eq!(read_expecting(&text, "another message").0, frame, "{text}");
+        }
+    }
+    for gap in [" ", "\n"] {
+        let log = format!("sent len=10{gap}00 00 00 08 00 12 00 00 00 00\nsent len=2{gap}12 34");
+        assert_eq!(read_expecting(&log, "another message").0, "000000080012000000001234", "{log}");
+    }
+}
+
+#[test]
+fn a_number_that_could_be_the_first_byte_is_never_dropped_silently() {
+    let without = "00000006001200000001";
+    let with = "1000000006001200000001";
+    let longer = "5300000006001200000001";
+    for (heading, valid, expected) in [
+        ("len=10", without, without),
+        ("len=10", with, without),
+        ("length: 53", longer, longer),
+        ("data: 10", with, with),
+        ("data: 53", without, longer),
+        ("data: 53", "neither", longer),
+        ("item=53", without, without),
+        ("item=53", longer, longer),
+        ("item=53", "neither", longer),
+    ] {
+        let (bytes, notes) = read_expecting(&format!("{heading}\n00 00 00 06 00 12 00 00 00 01"), valid);
+        assert_eq!(bytes, expected, "{heading}, expecting {valid}");
+        let choice = if expected == without { "ignored the number after" } else { "read the number after" };
+        assert!(notes.contains(choice), "{heading}: {notes}");
+    }
+    for text in [
+        "data: 53\n001b",
+        "item: 0x53,\n0x0, 0x1b",
+        "len=3: 53 00 1b",
+        "len=3 53 00 1b",
+        "len=3 data=53 00 1b",
+        "len=3\n53\n00\n1b",
+    ] {
+        assert_eq!(read_expecting(text, "53001b").0, "53001b", "{text}");
+    }
+}
+
 #[test]
 fn a_dump_in_one_json_string_reads_like_the_dump_alone() {
     let request = "00000000  00 00 00 0e 00 12 00 00  00 00 00 01 00 04 5c 6e  |..............\\n|\n\

@@ -1,0 +1,41 @@
+//! Decides whether the number that ends a heading is the first byte. In `len=53` it is not, but in `data: 53` it is.
+
+use super::runs::{self, HeadingNumber, Run};
+use super::{log, whole};
+use crate::input::reading::Reading;
+
+/// Extends a run by the number in its heading, if that number is data. If both readings are possible, a remark names
+/// the choice.
+pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Option<String>) {
+    let Some(number) = run.heading else { return (run, None) };
+    let Ok(extended) = whole::read(number.with_run, reading) else { return (run, None) };
+    let subject = match log::label(number.before).as_str() {
+        "" => "the number at the end of a heading".to_owned(),
+        label => format!("the number after \"{label}\""),
+    };
+    if is_data(number, run, &extended.bytes, reading) {
+        let run = Run { before: number.before, text: number.with_run, heading: None, ..run };
+        (run, Some(format!("read {subject} as data: delete it if it is not")))
+    } else {
+        (run, Some(format!("ignored {subject}: if it is data, delete the words before it")))
+    }
+}
+
+/// Weighs the label, the number's value and the expected message. `extended` is the bytes of the number and the run.
+fn is_data(number: HeadingNumber<'_>, run: Run<'_>, extended: &[u8], reading: Reading<'_>) -> bool {
+    let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
+    let counts_rest = number.text.parse() == Ok(rest.len());
+    let rest_fits = (reading.fits)(&rest);
+    let completes_message = !rest_fits && (reading.fits)(extended);
+    let next_number = run.text.split(|c: char| c.is_whitespace() || c == ',').next().unwrap_or_default();
+    let shares_prefix = number.text.starts_with("0x") && next_number.starts_with("0x");
+    let looks_like_rest = shares_prefix || number.text.len() == next_number.len();
+    if runs::ends_with_length_label(number.before) {
+        looks_like_rest && completes_message && !counts_rest
+    } else if log::is_label(number.before) {
+        // The byte stays even if the message is valid without it, because it may be the bug that the user looks for.
+        completes_message || (looks_like_rest && !counts_rest)
+    } else {
+        looks_like_rest && (completes_message || !(counts_rest || rest_fits))
+    }
+}
