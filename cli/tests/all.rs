@@ -25,5 +25,6 @@ mod secrets;
 mod stored;
 mod surroundings;
 mod tap;
+mod terminal;
 mod trees;
 mod vectors;

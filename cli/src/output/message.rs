@@ -8,8 +8,10 @@ use anstyle::{AnsiColor, Style};
 use std::collections::BTreeSet;
 use std::io;
 
-/// Bytes per row of the grid.
-const WIDTH: usize = 16;
+/// The bytes in a group of the grid. A row has two groups, or one on a narrow terminal.
+const GROUP_LEN: usize = 8;
+/// The columns that a row with two groups takes after its offset.
+const WIDE_ROW_COLUMNS: usize = 68;
 
 impl Text<'_> {
     /// Writes a message: title, notes, bytes, object tree.
@@ -65,15 +67,19 @@ impl Text<'_> {
         if self.colour {
             self.legend(&regions)?;
         }
-        self.styled(Style::new().dimmed(), "       0  1  2  3  4  5  6  7   8  9  A  B  C  D  E  F")?;
+        let offset_columns = format!("{:04x}", message.end).len();
+        let is_wide = self.line_width().holds(offset_columns + WIDE_ROW_COLUMNS);
+        let row_len = if is_wide { 2 * GROUP_LEN } else { GROUP_LEN };
+        let gap = |i| if i == GROUP_LEN { "  " } else { " " };
+        let hex_columns = |len: usize| 3 * len + usize::from(len > GROUP_LEN);
+        let headings: String = (0..row_len).map(|i| format!("{}{i:2X}", gap(i))).collect();
+        self.styled(Style::new().dimmed(), &format!("     {headings}"))?;
         writeln!(self.out)?;
-        for (i, (bytes, regions)) in bytes.chunks(WIDTH).zip(regions.chunks(WIDTH)).enumerate() {
-            let at = message.start.saturating_add(i.saturating_mul(WIDTH));
+        for (i, (bytes, regions)) in bytes.chunks(row_len).zip(regions.chunks(row_len)).enumerate() {
+            let at = message.start.saturating_add(i.saturating_mul(row_len));
             self.styled(Style::new().dimmed(), &format!("{at:04x} "))?;
-            let gap = |i| if i == WIDTH / 2 { "  " } else { " " };
             self.cells(bytes, regions, |i, byte| format!("{}{byte:02x}", gap(i)))?;
-            let used = bytes.len().saturating_mul(3).saturating_add(usize::from(bytes.len() > WIDTH / 2));
-            write!(self.out, "{:1$}", "", (3 * WIDTH + 3).saturating_sub(used))?;
+            write!(self.out, "{:1$}  ", "", hex_columns(row_len) - hex_columns(bytes.len()))?;
             self.cells(bytes, regions, |_, byte| graphic(byte).to_string())?;
             writeln!(self.out)?;
         }
@@ -82,8 +88,16 @@ impl Text<'_> {
 
     /// Writes the names of the regions in their colours.
     fn legend(&mut self, regions: &[Region]) -> io::Result<()> {
+        let width = self.line_width();
+        let mut used = 0;
         for region in regions.iter().collect::<BTreeSet<_>>() {
-            self.styled(region.style(), &format!("■ {}  ", region.name()))?;
+            let entry = format!("■ {}  ", region.name());
+            if !width.holds(used + width.measure(&entry)) {
+                writeln!(self.out)?;
+                used = 0;
+            }
+            self.styled(region.style(), &entry)?;
+            used += width.measure(&entry);
         }
         writeln!(self.out)
     }
