@@ -10,5 +10,5 @@ mod source;
 mod wording;
 
 pub use client_error::ClientError;
-pub(super) use facts::ErrorFacts;
+pub(super) use facts::{ErrorFacts, ResendMethod};
 pub use kind::ErrorKind;

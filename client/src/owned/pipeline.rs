@@ -12,7 +12,7 @@ use super::runtime::Tokio;
 use super::waiting::box_future;
 #[cfg(feature = "std")]
 use super::{
-    error::ClientError,
+    error::{ClientError, ErrorFacts, ResendMethod},
     explain::Explain,
     group::take_record,
     runtime::{HostNetwork, Std},
@@ -284,7 +284,11 @@ impl WithExplanation {
     fn error<N: HostNetwork>(pipeline: &Pipeline<N>, error: PipelineError) -> ClientError {
         match error {
             PipelineError::Consume(error) => pipeline.consumer.with_ref(|consumer| consumer.explain(error)),
-            PipelineError::Produce(error) => pipeline.output.producer.with_ref(|producer| producer.explain(error)),
+            PipelineError::Produce(error) => {
+                let error = pipeline.output.producer.with_ref(|producer| producer.explain(error));
+                let facts = ErrorFacts { resend_method: ResendMethod::NewPipeline, ..error.facts().clone() };
+                ClientError::new(error.kind(), facts)
+            }
         }
     }
 

@@ -4,7 +4,7 @@ use super::config_strings::OwnedConfigStrings;
 use super::error_style::ErrorStyle;
 #[cfg(feature = "std")]
 use super::{
-    error::{ClientError, ErrorFacts, ErrorKind},
+    error::{ClientError, ErrorFacts, ErrorKind, ResendMethod},
     explain::Explain,
     partition_count::await_partition_count,
     ready::check_cluster,
@@ -175,7 +175,7 @@ impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Explain for adapters::Prod
             ErrorKind::Produce(_) => ErrorFacts::of_delivery(kind, self.first_undelivered(), &self.machine, &network),
             _ => ErrorFacts::collect(kind, None, &self.machine, &network),
         };
-        ClientError::new(kind, facts)
+        ClientError::new(kind, ErrorFacts { resend_method: ResendMethod::Handler, ..facts })
     }
 }
 

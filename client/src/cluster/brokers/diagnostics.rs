@@ -61,13 +61,11 @@ impl Brokers<'_> {
         self.sockets.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
     }
 
-    /// The details of a socket's failed login. Hints at SASL or TLS are left out while another socket works with the same
-    /// settings.
+    /// The details of a socket's failed login. Hints at SASL or TLS are left out once the cluster has answered, because
+    /// the same settings have worked then.
     pub(super) fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
         let failure = self.sockets[socket].connection.login_failure()?;
         let is_hint = failure.explains(NetworkError::Closed.into());
-        let has_working_socket =
-            self.sockets.iter().any(|pooled| pooled.is_established() && pooled.has_listed_brokers());
-        if is_hint && has_working_socket { None } else { Some(failure) }
+        if is_hint && !self.is_first_bootstrap() { None } else { Some(failure) }
     }
 }

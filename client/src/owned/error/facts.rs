@@ -5,7 +5,7 @@ use crate::adapters::NetworkDiagnostics;
 use crate::cluster::{BlamedPeer, Brokers, ClusterClient};
 use crate::connection::LoginFailure;
 use crate::consumer::ConsumeError;
-use crate::error::Error;
+use crate::error::{Error, NetworkError};
 use crate::producer::{FailureContext, GiveUpReason};
 use kafka_view::{ApiKey, Str};
 use std::path::PathBuf;
@@ -27,6 +27,7 @@ pub(in crate::owned) struct ErrorFacts {
     /// Whether the topic exists. If its metadata still has an error, the error is about one partition.
     pub topic_exists: bool,
     pub give_up_reason: Option<GiveUpReason>,
+    pub resend_method: ResendMethod,
     /// Whether the client knows more than one broker.
     pub has_several_brokers: bool,
     /// Whether the application has stopped calling a member of a group.
@@ -40,6 +41,18 @@ pub(in crate::owned) struct ErrorFacts {
     pub source: Option<Arc<dyn core::error::Error + Send + Sync>>,
     /// The properties that no client supports, if one of them may be a misspelling that has caused the error.
     pub unknown_keys: Option<String>,
+}
+
+/// How the application can repeat records that its kind of client has given up.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::owned) enum ResendMethod {
+    /// It calls `send` again, as with a `SharedProducer`.
+    #[default]
+    Send,
+    /// Only a `Producer` can have a delivery handler.
+    Handler,
+    /// A new `Pipeline` receives the uncommitted inputs again.
+    NewPipeline,
 }
 
 /// The broker or the bootstrap server that an error is about.
@@ -123,7 +136,9 @@ impl ErrorFacts {
         let Some(error) = peer.connection_error else { return };
         if let Error::Network(reported) = error {
             let source = network.socket_error(&peer.address.to_string(), reported);
-            self.is_tls_failure = source.as_deref().is_some_and(NetworkDiagnostics::is_tls_failure);
+            // Once the cluster has answered over TLS, a cut handshake is no reason to turn TLS off.
+            let is_outage = reported == NetworkError::Closed && !brokers.is_first_bootstrap();
+            self.is_tls_failure = !is_outage && source.as_deref().is_some_and(NetworkDiagnostics::is_tls_failure);
             self.source = source.map(|source| source as _);
         }
         match brokers.login_failure_for(error) {

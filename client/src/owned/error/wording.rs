@@ -1,6 +1,6 @@
 //! Writes the message of an error: what the application has lost, the cause, the broker's own words, and the likely remedy.
 
-use super::facts::ErrorFacts;
+use super::facts::{ErrorFacts, ResendMethod};
 use super::kind::ErrorKind;
 use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Unreadable};
@@ -241,9 +241,15 @@ fn remedy_for_unreadable(cause: Unreadable) -> &'static str {
 fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
     let is_advertised = facts.peer.as_ref().is_some_and(|peer| peer.broker_id.is_some());
     Some(match cause {
-        _ if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) => {
-            "if duplicates are acceptable, call `Delivery::send_again` in a handler, or use `Client::outbox`"
-        }
+        _ if facts.give_up_reason == Some(GiveUpReason::UnsafeToResend) => match facts.resend_method {
+            ResendMethod::Send => "if duplicates are acceptable, call `send` again, or use `Client::outbox`",
+            ResendMethod::Handler => {
+                "if duplicates are acceptable, call `Delivery::send_again` in a handler, or use `Client::outbox`"
+            }
+            ResendMethod::NewPipeline => {
+                "close the pipeline and create a new one, which repeats the uncommitted inputs"
+            }
+        },
         Error::TimedOut if facts.has_expired_without_outage() => {
             "check for a quota, a slow link or a stalled broker; send less, or raise `delivery_timeout_ms` (delivery.timeout.ms)"
         }

@@ -242,3 +242,25 @@ fn a_connection_that_closes_later_gives_no_hint() {
         assert_eq!(app.producer.login_failure(), None);
     });
 }
+
+#[test]
+fn an_outage_gives_no_hint_at_settings_that_have_worked() {
+    let mut config = ProducerConfig::new("broker-0");
+    config.delivery_timeout_ms = Some(60_000);
+    for closing_api in [ApiKey::API_VERSIONS, ApiKey::METADATA] {
+        ProducerApp::with(&mut world(1), &config, ONE_SOCKET, |app| {
+            send(app, 0, 1);
+            app.settle();
+            for api in [ApiKey::PRODUCE, closing_api] {
+                app.world.cluster.faults.script(api, [Fault::LoseRequest; 1000]);
+            }
+            send(app, 0, 1);
+            app.run_until("the record expires", |app| {
+                assert_eq!(app.producer.login_failure(), None);
+                app.sent.iter().all(|sent| sent.outcome.is_some())
+            });
+        });
+        let warnings = take_client_log(Level::Warn);
+        assert!(warnings.iter().any(|line| line.ends_with("the broker closed the connection")), "{warnings:#?}");
+    }
+}

@@ -299,6 +299,52 @@ fn old_records_on_a_connection_that_breaks() {
 }
 
 #[test]
+fn a_shared_producer_advises_no_handler() {
+    let broker = TcpBroker::start();
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::LoseRequest]);
+    on_tokio(async {
+        let producer = impatient(broker.client()).tokio().shared_producer().await.unwrap();
+        let queued = producer.send_record(&Record::new(TOPIC, b"").timestamp(1)).await.unwrap();
+        for error in [queued.await.unwrap_err(), producer.flush().await.unwrap_err()] {
+            assert_mentions(&error, &["old timestamps", "call `send` again"]);
+        }
+    });
+}
+
+#[test]
+fn a_pipeline_advises_no_handler() {
+    let broker = TcpBroker::start();
+    let client = impatient(broker.client()).configure_consumer(|config| config.reset = Reset::Earliest);
+    let mut producer = client.producer().unwrap();
+    producer.send(TOPIC, None, b"input").unwrap();
+    producer.flush().unwrap();
+
+    broker.cluster().faults.script(ApiKey::PRODUCE, [Fault::LoseRequest]);
+    let mut pipeline = client.pipeline("billing", &[TOPIC]).unwrap();
+    let (_, output) = pipeline.recv().unwrap();
+    output.send_record(&Record::new(TOPIC, b"").timestamp(1)).unwrap();
+    assert_mentions(&pipeline.commit().unwrap_err(), &["old timestamps", "close the pipeline"]);
+}
+
+#[test]
+fn a_client_that_has_reached_the_cluster_is_not_advised_to_turn_tls_on_or_off() {
+    let listener = TcpListener::bind((HOST, 0)).unwrap();
+    let closing_port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for mut tcp in listener.incoming().map(Result::unwrap) {
+            let _ = tcp.read(&mut [0; 4096]);
+        }
+    });
+    let plain = TcpBroker::start();
+    let (secure, certificate) = TcpBroker::start_with_tls();
+    for (broker, client) in [(&plain, plain.client()), (&secure, secure.client().tls(trust(&certificate)))] {
+        broker.cluster().nodes[0].port = closing_port;
+        let error = impatient(client).producer().unwrap_err();
+        assert_mentions(&error, &["broker 0", "closed the connection; check the broker's log"]);
+    }
+}
+
+#[test]
 fn too_few_replicas_are_the_last_failure_until_they_return() {
     let broker = TcpBroker::start();
     let client = impatient(broker.client());
