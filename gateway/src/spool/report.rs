@@ -27,7 +27,7 @@ pub struct StatusReporter {
     /// The distinct problems since the backlog last moved, with the latest at the end. They are remembered because a problem
     /// disappears from the outbox's status during each retry, although only success ends it.
     problems: Vec<ForwardingProblem>,
-    /// The first outage since the backlog last moved, and when it began, until a problem is reported.
+    /// An outage that is too young to be reported, with its latest cause, and when it began.
     young_outage: Option<(Obstacle, Instant)>,
     /// Whether the current backlog has moved since the last problem, and is not yet empty.
     is_draining: bool,
@@ -99,7 +99,8 @@ impl StatusReporter {
     fn hold_back_young_outage(&mut self, problem: Option<ForwardingProblem>) -> Option<ForwardingProblem> {
         match problem {
             Some(ForwardingProblem::Obstacle(outage @ Obstacle::Outage(_))) if self.problems.is_empty() => {
-                self.young_outage.get_or_insert((outage, Instant::now()));
+                let began_at = self.young_outage.map_or_else(Instant::now, |(_, began_at)| began_at);
+                self.young_outage = Some((outage, began_at));
             }
             Some(problem) => {
                 self.young_outage = None;

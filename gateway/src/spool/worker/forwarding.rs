@@ -97,7 +97,7 @@ impl Forwarding {
             problem.is_some_and(ForwardingProblem::is_refused_login).then_some(ConnectionFailure::Refused);
         let connection_failure = outbox.network().connection_failure().or(refused_login);
         if let Some(setback) = self.attempt.end_if_failed(connection_failure, fault) {
-            debug!(topic, ?setback, ?fault, "an attempt to forward has failed");
+            debug!(topic, cause = problem.map(ToString::to_string), "an attempt to forward has failed");
             self.turns.on_setback(setback, !outbox.machine().is_settled());
             let has_kept_place = self.turns.is_queued();
             if !has_kept_place {
