@@ -4,6 +4,7 @@
 //! [`mutate`] changes a field instead, and encodes the message again. Call it from `libfuzzer_sys::fuzz_mutator!`;
 //! `docs/fuzzing.md` in the repository has a complete target.
 
+mod acquired;
 mod batch;
 mod changes;
 mod random;
@@ -49,12 +50,17 @@ impl fmt::Debug for Input<'_> {
 
 /// Changes the message in `data[..size]`, and returns its new size, which is at most `max_size`.
 ///
-/// One call changes a number, a string or a null; adds or removes an array element or a tagged field; changes a record's key,
-/// value or headers; or moves a request to another version or API. The result decodes, and its record batches have correct
-/// checksums. It depends only on the arguments.
+/// One call changes a number, a string or a null; adds or removes array elements or a tagged field; changes a record's key,
+/// value or headers; gives a batch another codec that this build [can compress with](crate::compression::Codec::can_compress); or
+/// moves a request to another version or API. The result decodes, and its record batches have correct checksums. It depends only
+/// on the arguments.
 ///
-/// If the input does not decode, the mutator starts from a minimal message with one element in each array, so you need no
-/// corpus. It returns 0 if not even an empty message fits, or if `input` names no API and version that the library knows.
+/// Batches usually have ascending offsets, and the acquired ranges of a ShareFetch response usually cover them. Overlapping batches
+/// and invalid ranges occur too.
+///
+/// If the input does not decode, the mutator starts from a minimal message with one element in each array. It returns 0 if
+/// not even an empty message fits, or if `input` names no API and version that the library knows. A fuzzer may never guess the
+/// names of your groups and topics, so put one message with those names into its corpus.
 ///
 /// `mutate_bytes` changes the content of a single field, and has the signature of `libfuzzer_sys::fuzzer_mutate`. Pass that
 /// function, so that fields get the words of the fuzzer's dictionary, and the values that your code compares them with.

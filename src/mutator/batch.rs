@@ -2,7 +2,10 @@
 
 use super::random::Random;
 use crate::codec::Codec;
-use crate::records::{BatchSettings, NewRecord, Record, RecordBatch, RecordBatchBuilder, RecordHeader};
+use crate::compression::compress;
+use crate::records::{
+    BatchSettings, BuildError, NewRecord, Record, RecordBatch, RecordBatchBuilder, RecordBatchMut, RecordHeader,
+};
 use crate::wire::Records;
 use alloc::{vec, vec::Vec};
 
@@ -36,12 +39,34 @@ pub(super) fn changed(records: Records<'_>, random: &mut Random<'_>) -> Vec<u8> 
         }
         None => random.change_list(&mut batches, minimal),
     }
+    if random.usually() {
+        batches.iter_mut().try_fold(0, |next_offset, bytes| move_up_to(next_offset, bytes));
+    }
     batches.concat()
 }
 
+/// Makes a batch start at `offset` or later, because consumers skip overlapping batches. Returns the offset after the batch, or
+/// `None` if that would overflow. A batch below magic 2 keeps its offsets.
+fn move_up_to(offset: i64, bytes: &mut [u8]) -> Option<i64> {
+    let batch = first_batch(bytes)?;
+    let base_offset = batch.base_offset().max(offset);
+    let last_offset = base_offset.checked_add(batch.last_offset_delta().into())?;
+    if let Ok(mut batch) = RecordBatchMut::new(bytes) {
+        batch.set_base_offset(base_offset);
+    }
+    last_offset.checked_add(1)
+}
+
+fn first_batch(bytes: &[u8]) -> Option<RecordBatch<'_>> {
+    Records::from(bytes).batches().next()?.ok()
+}
+
 fn changed_batch(bytes: &[u8], random: &mut Random<'_>) -> Option<Vec<u8>> {
-    let mut batch = OwnedBatch::decode(&Records::from(bytes).batches().next()?.ok()?)?;
-    if random.one_in(8) {
+    let mut batch = OwnedBatch::decode(&first_batch(bytes)?)?;
+    if random.one_in(32) {
+        let codecs = (0..).map(Codec::from_id).take_while(|codec| !matches!(codec, Codec::Unknown(_)));
+        batch.codec = random.pick(codecs.filter(|codec| codec.can_compress() && *codec != batch.codec))?;
+    } else if random.one_in(8) {
         change_settings(&mut batch.settings, random);
     } else if let Some(record) = random.element_of(&mut batch.records) {
         record.change(random);
@@ -119,9 +144,19 @@ impl OwnedBatch {
             offset = offset.wrapping_add(1);
         }
         let batch = builder.finish().ok()?;
-        let mut compressed = vec![0; batch.size()];
-        Some(batch.compress(self.codec, &mut compressed).unwrap_or(batch).as_bytes().to_vec())
+        // A seed can have a codec that this build only decompresses.
+        if self.codec == Codec::None || !self.codec.can_compress() {
+            return Some(batch.as_bytes().to_vec());
+        }
+        compressed(&batch, self.codec)
     }
+}
+
+/// Unlike [`RecordBatch::compress`], this keeps the codec even if the batch grows, as most small batches do.
+fn compressed(batch: &RecordBatch<'_>, codec: Codec) -> Option<Vec<u8>> {
+    let mut out = vec![0; batch.size().saturating_mul(2)];
+    let write_payload = |plain, room: &mut [u8]| compress(codec, plain, room).map_err(BuildError::Compress);
+    Some(batch.with_payload(codec, &mut out, write_payload).ok()?.as_bytes().to_vec())
 }
 
 #[derive(Clone)]

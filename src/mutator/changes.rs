@@ -2,9 +2,11 @@
 
 #![expect(clippy::arithmetic_side_effects, reason = "weights are small multiples of the number of nodes in memory")]
 
+use super::acquired::AcquiredRanges;
 use super::batch;
 use super::random::Random;
 use super::tree::{Layout, Member, NewArrays, Node, UnknownTags};
+use crate::ApiKey;
 use crate::schema::{Field, FieldType, Value};
 use alloc::vec::Vec;
 
@@ -34,9 +36,22 @@ struct Changer<'r, 'm> {
 impl Changer<'_, '_> {
     fn change_struct(&mut self, members: &mut [Member], unknown: &mut UnknownTags) {
         let weights: Vec<_> = members.iter().map(|member| self.member_weight(member)).collect();
-        match self.pick_child(members, &weights, self.tags_weight()) {
-            Some(member) => self.change_member(member),
-            None => self.change_unknown_tags(unknown),
+        let Some(member) = self.pick_child(members, &weights, self.tags_weight()) else {
+            self.change_unknown_tags(unknown);
+            return;
+        };
+        let field = member.field;
+        self.change_member(member);
+        if self.layout.schema.api_key == Some(ApiKey::SHARE_FETCH) {
+            self.fit_acquired_ranges(members, field);
+        }
+    }
+
+    fn fit_acquired_ranges(&mut self, members: &mut [Member], changed: &Field) {
+        let Some(mut ranges) = AcquiredRanges::of(members) else { return };
+        ranges.complete();
+        if changed.field_type() == FieldType::Records && self.random.usually() {
+            ranges.widen();
         }
     }
 

@@ -1,11 +1,14 @@
 //! Seeded choices, and random changes to numbers, bytes and lists.
 
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 /// How much the caller's function may lengthen a field at once. No word in libFuzzer's dictionary is longer.
 const MAX_GROWTH: usize = 64;
 /// How often the caller's function is asked for a word.
 const WORD_ATTEMPTS: usize = 64;
+/// The lengths to which a short list can grow at once. A fuzzer gets no new coverage for each step toward a limit such as 32.
+const LONG_LIST_LENS: RangeInclusive<usize> = 12..=48;
 
 /// Takes `bytes`, `size` and `max_size`. Mutates `bytes[..size]`, and returns the new size, which is at most `max_size`.
 type MutateBytes<'m> = dyn FnMut(&mut [u8], usize, usize) -> usize + 'm;
@@ -30,6 +33,11 @@ impl<'m> Random<'m> {
 
     pub(super) fn one_in(&mut self, n: usize) -> bool {
         self.below(n) == 0
+    }
+
+    /// Decides whether to keep a rule that a real peer keeps. A handler must also survive the exceptions.
+    pub(super) fn usually(&mut self) -> bool {
+        !self.one_in(16)
     }
 
     pub(super) fn pick<T>(&mut self, items: impl IntoIterator<Item = T, IntoIter: Clone>) -> Option<T> {
@@ -108,9 +116,19 @@ impl<'m> Random<'m> {
         match (self.below(8), list.get(at)) {
             (0, Some(_)) => list.truncate(at),
             (1 | 2, Some(_)) => _ = list.remove(at),
-            (3, Some(_)) => list.extend_from_within(..),
+            (3, Some(_)) => self.repeat_list(list),
             (4 | 5, Some(element)) => list.push(element.clone()),
             _ => list.insert(at, new()),
+        }
+    }
+
+    /// Doubles a list, or repeats a short one until it is long.
+    fn repeat_list<T: Clone>(&mut self, list: &mut Vec<T>) {
+        if list.len() < *LONG_LIST_LENS.start() && self.one_in(2) {
+            let len = self.pick(LONG_LIST_LENS).unwrap_or_default();
+            *list = list.iter().cycle().take(len).cloned().collect();
+        } else {
+            list.extend_from_within(..);
         }
     }
 }

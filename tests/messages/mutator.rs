@@ -1,16 +1,20 @@
 //! The mutator keeps every message valid, and reaches every kind of field.
 
+use crate::readme::work;
 use crate::records::share::batch;
 use crate::support::cases::one_of;
 use crate::support::content::CODECS;
 use crate::support::rng::Rng;
 use crate::support::vectors::{bytes_of, rows};
+use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::Message;
 use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView, ResponseHeaderView};
+use kafka_view::messages::share_fetch::{self, ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
 use kafka_view::mutator::{Input, mutate};
 use kafka_view::schema::{self, Event, MessageKind, Value, Walk};
+use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
 use kafka_view::{ApiKey, Encode, ErrorCode, frame};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -207,6 +211,95 @@ fn a_changed_batch_is_compressed_again() {
         let fields = (0..1000).map(|seed| fields_of_mutated_log(&log, seed)).find(has_key).unwrap();
         assert!(fields.contains(&("codec", codec.to_string())), "{codec}");
     }
+}
+
+fn partitions(content: &[u8], version: i16) -> impl Iterator<Item = share_fetch::PartitionDataView<'_>> {
+    let (_, response) = frame::decode_response::<ShareFetchRequest>(content, version).unwrap();
+    response.responses.iter().flat_map(|topic| topic.partitions)
+}
+
+/// What a consumer meets in a ShareFetch response of version 1.
+fn properties(content: &[u8], decompressor: &mut Decompressor<'_>) -> BTreeSet<&'static str> {
+    let mut properties = BTreeSet::new();
+    let mut delivered = 0;
+    let process = |_: &AcquiredRecord<'_>| {
+        delivered += 1;
+        AcknowledgeType::ACCEPT
+    };
+    let report = |_, _, error| match error {
+        ShareError::BatchOrder => _ = properties.insert("overlapping batches"),
+        ShareError::InvalidRange => _ = properties.insert("invalid range"),
+        _ => {}
+    };
+    // The response may have an error code.
+    let _ = work(content, 1, decompressor, process, report, |_| {});
+    for (count, property) in [(2, "2 records"), (5, "5 records"), (24, "24 records")] {
+        if delivered >= count {
+            properties.insert(property);
+        }
+    }
+    let mut batches = partitions(content, 1).flat_map(|partition| partition.records.unwrap().batches());
+    if batches.any(|batch| batch.unwrap().codec() != Codec::None) {
+        properties.insert("compressed batch");
+    }
+    properties
+}
+
+#[test]
+fn share_fetch_responses_are_often_realistic_and_sometimes_odd() {
+    const MUTANTS: u32 = 4000;
+    let input = Input::Response(ApiKey::SHARE_FETCH, 1);
+    let mut memory = vec![0; 1 << 20];
+    let mut decompressor = Decompressor::new(&mut memory, 1 << 20);
+    let mut counts = BTreeMap::<_, u32>::new();
+    let mut content = Vec::new();
+    for seed in 0..MUTANTS {
+        // Without a fuzzer's selection, a long series of changes piles up error codes.
+        if seed % 20 == 0 {
+            content.clear();
+        }
+        content = mutated(input, &content, 4096, seed);
+        for property in properties(&content, &mut decompressor) {
+            *counts.entry(property).or_default() += 1;
+        }
+    }
+    println!("of {MUTANTS} mutants: {counts:?}");
+    assert!(counts["2 records"] > MUTANTS / 6);
+    assert!(counts["5 records"] > MUTANTS / 50);
+    assert!(counts["24 records"] > MUTANTS / 100);
+    assert!(counts["compressed batch"] > MUTANTS / 50);
+    assert!(counts["invalid range"] > MUTANTS / 50);
+    assert!((1..MUTANTS / 20).contains(&counts["overlapping batches"]));
+}
+
+#[test]
+fn a_new_acquired_range_covers_the_records() {
+    let log = [batch(&[500, 501], Codec::None), batch(&[507, 509], Codec::Lz4)].concat();
+    let unacquired = [share_fetch::PartitionData { records: Some(log.as_slice().into()), ..Default::default() }];
+    let topics = [ShareFetchableTopicResponse { partitions: (&unacquired).into(), ..Default::default() }];
+    let response = ShareFetchResponse { responses: (&topics).into(), ..Default::default() };
+    for version in ApiKey::SHARE_FETCH.versions().unwrap() {
+        let mut original = Vec::new();
+        frame::append_response(&response, version, 0, &mut original).unwrap();
+        let mut seen = BTreeSet::new();
+        for seed in 0..200 {
+            let content =
+                mutated(Input::Response(ApiKey::SHARE_FETCH, version), &original[frame::PREFIX..], MAX_SIZE, seed);
+            let ranges = partitions(&content, version).flat_map(|partition| partition.acquired_records);
+            seen.extend(ranges.map(|range| (range.first_offset, range.last_offset)));
+        }
+        // A new partition has one record, at offset 0.
+        assert_eq!(Vec::from_iter(seen), [(0, 0), (500, 509)], "version {version}");
+    }
+}
+
+#[test]
+fn a_batch_that_cannot_shrink_gets_every_codec() {
+    // The minimal message has one record of nine bytes.
+    let input = Input::Response(ApiKey::FETCH, 4);
+    let fields = (0..2000).flat_map(|seed| checked_fields(split(input, &mutated(input, &[], MAX_SIZE, seed))));
+    let codecs = BTreeSet::from_iter(fields.filter(|field| field.0 == "codec").map(|field| field.1));
+    assert_eq!(codecs, CODECS.map(|codec| codec.to_string()).into());
 }
 
 #[test]
