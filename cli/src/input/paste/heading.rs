@@ -9,30 +9,35 @@ use crate::input::reading::Reading;
 pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Option<String>) {
     let Some(number) = run.heading else { return (run, None) };
     let Ok(extended) = whole::read(number.with_run, reading) else { return (run, None) };
+    let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
+    if runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len()) {
+        return (run, None);
+    }
     let subject = match log::label(number.before).as_str() {
         "" => "the number at the end of a heading".to_owned(),
         label => format!("the number after \"{label}\""),
     };
-    if is_data(number, run, &extended.bytes, reading) {
-        let run = Run { before: number.before, text: number.with_run, heading: None, ..run };
-        (run, Some(format!("read {subject} as data: delete it if it is not")))
+    if is_data(number, run, &rest, &extended.bytes, reading) {
+        let run = Run { before: number.before, text: number.with_run, ..run };
+        (run, Some(format!("included {subject} in the bytes; delete it if it belongs to the heading")))
     } else {
         (run, Some(format!("ignored {subject}: if it is data, delete the words before it")))
     }
 }
 
-/// Weighs the label, the number's value and the expected message. `extended` is the bytes of the number and the run.
-fn is_data(number: HeadingNumber<'_>, run: Run<'_>, extended: &[u8], reading: Reading<'_>) -> bool {
-    let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
+/// Weighs the label, the number's value and the expected message. `rest` is the bytes of the run, and `extended` also
+/// includes the number.
+fn is_data(number: HeadingNumber<'_>, run: Run<'_>, rest: &[u8], extended: &[u8], reading: Reading<'_>) -> bool {
     let counts_rest = number.text.parse() == Ok(rest.len());
-    let rest_fits = (reading.fits)(&rest);
+    let rest_fits = (reading.fits)(rest);
     let completes_message = !rest_fits && (reading.fits)(extended);
     let next_number = run.text.split(|c: char| c.is_whitespace() || c == ',').next().unwrap_or_default();
     let shares_prefix = number.text.starts_with("0x") && next_number.starts_with("0x");
     let looks_like_rest = shares_prefix || number.text.len() == next_number.len();
-    if runs::ends_with_length_label(number.before) {
-        looks_like_rest && completes_message && !counts_rest
-    } else if log::is_label(number.before) {
+    let punctuation = number.before.rsplit(char::is_alphanumeric).next().unwrap_or_default();
+    if runs::is_length(number.before, number.text) {
+        looks_like_rest && completes_message
+    } else if log::is_label(number.before) && punctuation.contains([':', '=']) {
         // The byte stays even if the message is valid without it, because it may be the bug that the user looks for.
         completes_message || (looks_like_rest && !counts_rest)
     } else {

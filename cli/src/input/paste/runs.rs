@@ -10,7 +10,7 @@ pub(super) struct Run<'a> {
     pub(super) before: &'a str,
     pub(super) text: &'a str,
     pub(super) after: &'a str,
-    /// The number at the end of `before`, if it could also be the start of the run.
+    /// The number that could be either the end of a heading or the start of the run.
     pub(super) heading: Option<HeadingNumber<'a>>,
 }
 
@@ -52,7 +52,7 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
             if ends_with_source_location(text.get(..first.end())?) {
                 continue;
             }
-            if tokens.peek().is_some_and(|next| first.may_end_heading(before, next)) {
+            if previous.is_none() && tokens.peek().is_some_and(|next| first.may_end_heading(before, next)) {
                 heading = Some(first);
                 continue;
             }
@@ -73,9 +73,22 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
     })
 }
 
-/// Whether a text ends with the label of a length, such as `len=` or `frameSize: `.
-pub(super) fn ends_with_length_label(text: &str) -> bool {
-    let label = text.trim_end_matches([' ', '\t', '=', ':']).as_bytes();
+/// The value of a number that is decimal or begins with `0x`.
+pub(super) fn quantity(number: &str) -> Option<usize> {
+    match number.strip_prefix("0x") {
+        Some(digits) => usize::from_str_radix(digits, 16).ok(),
+        None => number.parse().ok(),
+    }
+}
+
+/// Whether a number and the text before it state a length.
+pub(super) fn is_length(before: &str, number: &str) -> bool {
+    ends_with_length_label(before) && quantity(number).is_some()
+}
+
+/// Whether a text ends with the label of a length, such as `len=` or `"frameSize": `.
+fn ends_with_length_label(text: &str) -> bool {
+    let label = text.trim_end_matches([' ', '\t', '=', ':']).trim_end_matches(['"', '\'']).as_bytes();
     let ends_with = |name: &[u8]| label.rchunks(name.len()).next().is_some_and(|end| end.eq_ignore_ascii_case(name));
     ends_with(b"len") || ends_with(b"length") || ends_with(b"size")
 }
@@ -169,9 +182,10 @@ impl<'a> Token<'a> {
     /// Whether it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
     fn may_end_heading(&self, before: &str, next: &Token<'_>) -> bool {
         let digits = self.text.strip_prefix("0x").unwrap_or(self.text);
-        let is_quantity = self.is_number() && !digits.starts_with('0') && self.text.len() < 2 * LONG;
-        let is_set_apart = !self.begins_line && (next.begins_line || ends_with_length_label(before));
-        is_quantity && is_set_apart && next.continues(self) && !next.precedes_unit()
+        // A number with a leading zero is data even after `size:`, because a length prefix looks like that.
+        let is_plain_number = self.is_number() && !digits.starts_with('0') && self.text.len() < 2 * LONG;
+        let is_set_apart = !self.begins_line && (next.begins_line || is_length(before, self.text));
+        is_plain_number && is_set_apart && next.continues(self) && !next.precedes_unit()
     }
 
     /// Whether a value follows it, as in `a=1`. The padding of base64 has none.

@@ -187,13 +187,45 @@ fn a_length_in_a_heading_is_not_a_byte() {
 }
 
 #[test]
+fn a_length_that_counts_the_bytes_needs_no_note() {
+    let frame = "00000006001200000001";
+    for heading in ["len=10\n", "len=0xa ", "\"len\": 10 ", "'size': 10\n"] {
+        for valid in [frame, "1000000006001200000001"] {
+            let (bytes, notes) = read_expecting(&format!("{heading}00 00 00 06 00 12 00 00 00 01"), valid);
+            assert_eq!(bytes, frame, "{heading}");
+            assert!(!notes.contains("the number"), "{heading}: {notes}");
+        }
+    }
+}
+
+#[test]
+fn bytes_after_the_label_of_a_length_are_kept() {
+    let frame = "00000006001200000001";
+    for (start, kept) in [
+        ("len=11 ff\n", "ff"),
+        ("len=11 53\n", "53"),
+        ("size: ff ", "ff"),
+        ("size: 7f ff ff ff ", "7fffffff"),
+        ("size: 00000010 ", "00000010"),
+        ("size: ", ""),
+    ] {
+        let text = format!("{start}00 00 00 06 00 12 00 00 00 01");
+        assert_eq!(read_expecting(&text, frame).0, [kept, frame].concat(), "{text}");
+    }
+}
+
+#[test]
 fn a_number_that_could_be_the_first_byte_is_never_dropped_silently() {
     let without = "00000006001200000001";
     let with = "1000000006001200000001";
     let longer = "5300000006001200000001";
     for (heading, valid, expected) in [
-        ("len=10", without, without),
-        ("len=10", with, without),
+        ("len=53", without, without),
+        ("frame 12", without, without),
+        ("Request 12", without, without),
+        ("sent 14", without, without),
+        ("sent 53", longer, longer),
+        ("sent 53", "neither", longer),
         ("length: 53", longer, longer),
         ("data: 10", with, with),
         ("data: 53", without, longer),
@@ -204,7 +236,7 @@ fn a_number_that_could_be_the_first_byte_is_never_dropped_silently() {
     ] {
         let (bytes, notes) = read_expecting(&format!("{heading}\n00 00 00 06 00 12 00 00 00 01"), valid);
         assert_eq!(bytes, expected, "{heading}, expecting {valid}");
-        let choice = if expected == without { "ignored the number after" } else { "read the number after" };
+        let choice = if expected == without { "ignored the number after" } else { "included the number after" };
         assert!(notes.contains(choice), "{heading}: {notes}");
     }
     for text in [
