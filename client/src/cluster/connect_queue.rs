@@ -28,11 +28,18 @@ pub(super) struct BrokerConnectState {
     waiting_for: Option<ConnectionKind>,
     /// Whether the latest connection has failed before it was established.
     pub is_down: bool,
+    /// Whether the broker has answered a Metadata request since it got its current address.
+    pub has_answered: bool,
 }
 
 impl BrokerConnectState {
-    pub const NEW: Self =
-        BrokerConnectState { backoff: Backoff::NONE, last_attempt_number: 0, waiting_for: None, is_down: false };
+    pub const NEW: Self = BrokerConnectState {
+        backoff: Backoff::NONE,
+        last_attempt_number: 0,
+        waiting_for: None,
+        is_down: false,
+        has_answered: false,
+    };
 
     /// The backoff after failed connections.
     pub fn backoff(&self) -> &Backoff {

@@ -234,6 +234,7 @@ impl MetadataResponseReader {
                         brokers.apply_cluster_id_and_broker_list(id);
                         brokers.identify_only_broker(socket);
                     }
+                    brokers.mark_peer_answered(socket);
                 }
                 Ok((Next::Event(Event::MetadataResponseBroker(part)), _)) => {
                     let broker = part.whole().ok_or(MALFORMED)?;

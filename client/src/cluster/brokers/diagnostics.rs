@@ -1,7 +1,7 @@
 //! Explains failures: names brokers in the log, limits repeated warnings, and finds the details of a failed login.
 
 use super::Brokers;
-use crate::cluster::nodes::PeerName;
+use crate::cluster::nodes::{PeerName, SocketPeer};
 use crate::cluster::warnings::WarningSubject;
 use crate::connection::LoginFailure;
 use crate::error::{Error, NetworkError};
@@ -61,11 +61,30 @@ impl Brokers<'_> {
         self.sockets.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
     }
 
-    /// The details of a socket's failed login. Hints at SASL or TLS are left out once the cluster has answered, because
-    /// the same settings have worked then.
+    /// The details of a socket's failed login. Hints at SASL or TLS are left out if the same settings have worked with
+    /// this peer, or are working on another socket.
     pub(super) fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
         let failure = self.sockets[socket].connection.login_failure()?;
         let is_hint = failure.explains(NetworkError::Closed.into());
-        if is_hint && !self.is_first_bootstrap() { None } else { Some(failure) }
+        let has_answered = self.has_answered(self.sockets[socket].peer());
+        let has_working_socket =
+            self.sockets.iter().any(|pooled| pooled.is_established() && pooled.has_listed_brokers());
+        if is_hint && (has_answered || has_working_socket) { None } else { Some(failure) }
+    }
+
+    /// Records that a socket's peer has answered a Metadata request, so the settings for TLS and SASL suit it.
+    pub(in crate::cluster) fn mark_peer_answered(&mut self, socket: SocketSlot) {
+        let SocketPeer::Node(id, _) = self.sockets[socket].peer() else { return };
+        if let Some(state) = self.nodes.connect_state_mut(id) {
+            state.has_answered = true;
+        }
+    }
+
+    /// Whether a peer's address has ever worked. The bootstrap list counts as one address.
+    pub(super) fn has_answered(&self, peer: SocketPeer) -> bool {
+        match peer {
+            SocketPeer::Node(id, _) => self.nodes.connect_state(id).is_some_and(|state| state.has_answered),
+            SocketPeer::Bootstrap(_) | SocketPeer::Retired => !self.is_first_bootstrap(),
+        }
     }
 }

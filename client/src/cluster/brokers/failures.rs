@@ -33,6 +33,8 @@ pub(crate) struct BlamedPeer<'a> {
     /// `None` for a bootstrap server.
     pub broker_id: Option<i32>,
     pub address: Address<'a>,
+    /// Whether the address has ever worked.
+    pub has_answered: bool,
     /// Why its latest connection has failed, unless it has answered since.
     pub connection_error: Option<Error>,
     pub hint: Option<LoginFailure<'static>>,
@@ -113,6 +115,7 @@ impl Brokers<'_> {
             name: self.nodes.peer_name(peer, config),
             broker_id,
             address: self.nodes.address(peer, config),
+            has_answered: self.has_answered(peer),
             connection_error: failure.map(|failure| failure.error),
             hint: failure.and_then(|failure| failure.hint),
         })

@@ -136,8 +136,8 @@ impl ErrorFacts {
         let Some(error) = peer.connection_error else { return };
         if let Error::Network(reported) = error {
             let source = network.socket_error(&peer.address.to_string(), reported);
-            // Once the cluster has answered over TLS, a cut handshake is no reason to turn TLS off.
-            let is_outage = reported == NetworkError::Closed && !brokers.is_first_bootstrap();
+            // Once the peer has answered over TLS, a cut handshake is no reason to turn TLS off.
+            let is_outage = reported == NetworkError::Closed && peer.has_answered;
             self.is_tls_failure = !is_outage && source.as_deref().is_some_and(NetworkDiagnostics::is_tls_failure);
             self.source = source.map(|source| source as _);
         }

@@ -248,8 +248,8 @@ fn an_outage_gives_no_hint_at_settings_that_have_worked() {
     let mut config = ProducerConfig::new("broker-0");
     config.delivery_timeout_ms = Some(60_000);
     for closing_api in [ApiKey::API_VERSIONS, ApiKey::METADATA] {
-        ProducerApp::with(&mut world(1), &config, ONE_SOCKET, |app| {
-            send(app, 0, 1);
+        ProducerApp::with(&mut world(3), &config, ONE_SOCKET, |app| {
+            (0..3).for_each(|partition| send(app, partition, 1));
             app.settle();
             for api in [ApiKey::PRODUCE, closing_api] {
                 app.world.cluster.faults.script(api, [Fault::LoseRequest; 1000]);
@@ -262,5 +262,20 @@ fn an_outage_gives_no_hint_at_settings_that_have_worked() {
         });
         let warnings = take_client_log(Level::Warn);
         assert!(warnings.iter().any(|line| line.ends_with("the broker closed the connection")), "{warnings:#?}");
+    }
+}
+
+#[test]
+fn an_advertised_address_that_has_never_worked_hints_at_sasl_or_tls() {
+    for (closing_api, hint) in [(ApiKey::API_VERSIONS, "may expect TLS"), (ApiKey::METADATA, "may expect SASL")] {
+        ProducerApp::with(&mut world(2), &ProducerConfig::new("broker-0"), ONE_SOCKET, |app| {
+            send(app, 0, 1);
+            app.settle();
+            app.world.cluster.faults.script(closing_api, [Fault::LoseRequest]);
+            send(app, 1, 1);
+            app.settle();
+        });
+        let warnings = take_client_log(Level::Warn);
+        assert!(warnings.iter().any(|line| line.starts_with("broker 1") && line.contains(hint)), "{warnings:#?}");
     }
 }

@@ -327,21 +327,29 @@ fn a_pipeline_advises_no_handler() {
 }
 
 #[test]
-fn a_client_that_has_reached_the_cluster_is_not_advised_to_turn_tls_on_or_off() {
-    let listener = TcpListener::bind((HOST, 0)).unwrap();
-    let closing_port = listener.local_addr().unwrap().port();
-    std::thread::spawn(move || {
-        for mut tcp in listener.incoming().map(Result::unwrap) {
-            let _ = tcp.read(&mut [0; 4096]);
-        }
-    });
-    let plain = TcpBroker::start();
+fn tls_to_an_advertised_plaintext_port() {
     let (secure, certificate) = TcpBroker::start_with_tls();
-    for (broker, client) in [(&plain, plain.client()), (&secure, secure.client().tls(trust(&certificate)))] {
-        broker.cluster().nodes[0].port = closing_port;
-        let error = impatient(client).producer().unwrap_err();
-        assert_mentions(&error, &["broker 0", "closed the connection; check the broker's log"]);
+    let plain = TcpBroker::start();
+    secure.cluster().nodes[0].port = plain.cluster().nodes[0].port;
+    let error = impatient(secure.client().tls(trust(&certificate))).producer().unwrap_err();
+    assert_mentions(&error, &["broker 0", &plain.address, "if this port has no TLS"]);
+}
+
+#[test]
+fn a_cut_handshake_at_an_address_that_has_worked_is_an_outage() {
+    let (broker, certificate) = TcpBroker::start_with_tls();
+    let mut producer = impatient(broker.client().tls(trust(&certificate))).producer().unwrap();
+    broker.cluster().nodes[0].is_up = false;
+    producer.disconnect();
+    producer.send(TOPIC, None, b"").unwrap();
+    let deadline = Deadline::start();
+    while producer.last_failure().and_then(|error| error.broker_id()).is_none() {
+        deadline.check();
+        producer.run_for(Duration::from_millis(5)).unwrap();
     }
+    assert_mentions(&producer.last_failure().unwrap(), &["broker 0", "closed the connection; check the broker's log"]);
+    broker.cluster().nodes[0].is_up = true;
+    producer.flush().unwrap();
 }
 
 #[test]

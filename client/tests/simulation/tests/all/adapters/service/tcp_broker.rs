@@ -59,7 +59,12 @@ impl TcpBroker {
         let shared = Arc::clone(&cluster);
         thread::spawn(move || {
             for (id, tcp) in listener.incoming().enumerate() {
-                let tcp = tcp.unwrap();
+                let mut tcp = tcp.unwrap();
+                // A proxy in front of a stopped broker accepts the connection, and then closes it.
+                if !shared.lock().unwrap().nodes[0].is_up {
+                    let _ = tcp.read(&mut [0; 4096]);
+                    continue;
+                }
                 tcp.set_nodelay(true).unwrap();
                 let cluster = Arc::clone(&shared);
                 let session = tls.clone().map(|config| ServerConnection::new(config).unwrap());
