@@ -1,11 +1,12 @@
 //! Times ShareFetch, OffsetFetch and the CRCs, or all workloads with the feature `all`, and prints their allocations. Checks
-//! that all ways return the same result and that this crate never allocates.
+//! that all ways return the same result and that this crate never allocates, not even on first use.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use kafka_view::compression::Codec;
 use std::collections::HashMap;
 use std::time::Duration;
 use workloads::workload::Workload;
+use workloads::{allocations, consume_compressed};
 
 /// The names and ways that run without the feature `all`.
 const DEFAULT_WORKLOADS: &[(&str, &[&str])] = &[
@@ -20,6 +21,9 @@ const DEFAULT_WORKLOADS: &[(&str, &[&str])] = &[
     ("legacy checksum, 11 kB", &["crc32"]),
 ];
 
+/// Only the feature `zstd` can compress, and it selects the decoder on the heap. Any package in the build can turn it on.
+const IS_ZSTD_ON_HEAP: bool = Codec::Zstd.can_compress();
+
 fn selected() -> Vec<Workload> {
     let mut workloads = workloads::enabled();
     if !cfg!(feature = "all") {
@@ -29,24 +33,34 @@ fn selected() -> Vec<Workload> {
         #[cfg(feature = "zstd-decode")]
         workloads.extend(workloads::zstd_batches::workloads());
     }
+    workloads.push(consume_compressed::lz4());
+    if !IS_ZSTD_ON_HEAP {
+        workloads.push(consume_compressed::zstd());
+    }
     workloads
 }
 
+/// Whether the library needs a heap for this workload, which it does only with the features `zstd` and `native`.
+fn needs_heap(name: &str, way: &str) -> bool {
+    let is_native_gzip = cfg!(feature = "native") && name == "decompress gzip";
+    let is_zstd_on_heap = IS_ZSTD_ON_HEAP && name.starts_with("decompress zstd");
+    way == "view" && (is_native_gzip || is_zstd_on_heap)
+}
+
 fn speed(c: &mut Criterion) {
+    assert_eq!(allocations::during(|| Box::new(0)), 1, "allocations are not counted");
     let mut checksums = HashMap::new();
-    let mut summary = String::from("allocations per operation\n");
+    let mut summary = String::from("allocations in the first two operations\n");
     for mut workload in selected() {
         let (name, way) = (workload.name.clone(), workload.way);
+        let on_first_use = workload.allocations();
+        let allocations = on_first_use + workload.allocations();
+        if way != "floor" {
+            assert_eq!(allocations > 0, needs_heap(&name, way), "allocations of {name} by {way}");
+        }
         let checksum = workload.checksum();
         let expected = *checksums.entry(name.clone()).or_insert(checksum);
         assert_eq!(checksum, expected, "{name} by {way} returns another result");
-        // Only the features `zstd` and `native` need a heap, and some of the libraries that serve as the floor.
-        let is_library = way == "floor" && ["compress snappy", "decompress gzip"].contains(&&*name);
-        let is_native_gzip = cfg!(feature = "native") && name == "decompress gzip";
-        let is_zstd_on_heap = Codec::Zstd.can_compress() && name.starts_with("decompress zstd");
-        let may_allocate = ((is_zstd_on_heap || is_native_gzip) && way == "view") || is_library;
-        let allocations = workload.allocations();
-        assert_eq!(allocations > 0, may_allocate, "allocations of {name} by {way}");
         summary += &format!("{allocations:6}  {name}/{way}\n");
 
         let mut group = c.benchmark_group(&name);
@@ -55,6 +69,9 @@ fn speed(c: &mut Criterion) {
         group.finish();
     }
     print!("{summary}");
+    if IS_ZSTD_ON_HEAP {
+        println!("The README's loop on zstd is omitted, because the feature `zstd` selects the heap in this build.");
+    }
 }
 
 criterion_group! {

@@ -12,6 +12,15 @@ pub fn during<T>(run: impl FnOnce() -> T) -> usize {
     ALLOCATIONS.load(Ordering::Relaxed) - before
 }
 
+/// Calls the library while a workload is prepared. An allocation on first use would happen here, before any operation is counted.
+#[track_caller]
+pub fn forbid<T>(run: impl FnOnce() -> T) -> T {
+    let before = ALLOCATIONS.load(Ordering::Relaxed);
+    let result = black_box(run());
+    assert_eq!(ALLOCATIONS.load(Ordering::Relaxed) - before, 0, "allocations while a workload was prepared");
+    result
+}
+
 static ALLOCATIONS: AtomicUsize = AtomicUsize::new(0);
 
 /// The workloads run on one thread. An atomic addition would slow down the libraries that allocate.

@@ -5,7 +5,7 @@
 use super::member::Member;
 use super::share_fetch::{by_chunks_with, response, response_with_ranges};
 use super::workload::{Workload, leak};
-use super::{floor, records};
+use super::{allocations, floor, records};
 use kafka_view::Decode;
 use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
@@ -66,7 +66,7 @@ fn batch(offsets: impl IntoIterator<Item = i64>, value_len: usize) -> Vec<u8> {
         let record = NewRecord { offset: Some(offset), timestamp, value: Some(&value), ..Default::default() };
         builder.push(&record).unwrap();
     }
-    builder.finish().unwrap().as_bytes().to_vec()
+    allocations::forbid(|| builder.finish()).unwrap().as_bytes().to_vec()
 }
 
 /// The batch that commits a transaction.
@@ -86,7 +86,7 @@ fn marker(offset: i64) -> Vec<u8> {
 }
 
 /// The README's loop, for a body without a header, which is what the other ways get.
-fn by_delivery(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
+pub(crate) fn by_delivery(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
     let mut delivery = ShareDelivery::<32>::new(&response, decompressor);
     let mut sum = 0;

@@ -9,6 +9,8 @@ pub mod checksum;
 #[cfg(feature = "all")]
 pub mod codecs;
 pub mod consume;
+#[cfg(feature = "speed")]
+pub mod consume_compressed;
 pub mod fetch;
 pub mod floor;
 pub mod member;

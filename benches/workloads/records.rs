@@ -1,7 +1,7 @@
 //! Reads records, in a large batch and inside other messages, and builds a batch.
 
-use super::floor;
 use super::workload::{Workload, leak};
+use super::{allocations, floor};
 use kafka_view::Records;
 use kafka_view::compression::Decompressor;
 use kafka_view::records::{
@@ -45,9 +45,9 @@ pub fn batch_of(offsets: Range<i64>, headers: usize, delay: fn(i64) -> i64) -> V
         let value: [u8; 100] = std::array::from_fn(|at| (at as i64 + offset) as u8);
         let timestamp = 1_700_000_000_000 + delay(offset);
         let record = NewRecord { timestamp, value: Some(&value), headers: headers[..].into(), ..Default::default() };
-        builder.push(&record).unwrap();
+        allocations::forbid(|| builder.push(&record)).unwrap();
     }
-    let size = builder.finish().unwrap().size();
+    let size = allocations::forbid(|| builder.finish()).unwrap().size();
     buf.truncate(size);
     buf
 }
@@ -55,7 +55,8 @@ pub fn batch_of(offsets: Range<i64>, headers: usize, delay: fn(i64) -> i64) -> V
 /// The timestamps and values that "write records" puts into a batch, and the size of that batch.
 pub fn readings() -> (&'static [(i64, &'static [u8])], usize) {
     let batch = Records::from(leak(batch(100, 0))).batches().next().unwrap().unwrap();
-    let records = batch.records().unwrap().map(Result::unwrap);
+    let mut records = allocations::forbid(|| batch.records()).unwrap();
+    let records = std::iter::from_fn(|| allocations::forbid(|| records.next())).map(Result::unwrap);
     (leak(records.map(|record| (record.timestamp, record.value.unwrap()))), batch.size())
 }
 
@@ -97,7 +98,8 @@ pub fn by_reader(records: Records<'_>, decompressor: &mut Decompressor<'_>) -> u
 
 /// The README's decompressor. A program creates it once, so that is not part of an operation.
 pub fn decompressor() -> RefCell<Decompressor<'static>> {
-    RefCell::new(Decompressor::new(vec![0; 2 << 20].leak(), 16 << 20))
+    let memory = vec![0; 2 << 20].leak();
+    RefCell::new(allocations::forbid(|| Decompressor::new(memory, 16 << 20)))
 }
 
 /// Checks the CRC of a batch without the processor's CRC instructions.

@@ -1,7 +1,7 @@
 //! Reads a ShareFetchResponse with records, and writes a ShareFetchRequest with acknowledgements.
 
 use super::workload::{Workload, encoded, leak};
-use super::{floor, records};
+use super::{allocations, floor, records};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::*;
@@ -32,7 +32,7 @@ pub fn workloads() -> Vec<Workload> {
         ]);
     }
     let (request, by_hand) = (request(), floor::ShareFetchRequest::new());
-    let len = request.encoded_len(1).unwrap();
+    let len = encoded(&request, 1).len();
     all.extend([
         Workload::write("write ShareFetch", "value", len, move |buf| request.encode(1, buf).unwrap()),
         Workload::write("write ShareFetch", "floor", len, move |buf| by_hand.encode(buf)),
@@ -64,7 +64,7 @@ fn plain_responses() -> [(&'static str, Vec<u8>); 2] {
 
 /// A response in which each partition has these batches. All their records are acquired, in this many ranges.
 pub fn response(batches: &'static [u8], topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
-    let end = Records::from(batches).batches().last().unwrap().unwrap().next_offset();
+    let end = allocations::forbid(|| Records::from(batches).batches().last()).unwrap().unwrap().next_offset();
     response_with_ranges(
         batches,
         topics,

@@ -88,7 +88,8 @@ impl Workload {
     pub fn checksum(&mut self) -> u64 {
         self.output.fill(0);
         let result = self.operation();
-        result.wrapping_add(u64::from(kafka_view::records::crc32c(&self.output)))
+        let crc = allocations::forbid(|| kafka_view::records::crc32c(&self.output));
+        result.wrapping_add(crc.into())
     }
 
     /// Counts how often one operation allocates.
@@ -99,8 +100,8 @@ impl Workload {
 
 /// Encodes a message.
 pub fn encoded(message: &impl Encode, version: i16) -> Vec<u8> {
-    let mut bytes = vec![0; message.encoded_len(version).unwrap()];
-    message.encode(version, &mut bytes).unwrap();
+    let mut bytes = vec![0; allocations::forbid(|| message.encoded_len(version)).unwrap()];
+    allocations::forbid(|| message.encode(version, &mut bytes)).unwrap();
     bytes
 }
 
