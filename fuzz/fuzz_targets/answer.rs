@@ -5,7 +5,8 @@
 
 use kafka_view::messages::{header::RequestHeaderView, offset_fetch::*, share_fetch::*};
 use kafka_view::mutator::{Input, mutate};
-use kafka_view::{ApiKey, Decode, Encode, ErrorCode, array_from_fn, array_from_iter};
+use kafka_view::{ApiKey, Decode, ErrorCode, array_from_fn, array_from_iter};
+use kafka_view_fuzz::encode_checked;
 use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target, fuzzer_mutate};
 
 fuzz_target!(|data: &[u8]| -> Corpus { check(data).map_or(Corpus::Reject, |()| Corpus::Keep) });
@@ -26,18 +27,6 @@ fn check(data: &[u8]) -> Option<()> {
         _ => return None,
     }
     Some(())
-}
-
-/// Encodes a message in every way, all of which must agree.
-fn encoded(message: &impl Encode, version: i16) -> Vec<u8> {
-    let len = message.encoded_len(version).expect("the message is valid");
-    let mut buf = vec![0; len];
-    assert_eq!(message.encode(version, &mut buf[..len / 2]).map_err(|error| error.needed()), Err(Some(len)));
-    assert_eq!(message.encode(version, &mut buf), Ok(len));
-    let mut appended = vec![7];
-    assert_eq!(message.append_to(version, &mut appended), Ok(len));
-    assert_eq!(appended.split_first(), Some((&7, &buf[..])));
-    buf
 }
 
 /// A group whose ID has an odd length fails, after it has pushed its topics. Negative partitions are left out.
@@ -69,7 +58,7 @@ fn check_answer(request: OffsetFetchRequestView<'_>, version: i16) {
             }
         }
     }
-    let bytes = encoded(&answer, version);
+    let bytes = encode_checked(&answer, version);
     let response = OffsetFetchResponseView::decode(&bytes, version).expect("the answer decodes");
     let found = response.committed_offsets().map(|found| {
         let found = found.map_err(|error| error.code)?;
@@ -97,7 +86,7 @@ fn check_generated(request: ShareFetchRequestView<'_>, version: i16) {
         }
     });
     let generated = ShareFetchRequest { topics: (&topics).into(), ..request.into() };
-    let bytes = encoded(&generated, version);
+    let bytes = encode_checked(&generated, version);
     let decoded = ShareFetchRequestView::decode(&bytes, version).expect("the request decodes");
     assert_eq!(ShareFetchRequest::from(decoded), request.into());
     let renews = |topics| ShareFetchRequest::new("g", "m", 1, topics).is_renew_ack;

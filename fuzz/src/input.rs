@@ -1,6 +1,9 @@
 //! Turns the bytes of an input into values.
 
+use std::sync::LazyLock;
+
 /// An input as a source of choices, for targets that need values. After its end every choice is 0, null or empty.
+#[derive(Clone)]
 pub struct Input<'a>(pub &'a [u8]);
 
 impl<'a> Input<'a> {
@@ -52,14 +55,26 @@ impl<'a> Input<'a> {
         number as i16
     }
 
-    /// Null, or up to 40 bytes of the input. Rarely, up to 20,000 equal bytes.
+    /// Null, up to 40 bytes of the input, or a longer pattern. Many lengths are close to one at which a varint grows.
+    ///
+    /// Kilobytes slow an execution down, so they take two choices.
     pub fn bytes(&mut self) -> Option<&'a [u8]> {
-        static LONG: [u8; 20_000] = [7; 20_000];
-        match self.byte() {
-            n @ 0..=40 => Some(self.take(n.into())),
-            255 => Some(&LONG),
-            n @ 200..=254 => Some(&LONG[..usize::from(n)]),
-            _ => None,
-        }
+        static PATTERN: LazyLock<Vec<u8>> = LazyLock::new(|| (b'a'..=b'w').cycle().take(20_000).collect());
+        let len = match self.byte() {
+            n @ 0..=40 => return Some(self.take(n.into())),
+            n @ (56..=65 | 126..=128 | 200..=254) => usize::from(n),
+            255 => match self.byte() {
+                n @ 160..166 => [1024, 8191, 8192, 16_382, 16_383, 20_000][usize::from(n - 160)],
+                n => 255 + usize::from(n % 2),
+            },
+            _ => return None,
+        };
+        Some(&PATTERN[..len])
+    }
+
+    /// The length of a long array, close to where a compact length gets its second byte or a `u8` overflows. Usually `None`.
+    pub fn long_count(&mut self) -> Option<usize> {
+        let choice = self.byte().checked_sub(160)?;
+        [126, 127, 255, 256, 257, 300].get(usize::from(choice)).copied()
     }
 }

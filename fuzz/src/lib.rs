@@ -2,15 +2,23 @@
 //!
 //! This crate contains no code for single messages: each target compiles only what it runs, so that it starts soon.
 
+mod body;
+mod body_reader;
+mod body_writer;
+mod choices;
 mod codec;
 mod input;
 mod iterators;
-mod wire;
+mod messages;
 
+pub use body::Body;
+pub use body_reader::BodyReader;
+pub use body_writer::{BodyWriter, push_varint};
+pub use choices::mutate_choices;
 pub use codec::decompress_any;
 pub use input::Input;
 pub use iterators::assert_yields;
-pub use wire::{BodyWriter, push_varint};
+pub use messages::{decode_checked, encode_checked};
 
 use kafka_view::messages::Message;
 use std::cell::Cell;

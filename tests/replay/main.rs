@@ -32,6 +32,7 @@ mod library {
     mod headers;
     mod in_flight;
     mod lz4;
+    #[path = "offset_fetch/main.rs"]
     mod offset_fetch;
     mod reader;
     mod records;

@@ -14,6 +14,7 @@ pub fn list<const N: usize>(acks: &Acknowledgements<N>) -> Vec<Ack> {
 pub fn add_checked<const N: usize>(acks: &mut Acknowledgements<N>, (offsets, kind): Ack) {
     let before = list(acks);
     assert_eq!((acks.len(), acks.has_room()), (before.len(), before.len() + 2 <= N));
+    assert_eq!(acks.is_empty(), before.is_empty());
     let first = *offsets.start();
     let is_single = first == *offsets.end();
     let result = match kind {
@@ -50,16 +51,21 @@ pub fn assert_encodes<const N: usize>(acks: &Acknowledgements<N>) {
     assert_eq!(sent, list(acks));
 }
 
-/// Joins adjacent ranges of one type. The ranges must be sorted and disjoint.
-pub fn merged(acks: Vec<Ack>) -> Vec<Ack> {
-    let mut merged: Vec<Ack> = Vec::new();
-    for (offsets, kind) in acks {
-        match merged.last_mut() {
-            Some((last, last_kind)) if *last_kind == kind && *last.end() == offsets.start() - 1 => {
-                *last = *last.start()..=*offsets.end();
-            }
-            _ => merged.push((offsets, kind)),
+/// Adds a range after all others. It joins the last one if it is adjacent and has the same type.
+pub fn append(acks: &mut Vec<Ack>, (offsets, kind): Ack) {
+    match acks.last_mut() {
+        Some((last, last_kind)) if *last_kind == kind && *last.end() == offsets.start() - 1 => {
+            *last = *last.start()..=*offsets.end();
         }
+        _ => acks.push((offsets, kind)),
+    }
+}
+
+/// Joins adjacent ranges of one type. The ranges must be sorted and disjoint.
+fn merged(acks: Vec<Ack>) -> Vec<Ack> {
+    let mut merged = Vec::with_capacity(acks.len());
+    for ack in acks {
+        append(&mut merged, ack);
     }
     merged
 }
@@ -71,7 +77,8 @@ pub fn offsets(acks: &[Ack]) -> Vec<RangeInclusive<i64>> {
 }
 
 pub fn type_at(acks: &[Ack], offset: i64) -> Option<Type> {
-    acks.iter().find(|(offsets, _)| offsets.contains(&offset)).map(|(_, kind)| *kind)
+    let (offsets, kind) = acks.get(acks.partition_point(|(offsets, _)| *offsets.end() < offset))?;
+    offsets.contains(&offset).then_some(*kind)
 }
 
 fn overwritten(acks: &[Ack], new: Ack) -> Vec<Ack> {

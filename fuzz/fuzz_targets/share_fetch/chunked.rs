@@ -1,92 +1,193 @@
 //! Checks `ChunkedAcquiredReader`.
 
-use super::generate::Response;
+use super::acks::{self, Ack};
+use super::arrivals::Arrivals;
+use super::fault::Fault;
 use super::log::Record;
 use super::model::{Model, Outcome};
-use super::{AMPLE, acks, assert_broker_error};
+use super::response::Acquired;
+use super::settings::{Settings, Skip};
+use super::{assert_broker_error, batches};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
-use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareError};
-use kafka_view::{ErrorScope, ReadError, Window};
+use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
+use kafka_view::{BrokerError, ErrorScope, ReadError, Window};
 use std::mem::take;
-use test_support::chunks::{Chunks, Peer};
+use test_support::chunks::Peer;
+
+/// More ranges than a generated partition needs.
+const AMPLE: usize = 2048;
+
+pub fn check(
+    body: &[u8],
+    error_code: i16,
+    models: &[Model<'_>],
+    decompressor: &mut Decompressor<'_>,
+    settings: &Settings,
+) {
+    let check_events = if settings.capacity.is_multiple_of(2) { check_events::<AMPLE> } else { check_events::<2> };
+    check_events(body, error_code, models, decompressor, settings);
+}
 
 /// Reads a response as the reader's documentation shows, and compares each partition with its model.
-pub fn check<const N: usize>(
-    response: &Response,
-    models: &[Model],
-    chunks: Chunks,
-    window: &mut [u8],
-    memory: &mut [u8],
+fn check_events<const N: usize>(
+    body: &[u8],
+    error_code: i16,
+    mut models: &[Model<'_>],
+    decompressor: &mut Decompressor<'_>,
+    settings: &Settings,
 ) {
-    let is_window_ample = window.len() >= response.body.len();
-    let mut window = Window::new(window);
-    let mut decompressor = Decompressor::new(memory, super::OUTPUT_LIMIT);
-    let mut peer = Peer::new(&response.body, chunks);
-    let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(response.body.len(), response.version)
-        .expect("the version exists");
-    let mut reader = ChunkedAcquiredReader::<N>::new();
+    let window_len = settings.window_len.unwrap_or(body.len());
+    let mut memory = vec![0; window_len];
+    let mut window = Window::new(&mut memory);
+    let mut peer = Peer::new(body, settings.chunks);
+    let mut events =
+        ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), settings.version).expect("the version exists");
+    let mut reader = ChunkedAcquiredReader::<N>::default();
     let mut acks = Acknowledgements::<AMPLE>::new();
-    let mut partitions = response.partitions.iter().zip(models);
-    let mut candidates = Candidates::default();
-    let mut outcome = Outcome::default();
+    let mut observed = Observed::default();
     let mut request_error = None;
-    let mut partition_error = None;
+    let mut event_count = 0;
     loop {
-        let next = match events.next_with(&mut window, &mut decompressor) {
-            Err(ReadError::WindowTooSmall { .. }) if !is_window_ample => return,
+        let next = match settings.memory_len {
+            0 => events.next(&mut window),
+            _ => events.next_with(&mut window, decompressor),
+        };
+        let next = match next {
+            Err(ReadError::WindowTooSmall { .. }) if window_len < body.len() => return,
             next => next.expect("the response is valid"),
         };
-        match reader.observe(&events, &next) {
-            Ok(Some(event)) => candidates.add(event),
-            Ok(None) => {}
-            Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => request_error = Some(error),
-            Err(ShareError::Broker(error)) => partition_error = Some(error),
-            Err(error) => outcome.errors.push(error),
+        if let Next::Records(Ok(BatchEvent::Whole(batch))) = next {
+            assert!(batch.magic() < 2 || settings.memory_len == 0 || !batch.codec().can_decompress(), "{batch:?}");
+        }
+        match (reader.observe(&events, &next), &next) {
+            (result, Next::Records(event)) => observed.add(event, result, &models[0]),
+            (Err(ShareError::Broker(error)), Next::Event(Event::ShareFetchResponse(_))) => {
+                assert_eq!(request_error.replace(error), None);
+            }
+            (Err(ShareError::Broker(error)), _) => assert_eq!(observed.broker_error.replace(error), None),
+            (Err(ShareError::InvalidRange), _) => observed.outcome.invalid_ranges += 1,
+            (result, _) => assert_eq!(result, Ok(None)),
         }
         while let Some(range) = reader.next_range(&mut acks) {
-            for record in candidates.records.iter().filter(|record| range.offsets().contains(&record.offset)) {
-                outcome.deliveries.push((record.clone(), range.delivery_count));
-            }
+            observed.confirm(range);
             acks.add(range.offsets(), Type::ACCEPT).expect("there is room");
         }
         match next {
+            // Skipping a batch without records may or may not drop a payload.
+            Next::Records(Ok(BatchEvent::Begin(header))) if header.records_count() == Some(0) => {}
+            Next::Records(_) => {
+                if settings.skip == Some(Skip::Batch { after: event_count }) {
+                    events.skip_batch();
+                    observed.arrivals.skip_batch(&models[0].log.entries);
+                    observed.has_skipped = true;
+                } else if settings.skip == Some(Skip::Field { after: event_count }) {
+                    events.skip();
+                    observed.has_skipped = true;
+                }
+                event_count += 1;
+            }
             Next::Event(Event::PartitionData(part)) if part.is_end() => {
-                let (partition, model) = partitions.next().expect("the response has another partition");
-                assert_eq!((reader.topic_id().0, reader.partition_index()), (partition.topic_id, partition.index));
-                let scope = ErrorScope::Partition { index: partition.index };
-                assert_broker_error(partition_error.take(), scope, partition.error_code);
-                outcome.acks = acks::list(&acks);
-                check_partition(model, &take(&mut outcome), N == AMPLE, is_window_ample);
+                let model = models.split_off_first().expect("the response has another partition");
+                assert_eq!(reader.topic_id().0, model.partition.topic_id);
+                assert_eq!(reader.partition_index(), model.partition.index);
+                observed.outcome.acks = acks::list(&acks);
+                take(&mut observed).compare(model, N, window_len);
                 acks.clear();
-                candidates.records.clear();
             }
             Next::More => peer.send(&mut window),
             Next::End => break,
             _ => {}
         }
     }
-    assert!(partitions.next().is_none());
-    assert_broker_error(request_error, ErrorScope::Request, response.error_code);
+    assert!(models.is_empty());
+    assert_broker_error(request_error, ErrorScope::Request, error_code);
 }
 
-fn check_partition(model: &Model, outcome: &Outcome, has_ample_runs: bool, is_window_ample: bool) {
-    model.assert_safe(outcome);
-    let lacks_memory = !is_window_ample && outcome.errors.iter().any(ShareError::is_configuration);
-    if lacks_memory || !model.applies_to_chunks() {
-        return;
+/// What the events and the reader have returned for a partition.
+#[derive(Default)]
+struct Observed {
+    broker_error: Option<BrokerError>,
+    arrivals: Arrivals,
+    has_skipped: bool,
+    candidates: Candidates,
+    order_faults: usize,
+    outcome: Outcome,
+}
+
+impl Observed {
+    /// Adds an event of the records field, and the result of `observe` for it.
+    fn add(
+        &mut self,
+        event: &Result<BatchEvent<'_>, ReadError>,
+        result: Result<Option<BatchEvent<'_>>, ShareError>,
+        model: &Model<'_>,
+    ) {
+        let fault = self.arrivals.add(event);
+        match result {
+            Err(ShareError::BatchOrder) => self.order_faults += 1,
+            _ => assert_eq!(result.err().map(Fault::of), fault, "{event:?}"),
+        }
+        match result {
+            Ok(Some(candidate)) => self.candidates.add(candidate),
+            Err(ShareError::Batch(error)) => batches::assert_reported(model.partition.records, error),
+            _ => {}
+        }
     }
-    let has_batch_error = outcome.errors.iter().any(|error| *error != ShareError::InvalidRange);
-    assert_eq!(has_batch_error, model.corrupt_entries() > 0, "{:?}", outcome.errors);
-    if has_ample_runs {
-        model.assert_equal(outcome);
-    } else if !has_batch_error {
-        // Confirmed ranges may span gaps, but contain the same records.
-        let deliveries = model.calls.iter().filter_map(|call| call.result.as_ref().ok()?.as_ref());
-        assert!(deliveries.eq(&outcome.deliveries), "{:?}", outcome.deliveries);
+
+    fn confirm(&mut self, range: AcquiredRange) {
+        for record in self.candidates.records.iter().filter(|record| range.offsets().contains(&record.offset)) {
+            self.outcome.deliveries.push((record.clone(), range.delivery_count));
+        }
     }
+
+    /// `capacity` is the number of runs that the reader remembers.
+    fn compare(&self, model: &Model<'_>, capacity: usize, window_len: usize) {
+        let scope = ErrorScope::Partition { index: model.partition.index };
+        assert_broker_error(self.broker_error, scope, model.partition.error_code);
+        if !self.has_skipped {
+            self.arrivals.assert_match(&model.log.entries, window_len);
+        }
+        model.assert_safe(&self.outcome);
+
+        let prediction = self.arrivals.predict(&model.log.entries);
+        assert_eq!(self.candidates.offsets, prediction.candidates);
+        assert_eq!(self.order_faults, prediction.order_faults);
+        let expected = acknowledged(&model.ranges, &prediction.known);
+        if capacity == AMPLE {
+            assert_eq!(self.outcome.acks, expected);
+        } else if prediction.failures < capacity {
+            acks::assert_only_gaps_differ(&expected, &self.outcome.acks);
+        }
+
+        let in_memory = model.outcome();
+        assert_eq!(self.outcome.invalid_ranges, in_memory.invalid_ranges);
+        if capacity == AMPLE && !self.has_skipped && self.arrivals.are_complete() && model.applies_to_chunks() {
+            assert_eq!(self.outcome, in_memory);
+        } else {
+            model.assert_safe(&in_memory);
+        }
+    }
+}
+
+/// Gives each acquired offset its known type, and releases the others.
+fn acknowledged(ranges: &[Acquired], known: &[Ack]) -> Vec<Ack> {
+    let mut acks = Vec::new();
+    for range in ranges {
+        let mut done = range.first - 1;
+        while done < range.last {
+            let (last, kind) = match known.get(known.partition_point(|(offsets, _)| *offsets.end() <= done)) {
+                Some((offsets, kind)) if offsets.contains(&(done + 1)) => (*offsets.end(), *kind),
+                Some((offsets, _)) => (offsets.start() - 1, Type::RELEASE),
+                None => (range.last, Type::RELEASE),
+            };
+            acks::append(&mut acks, (done + 1..=last.min(range.last), kind));
+            done = last;
+        }
+    }
+    acks
 }
 
 /// The unconfirmed records of a partition. Large ones are put together from their pieces.
@@ -94,6 +195,8 @@ fn check_partition(model: &Model, outcome: &Outcome, has_ample_runs: bool, is_wi
 struct Candidates {
     records: Vec<Record>,
     part: Vec<u8>,
+    /// The offsets of all candidates so far, including the void ones.
+    offsets: Vec<i64>,
 }
 
 impl Candidates {
@@ -114,6 +217,7 @@ impl Candidates {
     fn begin_record(&mut self, record: Record) {
         // An offset that comes again voids the candidates from that offset on.
         self.records.truncate(self.records.partition_point(|earlier| earlier.offset < record.offset));
+        self.offsets.push(record.offset);
         self.records.push(record);
         self.part.clear();
     }

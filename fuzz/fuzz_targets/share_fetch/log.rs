@@ -1,44 +1,82 @@
-//! Parses a records field into owned values, as simply as possible. Only the codecs come from the library.
+//! Parses a records field into owned values, as simply as possible.
+//!
+//! Only the decompressor comes from the library. It has the member's memory, so the log also shows which records do not fit.
 
-use crc::Crc;
-use kafka_view::compression::{Codec, Decompressor, decompress_with_magic};
+use super::fault::Fault;
+use crc::{Crc, Table};
+use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::records::{self, RecordNumbers};
 
-pub static CRC_32: Crc<u32> = Crc::<u32>::new(&crc::CRC_32_ISO_HDLC);
-pub static CRC_32C: Crc<u32> = Crc::<u32>::new(&crc::CRC_32_ISCSI);
+pub static CRC_32: Crc<u32, Table<16>> = Crc::<u32, Table<16>>::new(&crc::CRC_32_ISO_HDLC);
+pub static CRC_32C: Crc<u32, Table<16>> = Crc::<u32, Table<16>>::new(&crc::CRC_32_ISCSI);
 
+pub const LOG_APPEND_TIME: u8 = 1 << 3;
+pub const TRANSACTIONAL: u8 = 1 << 4;
 pub const CONTROL: u8 = 1 << 5;
-const LOG_APPEND_TIME: u8 = 1 << 3;
+pub const DELETE_HORIZON: u8 = 1 << 6;
+
+/// The most bytes that a record has before its key: the length, the attributes and two deltas.
+const MAX_NUMBERS_LEN: usize = 5 + 1 + 10 + 5;
 
 /// A whole batch, or a message of magic 0 or 1.
-pub struct Batch {
+pub struct Batch<'a> {
+    pub bytes: &'a [u8],
     pub base_offset: i64,
     pub last_offset: i64,
     /// Whether the checksum matches. If not, there are no items.
     pub is_intact: bool,
     pub is_control: bool,
-    /// Whether this is a compressed message of magic 0 or 1.
-    pub is_wrapper: bool,
     pub items: Vec<Item>,
+}
+
+impl Batch<'_> {
+    /// The record count in the header, which only magic 2 has.
+    pub fn stated_count(&self) -> Option<i32> {
+        (self.bytes[16] == 2).then(|| int32(self.bytes, 57))
+    }
+
+    pub fn attributes(&self) -> u8 {
+        if self.bytes[16] == 2 { self.bytes[22] } else { self.bytes[17] }
+    }
+
+    pub fn is_compressed(&self) -> bool {
+        self.attributes() & 7 != 0
+    }
+
+    /// The records before the first fault.
+    pub fn leading_records(&self) -> impl Iterator<Item = &Record> {
+        self.items.iter().map_while(|item| item.record().ok()).fuse()
+    }
+
+    pub fn first_fault(&self) -> Option<Fault> {
+        self.items.iter().find_map(|item| item.record().err())
+    }
 }
 
 /// What a reader finds next in a batch.
 pub enum Item {
     Record(Record),
-    /// A compressed record with a readable offset and a later fault. If it is whole, a reader can skip it.
-    Damaged {
+    /// A compressed record of which only the offset can be read.
+    Unreadable {
         offset: i64,
-        is_whole: bool,
+        fault: Fault,
     },
     /// A fault that ends the batch.
-    Invalid,
+    Invalid(Fault),
 }
 
 impl Item {
-    pub fn offset(&self) -> Option<i64> {
+    pub fn offset(&self) -> Result<i64, Fault> {
         match self {
-            Item::Record(Record { offset, .. }) | Item::Damaged { offset, .. } => Some(*offset),
-            Item::Invalid => None,
+            Item::Record(Record { offset, .. }) | Item::Unreadable { offset, .. } => Ok(*offset),
+            Item::Invalid(fault) => Err(*fault),
+        }
+    }
+
+    pub fn record(&self) -> Result<&Record, Fault> {
+        match self {
+            Item::Record(record) => Ok(record),
+            Item::Unreadable { fault, .. } | Item::Invalid(fault) => Err(*fault),
         }
     }
 }
@@ -47,7 +85,7 @@ impl Item {
 pub struct Record {
     pub offset: i64,
     offset_delta: i32,
-    timestamp: i64,
+    pub timestamp: i64,
     timestamp_delta: i64,
     attributes: i8,
     sequence: Option<i32>,
@@ -56,13 +94,23 @@ pub struct Record {
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
+impl Record {
+    /// The fields that do not depend on the record's batch.
+    pub fn content(&self) -> impl PartialEq {
+        (self.offset, self.timestamp, &self.key, &self.value, &self.headers)
+    }
+}
+
 impl From<records::Record<'_>> for Record {
     fn from(record: records::Record<'_>) -> Self {
         let records::Record { offset, offset_delta, timestamp, timestamp_delta, attributes, sequence, .. } = record;
         let key = record.key.map(Vec::from);
         let value = record.value.map(Vec::from);
         let headers = record.headers.iter();
-        let headers = headers.map(|header| (header.key.as_bytes().to_vec(), header.value.map(Vec::from))).collect();
+        assert_eq!(headers.len(), record.headers.len());
+        let headers: Vec<_> =
+            headers.map(|header| (header.key.as_bytes().to_vec(), header.value.map(Vec::from))).collect();
+        assert_eq!((headers.len(), headers.is_empty()), (record.headers.len(), record.headers.is_empty()));
         Record { offset, offset_delta, timestamp, timestamp_delta, attributes, sequence, key, value, headers }
     }
 }
@@ -75,14 +123,15 @@ impl From<RecordNumbers> for Record {
 }
 
 /// The contents of a records field.
-pub struct Log {
+pub struct Log<'a> {
     /// The entries, without a truncated last one. `None` is an entry with an invalid length or magic.
-    pub entries: Vec<Option<Batch>>,
-    /// The base offset of a last entry that is truncated after that offset, and has no other fault.
-    pub truncated_offset: Option<i64>,
+    pub entries: Vec<Option<Batch<'a>>>,
+    /// A last entry that is truncated after its base offset, and has no other fault.
+    pub truncated: Option<&'a [u8]>,
 }
 
-pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Log {
+/// `limit` is the decompressor's limit.
+pub fn parse<'a>(mut field: &'a [u8], decompressor: &mut Decompressor<'_>, limit: u64) -> Log<'a> {
     let mut entries = Vec::new();
     while field.len() >= 12 {
         let length = int32(field, 8);
@@ -96,70 +145,128 @@ pub fn parse(mut field: &[u8], memory: &mut [u8]) -> Log {
             entries.push(None);
         }
         if length < min_length || (magic > 2 && field.len() < 12 + length as usize) {
-            return Log { entries, truncated_offset: None };
+            return Log { entries, truncated: None };
         }
         let Some(entry) = field.split_off(..12 + length as usize) else { break };
         match magic {
-            0 | 1 => entries.push(Some(legacy_entry(entry, memory))),
-            2 => entries.push(Some(batch(entry, memory))),
+            0 | 1 => entries.push(Some(legacy_entry(entry, decompressor))),
+            2 => entries.push(Some(batch(entry, decompressor, limit))),
             _ => {}
         }
     }
-    Log { entries, truncated_offset: (field.len() >= 8).then(|| int64(field, 0)) }
+    Log { entries, truncated: (field.len() >= 8).then_some(field) }
 }
 
-fn batch(bytes: &[u8], memory: &mut [u8]) -> Batch {
+fn batch<'a>(bytes: &'a [u8], decompressor: &mut Decompressor<'_>, limit: u64) -> Batch<'a> {
     let base_offset = int64(bytes, 0);
     let last_offset = base_offset.wrapping_add(int32(bytes, 23).into());
     let is_intact = CRC_32C.checksum(&bytes[21..]) == int32(bytes, 17) as u32;
     let mut items = Vec::new();
-    if is_intact && read_records(bytes, memory, &mut items).is_none() {
-        items.push(Item::Invalid);
+    if is_intact && let Err(fault) = read_records(bytes, decompressor, limit, &mut items) {
+        items.push(Item::Invalid(fault));
     }
-    Batch { base_offset, last_offset, is_intact, is_control: bytes[22] & CONTROL != 0, is_wrapper: false, items }
+    Batch { bytes, base_offset, last_offset, is_intact, is_control: bytes[22] & CONTROL != 0, items }
 }
 
-/// Returns `None` at a fault that ends the batch.
-fn read_records(batch: &[u8], memory: &mut [u8], items: &mut Vec<Item>) -> Option<()> {
-    let count = usize::try_from(int32(batch, 57)).ok()?;
+fn read_records(
+    batch: &[u8],
+    decompressor: &mut Decompressor<'_>,
+    limit: u64,
+    items: &mut Vec<Item>,
+) -> Result<(), Fault> {
+    let count = usize::try_from(int32(batch, 57)).or(Err(Fault::Malformed))?;
     let codec = Codec::from_id(batch[22] & 7);
-    let mut rest = &batch[61..];
-    let is_compressed = codec != Codec::None && !rest.is_empty();
-    let mut plain = Vec::new();
-    let mut is_complete = true;
-    if is_compressed {
-        is_complete = decompress(codec, rest, memory, &mut plain).is_some();
-        rest = &plain;
-    } else if count > rest.len() {
-        return None;
+    let payload = &batch[61..];
+    if codec == Codec::None || (count == 0 && payload.is_empty()) {
+        return read_plain(batch, count, items).ok_or(Fault::Malformed);
     }
+    decompressor.start(codec)?;
+    let mut stream = Stream { payload, decompressor, limit };
     for _ in 0..count {
-        let len = usize::try_from(varint(&mut rest, 32)?).ok()?;
-        let is_whole = len <= rest.len();
-        let mut fields = rest.split_off(..len.min(rest.len()))?;
-        let mut record = read_numbers(batch, &mut fields)?;
-        if is_whole && read_content(fields, &mut record).is_some() {
-            items.push(Item::Record(record));
-        } else if is_compressed {
-            items.push(Item::Damaged { offset: record.offset, is_whole });
-        } else {
-            return None;
+        let (item, size) = stream.peek_item(batch)?;
+        items.push(item);
+        stream.skip(size)?;
+    }
+    if stream.has(1)? { Err(Fault::Malformed) } else { Ok(()) }
+}
+
+/// Returns `None` at a fault.
+fn read_plain(batch: &[u8], count: usize, items: &mut Vec<Item>) -> Option<()> {
+    let mut rest = Some(&batch[61..]).filter(|payload| count <= payload.len())?;
+    for _ in 0..count {
+        let bytes = rest.split_off(..record_size(rest)?)?;
+        items.push(Item::Record(read_record(batch, bytes)?));
+    }
+    rest.is_empty().then_some(())
+}
+
+/// A compressed payload, which is decompressed only as far as needed.
+struct Stream<'a, 'w> {
+    payload: &'a [u8],
+    decompressor: &'a mut Decompressor<'w>,
+    limit: u64,
+}
+
+impl Stream<'_, '_> {
+    /// Returns the next record and its size.
+    fn peek_item(&mut self, batch: &[u8]) -> Result<(Item, usize), Fault> {
+        let offset = self.peek_offset(batch)?;
+        let size = record_size(self.decompressor.unread()).ok_or(Fault::Malformed)?;
+        let record = self.peek(size).and_then(|bytes| read_record(batch, bytes).ok_or(Fault::Malformed));
+        match record {
+            Ok(record) => Ok((Item::Record(record), size)),
+            Err(fault) => Ok((Item::Unreadable { offset: offset.ok_or(fault)?, fault }, size)),
         }
     }
-    (rest.is_empty() && is_complete).then_some(())
+
+    /// Returns the next record's offset, or `None` if its numbers are malformed.
+    fn peek_offset(&mut self, batch: &[u8]) -> Result<Option<i64>, Fault> {
+        loop {
+            let unread = self.decompressor.unread();
+            let len = unread.len();
+            let numbers = record_size(unread).and_then(|size| read_numbers(batch, &mut &unread[..size.min(len)]));
+            if numbers.is_some() || len >= MAX_NUMBERS_LEN || !self.has(len + 1)? {
+                return Ok(numbers.map(|record| record.offset));
+            }
+        }
+    }
+
+    fn skip(&mut self, mut len: usize) -> Result<(), Fault> {
+        while len > 0 {
+            self.peek(1)?;
+            len -= self.decompressor.take(len).len();
+        }
+        Ok(())
+    }
+
+    fn peek(&mut self, len: usize) -> Result<&[u8], Fault> {
+        if self.has(len)? { Ok(&self.decompressor.unread()[..len]) } else { Err(Fault::Malformed) }
+    }
+
+    /// Decompresses until `len` bytes are unread. Returns `false` if the output ends before that.
+    fn has(&mut self, len: usize) -> Result<bool, Fault> {
+        let exceeds_limit = self.decompressor.position() + len as u64 > self.limit;
+        while self.decompressor.unread().len() < len {
+            match self.decompressor.fill(&mut self.payload).map_err(Fault::from) {
+                Ok(true) => {}
+                // More memory would not help.
+                Err(Fault::Memory) if exceeds_limit => return Err(Fault::Limit),
+                end => return end,
+            }
+        }
+        Ok(true)
+    }
 }
 
-/// Appends the output up to the first fault, because a streaming reader returns the records before it.
-fn decompress(codec: Codec, mut payload: &[u8], memory: &mut [u8], out: &mut Vec<u8>) -> Option<()> {
-    let mut decompressor = Decompressor::new(memory, super::OUTPUT_LIMIT);
-    decompressor.start(codec).ok()?;
-    while decompressor.fill(&mut payload).ok()? {
-        out.extend(decompressor.take(usize::MAX));
-    }
-    Some(())
+/// The size of the record at the front of `bytes`, including its length.
+fn record_size(bytes: &[u8]) -> Option<usize> {
+    let mut rest = bytes;
+    let len = usize::try_from(varint(&mut rest, 32)?).ok()?;
+    Some(bytes.len() - rest.len() + len)
 }
 
 fn read_numbers(batch: &[u8], fields: &mut &[u8]) -> Option<Record> {
+    varint(fields, 32)?; // the length
     let attributes = *fields.split_off_first()? as i8;
     let timestamp_delta = varint(fields, 64)?;
     let offset_delta = varint(fields, 32)?;
@@ -176,7 +283,8 @@ fn read_numbers(batch: &[u8], fields: &mut &[u8]) -> Option<Record> {
     })
 }
 
-fn read_content(mut fields: &[u8], record: &mut Record) -> Option<()> {
+fn read_record(batch: &[u8], mut fields: &[u8]) -> Option<Record> {
+    let mut record = read_numbers(batch, &mut fields)?;
     let sized = |fields: &mut &[u8]| nullable_bytes(varint(fields, 32)?, fields);
     record.key = sized(&mut fields)?;
     record.value = sized(&mut fields)?;
@@ -184,28 +292,36 @@ fn read_content(mut fields: &[u8], record: &mut Record) -> Option<()> {
         let key = sized(&mut fields).flatten()?;
         record.headers.push((key, sized(&mut fields)?));
     }
-    fields.is_empty().then_some(())
+    fields.is_empty().then_some(record)
 }
 
-fn legacy_entry(bytes: &[u8], memory: &mut [u8]) -> Batch {
+fn legacy_entry<'a>(bytes: &'a [u8], decompressor: &mut Decompressor<'_>) -> Batch<'a> {
     let offset = int64(bytes, 0);
     let is_intact = CRC_32.checksum(&bytes[16..]) == int32(bytes, 12) as u32;
-    let is_wrapper = bytes[17] & 7 != 0;
     let mut items = Vec::new();
-    if is_intact && !is_wrapper {
-        items.push(message(bytes).map_or(Item::Invalid, Item::Record));
-    } else if is_intact && read_wrapped(bytes, memory, &mut items).is_none() {
-        items.push(Item::Invalid);
+    if is_intact && let Err(fault) = read_messages(bytes, decompressor, &mut items) {
+        items.push(Item::Invalid(fault));
     }
-    Batch { base_offset: offset, last_offset: offset, is_intact, is_control: false, is_wrapper, items }
+    Batch { bytes, base_offset: offset, last_offset: offset, is_intact, is_control: false, items }
 }
 
-/// Reads the messages in a compressed message. Returns `None` at a fault.
-fn read_wrapped(bytes: &[u8], memory: &mut [u8], items: &mut Vec<Item>) -> Option<()> {
-    let wrapper = message(bytes)?;
-    let magic = bytes[16] as i8;
-    let codec = Some(Codec::from_id(bytes[17] & 7)).filter(|codec| *codec != Codec::Zstd)?;
-    let mut rest = decompress_with_magic(magic, codec, &wrapper.value?, memory).ok()?;
+fn read_messages(bytes: &[u8], decompressor: &mut Decompressor<'_>, items: &mut Vec<Item>) -> Result<(), Fault> {
+    let outer = message(bytes).ok_or(Fault::Malformed)?;
+    match Codec::from_id(bytes[17] & 7) {
+        Codec::None => items.push(Item::Record(outer)),
+        codec @ (Codec::Gzip | Codec::Snappy | Codec::Lz4) => {
+            let mut payload = outer.value.as_deref().ok_or(Fault::Malformed)?;
+            decompressor.start_with_magic(bytes[16].cast_signed(), codec)?;
+            while decompressor.fill(&mut payload)? {}
+            read_wrapped(&outer, bytes[16], decompressor.unread(), items).ok_or(Fault::Malformed)?;
+        }
+        _ => return Err(Fault::Malformed),
+    }
+    Ok(())
+}
+
+/// Reads the messages in the decompressed value of `wrapper`. Returns `None` at a fault.
+fn read_wrapped(wrapper: &Record, magic: u8, mut rest: &[u8], items: &mut Vec<Item>) -> Option<()> {
     let mut messages = Vec::new();
     while rest.len() >= 12 && int32(rest, 8) >= 14 {
         let Some(inner) = rest.split_off(..12 + int32(rest, 8) as usize) else { break };
@@ -222,7 +338,7 @@ fn read_wrapped(bytes: &[u8], memory: &mut [u8], items: &mut Vec<Item>) -> Optio
         if is_relative {
             record.offset = record.offset.wrapping_add(wrapper.offset).wrapping_sub(last_offset);
         }
-        if magic == 1 && inner[16] == 1 && bytes[17] & LOG_APPEND_TIME != 0 {
+        if magic == 1 && inner[16] == 1 && wrapper.attributes.cast_unsigned() & LOG_APPEND_TIME != 0 {
             record.timestamp = wrapper.timestamp;
         }
         items.push(Item::Record(record));
@@ -263,10 +379,10 @@ fn varint(rest: &mut &[u8], bits: u32) -> Option<i64> {
     None
 }
 
-fn int32(bytes: &[u8], at: usize) -> i32 {
+pub fn int32(bytes: &[u8], at: usize) -> i32 {
     i32::from_be_bytes(*bytes[at..].first_chunk().expect("the length was checked"))
 }
 
-fn int64(bytes: &[u8], at: usize) -> i64 {
+pub fn int64(bytes: &[u8], at: usize) -> i64 {
     i64::from_be_bytes(*bytes[at..].first_chunk().expect("the length was checked"))
 }

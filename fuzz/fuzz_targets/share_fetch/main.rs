@@ -1,101 +1,94 @@
-//! Fuzzes the readers of acquired records: they deliver and acknowledge what a naive model does.
+//! Fuzzes ShareFetch: the decoders and the readers of acquired records do what a naive model does.
 //!
-//! `generate` writes a response, `log` parses its batches again, and `model` predicts what a member finds in them.
-//! `view`, `delivery`, `chunked` and `acks` compare the library with that prediction.
+//! `generate` writes a response, `response` and `log` parse it again, and `model` predicts what a member finds in it.
+//! `batches`, `view`, `delivery` and `chunked` compare the library with that prediction. `request` covers the other direction.
 #![no_main]
 
 mod acks;
+mod arrivals;
+mod batches;
 mod chunked;
 mod delivery;
+mod fault;
 mod generate;
+mod generate_records;
 mod log;
 mod model;
+mod request;
+mod response;
+mod settings;
 mod view;
 
-use generate::Response;
 use kafka_view::compression::Decompressor;
-use kafka_view::messages::share_fetch::{PartitionDataView, ShareFetchResponseView};
-use kafka_view::{BrokerError, Decode, ErrorScope};
-use kafka_view_fuzz::{Input, assert_yields, with_buffers};
-use libfuzzer_sys::fuzz_target;
+use kafka_view::messages::share_fetch::ShareFetchResponseView;
+use kafka_view::{BrokerError, ErrorScope};
+use kafka_view_fuzz::{BodyReader, Input, decode_checked, mutate_choices, with_buffers};
+use libfuzzer_sys::{fuzz_mutator, fuzz_target};
 use model::Model;
-use test_support::chunks::Chunks;
-
-/// More ranges than the acknowledgements of a generated partition need.
-const AMPLE: usize = 2048;
-/// The limit of a decompressor. Generated batches are smaller.
-const OUTPUT_LIMIT: u64 = 1 << 17;
-/// Enough memory for any output within the limit.
-const MEMORY: usize = 1 << 18;
+use response::Response;
+use settings::{AMPLE_MEMORY, Settings};
 
 fuzz_target!(|data: &[u8]| share_fetch(data));
 
-/// Input: the reader, the size of its memory, eight actions of the member, then choices for the response.
+fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
+    mutate_choices(data, size, max_size, seed)
+});
+
+/// Input: the [`Settings`], then choices for the message.
 fn share_fetch(data: &[u8]) {
     let mut input = Input(data);
-    let [reader, size] = input.chunk();
-    let actions: [u8; 8] = input.chunk();
-    let response = generate::response(input);
-    let window_len = if size < 128 { response.body.len() + 64 } else { usize::from(size) - 64 };
-    let chunks = Chunks::of_byte((reader / 8) ^ 1);
-    with_buffers([MEMORY, window_len], |[memory, window]| {
-        let models: Vec<_> = response.partitions.iter().map(|partition| Model::new(partition, memory)).collect();
-        let check_calls = match reader % 8 {
-            0 => view::check_calls::<64>,
-            1 => view::check_calls::<0>,
-            2 => view::check_calls::<1>,
-            3 => view::check_calls::<2>,
-            4 => view::check_calls::<5>,
-            5 => {
-                return check_view(
-                    &response,
-                    &models,
-                    &mut memory[..size.into()],
-                    size,
-                    &view::check_with_little_memory,
-                );
-            }
-            6 => return chunked::check::<AMPLE>(&response, &models, chunks, window, memory),
-            _ => return chunked::check::<2>(&response, &models, chunks, window, memory),
-        };
-        check_view(&response, &models, memory, size, &|partition, decompressor, model| {
-            check_calls(partition, decompressor, model, &actions);
-        });
-        let check_steps = if reader % 2 == 0 { delivery::check::<32> } else { delivery::check::<2> };
-        check_steps(&response, &models, memory, &actions);
-    });
+    let settings = Settings::new(&mut input);
+    if settings.is_request {
+        request::check(input, &settings);
+    } else {
+        check_response(&generate::response(input, settings.version), &settings);
+    }
 }
 
-/// Checks `partitions` and the broker's errors, and passes each readable partition to `check`.
-fn check_view(
-    response: &Response,
-    models: &[Model],
-    memory: &mut [u8],
-    split: u8,
-    check: &dyn Fn(&PartitionDataView<'_>, &mut Decompressor<'_>, &Model),
-) {
-    let view = ShareFetchResponseView::decode(&response.body, response.version).expect("the response is valid");
-    assert_broker_error(view.partitions().err(), ErrorScope::Request, response.error_code);
-    let Ok(partitions) = view.partitions() else { return };
-    let expected: Vec<_> =
-        response.partitions.iter().map(|written| (written.topic_id, written.index, &written.records[..])).collect();
-    assert_yields(
-        || view.partitions().expect("the request has not failed"),
-        |(topic_id, data)| (topic_id.0, data.partition_index, data.records.unwrap_or_default().as_bytes()),
-        &expected,
-        split,
-    );
-    // The partitions share a decompressor, so unread output of one must not appear in the next.
-    let mut decompressor = Decompressor::new(memory, OUTPUT_LIMIT);
-    for (((_, partition), written), model) in partitions.zip(&response.partitions).zip(models) {
-        let error = partition.acquired(&mut decompressor).err();
-        assert_broker_error(error, ErrorScope::Partition { index: written.index }, written.error_code);
-        if error.is_none() {
-            check(&partition, &mut decompressor, model);
+fn check_response(body: &[u8], settings: &Settings) {
+    let mut reader = BodyReader::new(body, true);
+    let response = Response::read(&mut reader, settings.version);
+    let Some(view) = decode_checked::<ShareFetchResponseView<'_>>(body, settings.version, reader) else { return };
+    with_buffers([settings.memory_len, AMPLE_MEMORY], |[memory, buf]| {
+        // All partitions and readers share a decompressor, so unread output of one must not appear in the next.
+        let decompressor = &mut Decompressor::new(memory, settings.output_limit);
+        let mut models = Vec::new();
+        for partition in &response.partitions {
+            let log = log::parse(partition.records, decompressor, settings.output_limit);
+            models.push(Model::new(partition, log));
         }
-    }
+        // Plain loops keep no state between partitions, so one partition is enough.
+        if let Some(model) = models.first() {
+            batches::check(model, decompressor, buf);
+        }
+        view::check(&view, &models, decompressor, settings);
+        delivery::check(&view, &models, decompressor, settings);
+        chunked::check(body, response.error_code, &models, decompressor, settings);
+    });
 }
 
 fn assert_broker_error(error: Option<BrokerError>, scope: ErrorScope, code: i16) {
     assert_eq!(error.map(|error| (error.scope, error.code.0)), (code != 0).then_some((scope, code)));
+}
+
+/// A change to the meaning of the choices must not cost the seeds their purpose.
+#[test]
+fn seeds_have_more_than_255_partitions_and_ranges() {
+    let mut most_partitions = 0;
+    let mut most_ranges = 0;
+    for seed in test_support::seeds::samples("share_fetch") {
+        let mut input = Input(&seed);
+        let settings = Settings::new(&mut input);
+        if settings.is_request {
+            continue;
+        }
+        let body = generate::response(input, settings.version);
+        let mut reader = BodyReader::new(&body, true);
+        let partitions = Response::read(&mut reader, settings.version).partitions;
+        if reader.finish().is_ok() {
+            most_partitions = most_partitions.max(partitions.len());
+            most_ranges = partitions.iter().map(|partition| partition.ranges.len()).fold(most_ranges, usize::max);
+        }
+    }
+    assert!(most_partitions > 255 && most_ranges > 255, "{most_partitions} partitions, {most_ranges} ranges");
 }

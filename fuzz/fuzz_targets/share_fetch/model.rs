@@ -1,121 +1,96 @@
 //! Predicts what a member finds in a partition, with a loop over its parsed batches and records.
 
 use super::acks::{self, Ack};
-use super::generate::{Acquired, Partition};
-use super::log::{self, Batch, Item, Log, Record};
-use kafka_view::share::{AcknowledgeType as Type, ShareError};
-use kafka_view::{DecodeErrorKind, ReadError};
+use super::fault::Fault;
+use super::log::{Batch, Item, Log, Record, int64};
+use super::response::{Acquired, Partition};
+use kafka_view::share::AcknowledgeType as Type;
 use std::collections::VecDeque;
 
 /// The model of a partition.
-pub struct Model {
-    entries: Vec<Option<Batch>>,
-    ranges: Vec<Acquired>,
-    /// The calls of `next_record`, up to the first one that returns `None`.
-    pub calls: Vec<Call>,
-    /// The index of the call that first releases offsets of a truncated batch. Only `ShareDelivery` reports that.
-    pub truncated_call: Option<usize>,
+pub struct Model<'a> {
+    pub partition: &'a Partition<'a>,
+    pub log: Log<'a>,
+    /// The valid ranges, without overlaps.
+    pub ranges: Vec<Acquired>,
+    pub findings: Vec<Finding>,
 }
 
-pub struct Call {
-    /// The offsets that the reader acknowledges during the call.
-    pub acks: Vec<Ack>,
-    pub result: Result<Option<Delivery>, Fault>,
+/// What a member finds next.
+#[derive(Debug, PartialEq)]
+pub enum Finding {
+    /// Offsets that the reader acknowledges, because it returns no record for them.
+    Missing(Ack),
+    Record(Delivery),
+    Fault(Fault),
+    /// The released offsets have reached a truncated batch at this position. Only `ShareDelivery` reports that.
+    Truncated {
+        start: usize,
+    },
 }
 
 /// A record and its delivery count.
 pub type Delivery = (Record, i16);
 
-/// The kinds of [`ShareError`] that the model tells apart.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Fault {
-    Checksum,
-    Unreadable,
-    BatchOrder,
-    InvalidRange,
-}
-
-impl From<ShareError> for Fault {
-    fn from(error: ShareError) -> Self {
-        match error {
-            ShareError::Batch(ReadError::Decode(error)) if error.kind == DecodeErrorKind::CrcMismatch => {
-                Fault::Checksum
-            }
-            ShareError::Batch(_) => Fault::Unreadable,
-            ShareError::BatchOrder => Fault::BatchOrder,
-            ShareError::InvalidRange => Fault::InvalidRange,
-            _ => panic!("reading records cannot fail with {error:?}"),
-        }
-    }
-}
-
 /// The result of reading a partition to its end, and accepting every record.
-#[derive(Default)]
+#[derive(Debug, Default, PartialEq)]
 pub struct Outcome {
     pub deliveries: Vec<Delivery>,
     pub acks: Vec<Ack>,
-    pub errors: Vec<ShareError>,
+    pub invalid_ranges: usize,
 }
 
-impl Model {
-    pub fn new(partition: &Partition, memory: &mut [u8]) -> Self {
-        let Log { entries, truncated_offset } = log::parse(&partition.records, memory);
+impl<'a> Model<'a> {
+    pub fn new(partition: &'a Partition<'a>, log: Log<'a>) -> Self {
         let pending = disjoint_ranges(&partition.ranges);
         let ranges = pending.iter().flatten().copied().collect();
-        let mut member = Member { pending, missing: Type::GAP, acks: Vec::new(), calls: Vec::new() };
-        member.read(&entries);
-        let truncated_call = member.release_rest(truncated_offset);
-        Model { entries, ranges, calls: member.calls, truncated_call }
+        let mut member = Member { pending, missing: Type::GAP, findings: Vec::new() };
+        member.read(&log.entries);
+        member.release_rest(log.truncated, partition.records.len());
+        Model { partition, log, ranges, findings: member.findings }
     }
 
-    /// Checks that a reader has delivered and acknowledged the same as the model.
-    pub fn assert_equal(&self, outcome: &Outcome) {
-        let mut deliveries = Vec::new();
-        let mut acks = Vec::new();
-        for call in &self.calls {
-            acks.extend_from_slice(&call.acks);
-            if let Ok(Some(delivery @ (record, _))) = &call.result {
-                acks.push((record.offset..=record.offset, Type::ACCEPT));
-                deliveries.push(delivery.clone());
+    pub fn outcome(&self) -> Outcome {
+        let mut outcome = Outcome::default();
+        for finding in &self.findings {
+            match finding {
+                Finding::Missing(ack) => acks::append(&mut outcome.acks, ack.clone()),
+                Finding::Record(delivery @ (record, _)) => {
+                    acks::append(&mut outcome.acks, (record.offset..=record.offset, Type::ACCEPT));
+                    outcome.deliveries.push(delivery.clone());
+                }
+                Finding::Fault(Fault::InvalidRange) => outcome.invalid_ranges += 1,
+                Finding::Fault(_) | Finding::Truncated { .. } => {}
             }
         }
-        assert_eq!(outcome.deliveries, deliveries);
-        assert_eq!(outcome.acks, acks::merged(acks));
+        outcome
     }
 
-    /// Checks what holds even for a reader that releases more than the model, for example for lack of memory.
+    /// Checks what every reader promises, so that a mistake which a model shares with the library still shows.
     pub fn assert_safe(&self, outcome: &Outcome) {
         let acquired: Vec<_> = self.ranges.iter().map(|range| (range.first..=range.last, Type::ACCEPT)).collect();
         assert_eq!(acks::offsets(&outcome.acks), acks::offsets(&acquired), "each acquired offset is acknowledged");
         assert!(outcome.deliveries.is_sorted_by(|one, next| one.0.offset < next.0.offset));
-        let items: Vec<_> = self.batches().filter(|batch| !batch.is_control).flat_map(|batch| &batch.items).collect();
+        let items = || self.batches().filter(|batch| !batch.is_control).flat_map(|batch| &batch.items);
+        let mut later_items = items();
         for (record, delivery_count) in &outcome.deliveries {
-            let is_intact = items.iter().any(|item| matches!(item, Item::Record(intact) if intact == record));
-            assert!(is_intact, "no intact batch contains {record:?}");
+            assert!(later_items.any(|item| item.record() == Ok(record)), "no intact batch contains {record:?}");
             let range = self.ranges.iter().find(|range| (range.first..=range.last).contains(&record.offset));
             assert_eq!(range.map(|range| range.delivery_count), Some(*delivery_count));
         }
         if self.is_ordered() {
-            for offset in items.iter().filter_map(|item| item.offset()) {
+            for offset in items().flat_map(Item::offset) {
                 let is_delivered =
                     outcome.deliveries.binary_search_by_key(&offset, |(record, _)| record.offset).is_ok();
                 let is_kept = matches!(acks::type_at(&outcome.acks, offset), None | Some(Type::RELEASE));
                 assert!(is_delivered || is_kept, "the record at {offset} is lost");
             }
         }
-        let invalid = self.calls.iter().filter(|call| matches!(call.result, Err(Fault::InvalidRange))).count();
-        assert_eq!(outcome.errors.iter().filter(|error| **error == ShareError::InvalidRange).count(), invalid);
     }
 
     /// Whether a reader that cannot look ahead, and does not know the ranges yet, has to agree with the model.
     pub fn applies_to_chunks(&self) -> bool {
-        let is_valid = |batch: &Batch| batch.items.iter().all(|item| matches!(item, Item::Record(_)));
-        self.is_ordered() && self.batches().all(|batch| is_valid(batch) && !batch.is_wrapper)
-    }
-
-    /// The number of entries with an invalid length, magic or checksum.
-    pub fn corrupt_entries(&self) -> usize {
-        self.entries.len() - self.batches().filter(|batch| batch.is_intact).count()
+        self.is_ordered() && self.batches().all(|batch| batch.first_fault().is_none())
     }
 
     /// Whether all offsets ascend, and each record lies within its batch.
@@ -125,7 +100,7 @@ impl Model {
             if batch.base_offset <= previous || batch.last_offset < batch.base_offset {
                 return false;
             }
-            for offset in batch.items.iter().filter_map(Item::offset) {
+            for offset in batch.items.iter().flat_map(Item::offset) {
                 if offset <= previous || offset > batch.last_offset {
                     return false;
                 }
@@ -136,8 +111,8 @@ impl Model {
         true
     }
 
-    fn batches(&self) -> impl Iterator<Item = &Batch> {
-        self.entries.iter().flatten()
+    fn batches(&self) -> impl Iterator<Item = &Batch<'a>> {
+        self.log.entries.iter().flatten()
     }
 }
 
@@ -164,13 +139,13 @@ fn disjoint_ranges(ranges: &[Acquired]) -> VecDeque<Option<Acquired>> {
 }
 
 /// Replaces the batches that cannot be trusted with faults. Two batches that contradict each other become one fault.
-fn trusted_batches(mut entries: &[Option<Batch>]) -> Vec<Result<&Batch, Fault>> {
+fn trusted_batches<'a>(mut entries: &'a [Option<Batch<'a>>]) -> Vec<Result<&'a Batch<'a>, Fault>> {
     let mut batches = Vec::new();
     let mut previous_last = -1;
     while let Some(entry) = entries.split_off_first() {
         let next = entries.iter().enumerate().find_map(|(position, entry)| Some((position, entry.as_ref()?)));
         batches.push(match (entry, next) {
-            (None, _) => Err(Fault::Unreadable),
+            (None, _) => Err(Fault::Malformed),
             (Some(batch), _) if !batch.is_intact => Err(Fault::Checksum),
             (Some(batch), _) if batch.base_offset <= previous_last => Err(Fault::BatchOrder),
             (Some(batch), Some((position, next))) if next.base_offset <= batch.last_offset => {
@@ -192,65 +167,67 @@ struct Member {
     pending: VecDeque<Option<Acquired>>,
     /// How to acknowledge offsets without a record: released after a fault, and otherwise as gaps.
     missing: Type,
-    acks: Vec<Ack>,
-    calls: Vec<Call>,
+    findings: Vec<Finding>,
 }
 
 impl Member {
-    fn read(&mut self, entries: &[Option<Batch>]) {
+    fn read(&mut self, entries: &[Option<Batch<'_>>]) {
         for batch in trusted_batches(entries) {
             if self.pending_through(i64::MAX).is_none() {
                 break;
             }
             if let Err(fault) = batch.and_then(|batch| self.read_batch(batch)) {
-                self.end_call(Err(fault));
+                self.findings.push(Finding::Fault(fault));
                 self.missing = Type::RELEASE;
             }
         }
     }
 
-    /// Releases the offsets after the last whole batch. Returns the index of the first call that reaches `truncated_offset`.
-    fn release_rest(&mut self, truncated_offset: Option<i64>) -> Option<usize> {
-        let mut truncated_call = None;
+    /// Releases the offsets after the last whole batch.
+    fn release_rest(&mut self, mut truncated: Option<&[u8]>, field_len: usize) {
         while let Some(range) = self.take_through(i64::MAX) {
-            self.acks.push((range.first..=range.last, Type::RELEASE));
-            if truncated_offset.is_some_and(|offset| offset <= range.last) {
-                truncated_call.get_or_insert(self.calls.len());
+            self.findings.push(Finding::Missing((range.first..=range.last, Type::RELEASE)));
+            if let Some(entry) = truncated.take_if(|entry| int64(entry, 0) <= range.last) {
+                self.findings.push(Finding::Truncated { start: field_len - entry.len() });
             }
         }
-        self.end_call(Ok(None));
-        truncated_call
     }
 
-    fn read_batch(&mut self, batch: &Batch) -> Result<(), Fault> {
+    fn read_batch(&mut self, batch: &Batch<'_>) -> Result<(), Fault> {
         for item in &batch.items {
             if batch.is_control || self.pending_through(batch.last_offset).is_none() {
                 break;
             }
             // Offsets are trusted to ascend within a batch. A record after one with a higher offset is never delivered.
-            let offset = item.offset().ok_or(Fault::Unreadable)?;
+            let offset = item.offset()?;
             self.pass_missing(offset.saturating_sub(1).min(batch.last_offset));
             if self.pending_through(batch.last_offset).is_none() {
                 break;
             }
-            match (item, self.take_through(offset)) {
-                (Item::Record(record), Some(range)) => self.end_call(Ok(Some((record.clone(), range.delivery_count)))),
-                (Item::Record(_) | Item::Damaged { is_whole: true, .. }, None) => {}
-                (_, Some(_)) => {
-                    self.acks.push((offset..=offset, Type::RELEASE));
-                    return Err(Fault::Unreadable);
-                }
-                (_, None) => return Err(Fault::Unreadable),
+            let Some(range) = self.take_through(offset) else { continue };
+            match item.record() {
+                Ok(record) => self.findings.push(Finding::Record((record.clone(), range.delivery_count))),
+                Err(fault) => self.release_record(offset, fault)?,
             }
         }
         self.pass_missing(batch.last_offset);
         Ok(())
     }
 
+    /// A record that is too large for the memory is released alone. Any other fault ends its batch.
+    fn release_record(&mut self, offset: i64, fault: Fault) -> Result<(), Fault> {
+        self.findings.push(Finding::Missing((offset..=offset, Type::RELEASE)));
+        if fault != Fault::Memory {
+            return Err(fault);
+        }
+        self.findings.push(Finding::Fault(fault));
+        Ok(())
+    }
+
     /// Acknowledges the pending offsets up to and including `last`.
     fn pass_missing(&mut self, last: i64) {
         while let Some(range) = self.take_through(last) {
-            self.acks.push((range.first..=range.last, self.missing));
+            self.findings.push(Finding::Missing((range.first..=range.last, self.missing)));
         }
         self.missing = Type::GAP;
     }
@@ -269,12 +246,8 @@ impl Member {
     fn pending_through(&mut self, last: i64) -> Option<Acquired> {
         while self.pending.front()?.is_none() {
             self.pending.pop_front();
-            self.end_call(Err(Fault::InvalidRange));
+            self.findings.push(Finding::Fault(Fault::InvalidRange));
         }
         self.pending[0].filter(|range| range.first <= last)
-    }
-
-    fn end_call(&mut self, result: Result<Option<Delivery>, Fault>) {
-        self.calls.push(Call { acks: std::mem::take(&mut self.acks), result });
     }
 }

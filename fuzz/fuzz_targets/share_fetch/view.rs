@@ -1,38 +1,71 @@
-//! Checks `AcquiredReader`.
+//! Checks `partitions` and `AcquiredReader`.
 
-use super::AMPLE;
 use super::acks::{self, add_checked};
-use super::model::{Fault, Model, Outcome};
+use super::fault::Fault;
+use super::model::{Finding, Model};
+use super::settings::Settings;
+use super::{assert_broker_error, batches};
+use kafka_view::ErrorScope;
 use kafka_view::compression::Decompressor;
-use kafka_view::messages::share_fetch::PartitionDataView;
-use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ShareError};
-use kafka_view::{DecodeError, ReadError};
+use kafka_view::messages::share_fetch::ShareFetchResponseView;
+use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, AcquiredReader, ShareError};
+use kafka_view_fuzz::assert_yields;
+
+pub fn check(
+    view: &ShareFetchResponseView<'_>,
+    models: &[Model<'_>],
+    decompressor: &mut Decompressor<'_>,
+    settings: &Settings,
+) {
+    assert_broker_error(view.partitions().err(), ErrorScope::Request, view.error_code.0);
+    let Ok(partitions) = view.partitions() else { return };
+    assert_yields(
+        || view.partitions().expect("the request has not failed"),
+        |(topic_id, data)| (topic_id.0, data.partition_index),
+        &Vec::from_iter(models.iter().map(|model| (model.partition.topic_id, model.partition.index))),
+        settings.actions[0],
+    );
+    let check_calls = match settings.capacity % 5 {
+        0 => check_calls::<64>,
+        1 => check_calls::<0>,
+        2 => check_calls::<1>,
+        3 => check_calls::<2>,
+        _ => check_calls::<5>,
+    };
+    for ((_, partition), model) in partitions.zip(models) {
+        let reader = partition.acquired(decompressor);
+        let scope = ErrorScope::Partition { index: model.partition.index };
+        assert_broker_error(reader.as_ref().err().copied(), scope, model.partition.error_code);
+        if let Ok(reader) = reader {
+            check_calls(reader, model, &settings.actions);
+        }
+    }
+}
 
 /// Compares each call of `next_record` with the model. Between the calls, `actions` choose what the member does.
-pub fn check_calls<const N: usize>(
-    partition: &PartitionDataView<'_>,
-    decompressor: &mut Decompressor<'_>,
-    model: &Model,
-    actions: &[u8],
-) {
-    let mut reader = partition.acquired(decompressor).expect("the partition has no error");
+fn check_calls<const N: usize>(mut reader: AcquiredReader<'_, '_>, model: &Model<'_>, actions: &[u8]) {
     let mut acks = Acknowledgements::<N>::new();
     let mut postponed = Vec::new();
-    for (call, action) in model.calls.iter().zip(actions.iter().cycle()) {
-        let mut expected = acks.clone();
-        for ack in &call.acks {
-            add_checked(&mut expected, ack.clone());
+    let mut findings = model.findings.iter().filter(|finding| !matches!(finding, Finding::Truncated { .. }));
+    for action in actions.iter().cycle() {
+        let mut expected_acks = acks.clone();
+        let mut expected = findings.next();
+        while let Some(Finding::Missing(ack)) = expected {
+            add_checked(&mut expected_acks, ack.clone());
+            expected = findings.next();
         }
         let result = reader.next_record(&mut acks);
-        let delivery = result.map(|found| found.map(|found| (found.record.into(), found.delivery_count)));
-        assert_eq!(delivery.map_err(Fault::from), call.result, "{result:?}");
-        assert_eq!(acks::list(&acks), acks::list(&expected), "after {result:?}");
+        let found = match result {
+            Ok(found) => found.map(|found| Finding::Record((found.record.into(), found.delivery_count))),
+            Err(error) => Some(Finding::Fault(Fault::of(error))),
+        };
+        assert_eq!(found.as_ref(), expected, "{result:?}");
+        assert_eq!(acks::list(&acks), acks::list(&expected_acks), "after {result:?}");
         match result {
             Ok(Some(record)) => act(&mut acks, &mut postponed, record.offset, *action),
-            Err(ShareError::Batch(ReadError::Decode(error))) => {
-                assert!(decode_errors(partition).contains(&error), "plain loops do not report {error:?}");
-            }
-            _ => {}
+            Ok(None) => break,
+            Err(ShareError::Batch(error)) => batches::assert_reported(model.partition.records, error),
+            Err(_) => {}
         }
     }
     let at_end = acks::list(&acks);
@@ -73,37 +106,5 @@ fn act<const N: usize>(acks: &mut Acknowledgements<N>, postponed: &mut Vec<acks:
             add_checked(acks, shifted(1, 1));
         }
         _ => add_checked(acks, ack),
-    }
-}
-
-/// The errors of plain loops over the batches and records. Unlike the model's faults, they have a kind and a position.
-fn decode_errors(partition: &PartitionDataView<'_>) -> Vec<DecodeError> {
-    let batches = partition.records.unwrap_or_default().batches();
-    let results = batches.map(|batch| {
-        let batch = batch?;
-        batch.verify_crc()?;
-        batch.records()?.try_for_each(|record| record.map(|_| ()))
-    });
-    results.filter_map(Result::err).collect()
-}
-
-/// Reads with a decompressor that may be too small. The reader may then release more, but only after an error says so.
-pub fn check_with_little_memory(partition: &PartitionDataView<'_>, decompressor: &mut Decompressor<'_>, model: &Model) {
-    let mut reader = partition.acquired(decompressor).expect("the partition has no error");
-    let mut acks = Acknowledgements::<AMPLE>::new();
-    let mut outcome = Outcome::default();
-    while let Some(result) = reader.next_record(&mut acks).transpose() {
-        match result {
-            Ok(found) => {
-                acks.accept(found.offset).expect("there is room");
-                outcome.deliveries.push((found.record.into(), found.delivery_count));
-            }
-            Err(error) => outcome.errors.push(error),
-        }
-    }
-    outcome.acks = acks::list(&acks);
-    model.assert_safe(&outcome);
-    if !outcome.errors.iter().any(ShareError::is_configuration) {
-        model.assert_equal(&outcome);
     }
 }

@@ -1,0 +1,62 @@
+//! Fuzzes OffsetFetch in every version: the decoders, `committed_offsets`, `requested_groups` and `answer` agree with a naive model.
+//!
+//! The model writes a message field by field, sometimes damages it, and reads it again, all without the library.
+#![no_main]
+
+mod answer;
+mod request;
+mod response;
+
+use kafka_view_fuzz::{BodyWriter, Input, mutate_choices};
+use libfuzzer_sys::{fuzz_mutator, fuzz_target};
+
+fuzz_target!(|data: &[u8]| {
+    let Message { is_request, version, choice, body } = Message::new(Input(data));
+    if is_request {
+        request::check(&body, version, choice);
+    } else {
+        response::check(&body, version, choice);
+    }
+});
+
+fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
+    mutate_choices(data, size, max_size, seed)
+});
+
+/// What an input chooses, in this order.
+struct Message {
+    is_request: bool,
+    version: i16,
+    /// Chooses the number of items to take with `next`, and the groups that fail in an answer.
+    choice: u8,
+    body: Vec<u8>,
+}
+
+impl Message {
+    fn new(mut input: Input<'_>) -> Self {
+        let is_request = input.bool();
+        let version = i16::from(input.byte() % 11);
+        let choice = input.byte();
+        let mut writer = BodyWriter::new(input, version >= 6);
+        if is_request {
+            request::fields(&mut writer, version);
+        } else {
+            response::fields(&mut writer, version);
+        }
+        Message { is_request, version, choice, body: writer.finish() }
+    }
+}
+
+/// A change to the meaning of the choices must not cost the seeds their purpose.
+#[test]
+fn seeds_have_more_than_255_partitions_with_classic_and_compact_lengths() {
+    let mut versions = Vec::new();
+    for seed in test_support::seeds::samples("offset_fetch") {
+        let Message { is_request: false, version, body, .. } = Message::new(Input(&seed)) else { continue };
+        let mut reader = kafka_view_fuzz::BodyReader::new(&body, version >= 6);
+        if response::fields(&mut reader, version).items.len() > 255 && reader.finish().is_ok() {
+            versions.push(version);
+        }
+    }
+    assert!(versions.contains(&5) && versions.contains(&9), "{versions:?}");
+}
