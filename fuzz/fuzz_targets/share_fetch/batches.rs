@@ -9,6 +9,7 @@ use kafka_view::records::{
     RecordIter, RecordReader, TimestampType,
 };
 use kafka_view::{DecodeError, DecodeErrorKind, ReadError, Window};
+use test_support::chunks::{Chunks, Peer};
 
 pub fn check(model: &Model<'_>, decompressor: &mut Decompressor<'_>, buf: &mut [u8]) {
     let field = model.partition.records;
@@ -64,6 +65,9 @@ fn check_batch(batch: &RecordBatch<'_>, expected: &Batch<'_>, decompressor: &mut
         check_records(batch.records(), expected);
     } else if let Ok(plain) = batch.decompress(buf) {
         check_records(batch.records_in(plain), expected);
+        if batch.magic() == 2 && expected.first_fault().is_none() {
+            check_compressed_payload(batch, plain, decompressor);
+        }
     } else {
         assert_eq!(expected.first_fault(), Some(Fault::Malformed));
     }
@@ -173,9 +177,28 @@ fn check_payload(expected: &Batch<'_>) {
     for record in expected.leading_records() {
         let (found, after) = header.decode_record(rest).expect("the record is valid");
         assert_eq!(Record::from(found), *record);
+        let truncated = &rest[..rest.len() - after.len() - 1];
+        assert_eq!(header.decode_record(truncated).map_err(|error| error.missing), Err(1));
         rest = after;
     }
     assert!(rest.is_empty());
+}
+
+/// Decompresses a valid payload that arrives in two chunks.
+fn check_compressed_payload(batch: &RecordBatch<'_>, mut plain: &[u8], decompressor: &mut Decompressor<'_>) {
+    let bytes = batch.payload();
+    let mut payload = ChunkedPayload::new(&batch.header());
+    let mut memory = vec![0; bytes.len()];
+    let mut window = Window::new(&mut memory);
+    let mut peer = Peer::new(bytes, Chunks::Split(bytes.len() / 2));
+    while let Some(piece) = payload.decompress(&mut window, decompressor).expect("the payload is valid") {
+        plain = plain.strip_prefix(piece).expect("the output is the same in chunks");
+        if piece.is_empty() {
+            peer.send(&mut window);
+        }
+    }
+    assert!(plain.is_empty());
+    assert_eq!(payload.verify_crc(), Ok(()));
 }
 
 /// Copies the records of a valid batch into a new one. The target `builder` checks which records a builder refuses.

@@ -208,13 +208,15 @@ fn push_signed(out: &mut Vec<u8>, value: i64, min_len: usize) {
 
 /// Makes a message of magic 0 or 1, which wraps other messages if it has a codec.
 fn legacy_entry(input: &mut Input<'_>, magic: u8, codec: u8, next: &mut i64) -> Vec<u8> {
-    let count = if codec == 0 { 1 } else { input.byte() % 4 };
+    let choice = if codec == 0 { 1 } else { input.byte() };
+    let count = choice % 4;
+    let nested_codec = u8::from(choice >= 240);
     let base = if codec != 0 && magic == 1 { *next } else { 0 };
     let mut messages = Vec::new();
     for _ in 0..count {
         let offset = near(input, *next);
         let value = input.bytes();
-        messages.extend(message(input, magic, 0, offset.wrapping_sub(base), value));
+        messages.extend(message(input, magic, nested_codec, offset.wrapping_sub(base), value));
         *next = offset.wrapping_add(1);
     }
     if codec == 0 {
@@ -222,10 +224,12 @@ fn legacy_entry(input: &mut Input<'_>, magic: u8, codec: u8, next: &mut i64) -> 
     }
     let mut value = compressed_payload(input, codec, messages);
     // Old clients wrote a wrong checksum into the header of an lz4 frame, which only magic 0 tolerates.
-    if Codec::from_id(codec) == Codec::Lz4 && count == 3 && value.len() > 6 {
+    if Codec::from_id(codec) == Codec::Lz4 && choice & 4 != 0 && value.len() > 6 {
         value[6] ^= 1;
     }
     let offset = near(input, next.wrapping_sub(1));
+    // Some producers send a wrapper with offset 0.
+    let offset = if (208..240).contains(&choice) { 0 } else { offset };
     message(input, magic, codec, offset, Some(&value))
 }
 
