@@ -144,11 +144,12 @@ impl<I: Inflater> Members<I> {
             Stop::End => self.next = Next::Trailer,
             // An error is returned with the next piece, so that the valid bytes before it are not lost.
             _ if written > 0 => {}
-            Stop::NeedsRoom => {
-                if let Err(kind) = output.make_room(HISTORY, 1, STEP) {
-                    return Err(input.error(with_size(kind, input, output)));
-                }
-            }
+            Stop::NeedsRoom => match output.make_room(HISTORY, 1, STEP) {
+                Ok(()) => {}
+                // With a full output, miniz_oxide asks for room when it lacks input. That input may only end the stream.
+                Err(_) if input.bytes().is_empty() && input.has_more() => return Err(input.missing_more()),
+                Err(kind) => return Err(input.error(with_size(kind, input, output))),
+            },
             Stop::NeedsInput => return Err(input.missing_more()),
             Stop::Invalid => return Err(input.error(Kind::InvalidData)),
         }

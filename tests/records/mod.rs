@@ -6,5 +6,6 @@ mod compress;
 mod compression;
 pub mod delivery;
 mod editing;
+mod exact_fit;
 pub mod share;
 mod zstd_blocks;
