@@ -23,26 +23,45 @@ use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::{BrokerError, ErrorScope};
 use kafka_view_fuzz::{BodyReader, Input, decode_checked, mutate_choices, with_buffers};
-use libfuzzer_sys::{fuzz_mutator, fuzz_target};
+use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target};
 use model::Model;
 use response::Response;
 use settings::{AMPLE_MEMORY, Settings};
+use std::cell::Cell;
 
-fuzz_target!(|data: &[u8]| share_fetch(data));
+fuzz_target!(|data: &[u8]| -> Corpus { share_fetch(data) });
 
 fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
     mutate_choices(data, size, max_size, seed)
 });
 
 /// Input: the [`Settings`], then choices for the message.
-fn share_fetch(data: &[u8]) {
+fn share_fetch(data: &[u8]) -> Corpus {
     let mut input = Input(data);
     let settings = Settings::new(&mut input);
     if settings.is_request {
         request::check(input, &settings);
-    } else {
-        check_response(&generate::response(input, settings.version), &settings);
+        return Corpus::Keep;
     }
+    let body = generate::response(input, settings.version);
+    check_response(&body, &settings);
+    ration_large_bodies(body.len())
+}
+
+/// Admits a large body to the corpus only while such bodies are rare among the executions.
+///
+/// Each one is slow and reaches new loop counts, so they would otherwise fill the corpus and take most of the time.
+fn ration_large_bodies(len: usize) -> Corpus {
+    const LARGE: usize = 2000;
+    const SMALL_PER_LARGE: i64 = 100;
+    // The initial credit admits the large seeds.
+    thread_local! { static CREDIT: Cell<i64> = const { Cell::new(10 * SMALL_PER_LARGE) } }
+    if len < LARGE {
+        CREDIT.set(CREDIT.get() + 1);
+        return Corpus::Keep;
+    }
+    CREDIT.set(CREDIT.get() - SMALL_PER_LARGE);
+    if CREDIT.get() >= 0 { Corpus::Keep } else { Corpus::Reject }
 }
 
 fn check_response(body: &[u8], settings: &Settings) {
