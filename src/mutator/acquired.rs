@@ -26,7 +26,7 @@ impl<'p> AcquiredRanges<'p> {
     }
 
     /// Makes each range that is still blank cover all records.
-    pub(super) fn complete(&mut self) {
+    pub(super) fn fill_blank_ranges(&mut self) {
         for (first, last) in self.ranges.iter_mut().filter_map(bounds) {
             if matches!(first, Node::Absent) {
                 *first = Node::Fixed(Value::Int(self.first_offset));

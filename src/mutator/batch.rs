@@ -12,10 +12,17 @@ use alloc::{vec, vec::Vec};
 /// A batch whose records are larger than this when decompressed is dropped, like a damaged one.
 const MAX_DECOMPRESSED_LEN: usize = 16 << 20;
 
+/// A batch whose records grow beyond this loses its codec. Otherwise, repeated records could hide megabytes from the size limit.
+const MAX_HIDDEN_LEN: usize = 64 << 10;
+
 /// A batch with one record, which has one header.
 pub(super) fn minimal() -> Vec<u8> {
-    let batch =
-        OwnedBatch { settings: BatchSettings::default(), codec: Codec::None, records: vec![OwnedRecord::minimal()] };
+    let batch = OwnedBatch {
+        settings: BatchSettings::default(),
+        codec: Codec::None,
+        original_len: 0,
+        records: vec![OwnedRecord::minimal()],
+    };
     batch.encode().unwrap_or_default()
 }
 
@@ -40,7 +47,11 @@ pub(super) fn changed(records: Records<'_>, random: &mut Random<'_>) -> Vec<u8> 
         None => random.change_list(&mut batches, minimal),
     }
     if random.usually() {
-        batches.iter_mut().try_fold(0, |next_offset, bytes| move_up_to(next_offset, bytes));
+        let mut offset = 0;
+        for bytes in &mut batches {
+            let Some(next_offset) = move_up_to(offset, bytes) else { break };
+            offset = next_offset;
+        }
     }
     batches.concat()
 }
@@ -101,6 +112,8 @@ fn changed_natural<T: Copy + Into<i64> + TryFrom<i64>>(old: T, random: &mut Rand
 struct OwnedBatch {
     settings: BatchSettings,
     codec: Codec,
+    /// The decompressed length of the records before the change, or 0 if they were not compressed.
+    original_len: usize,
     records: Vec<OwnedRecord>,
 }
 
@@ -118,6 +131,7 @@ impl OwnedBatch {
         Some(OwnedBatch {
             settings: BatchSettings { base_offset: Some(base_offset), last_offset: None, ..settings },
             codec: batch.codec(),
+            original_len: decompressed.len(),
             records: records.iter().zip(next_offsets).map(|(record, next)| OwnedRecord::new(record, next)).collect(),
         })
     }
@@ -144,8 +158,9 @@ impl OwnedBatch {
             offset = offset.wrapping_add(1);
         }
         let batch = builder.finish().ok()?;
+        let has_grown_large = batch.payload().len() > self.original_len.max(MAX_HIDDEN_LEN);
         // A seed can have a codec that this build only decompresses.
-        if self.codec == Codec::None || !self.codec.can_compress() {
+        if self.codec == Codec::None || !self.codec.can_compress() || has_grown_large {
             return Some(batch.as_bytes().to_vec());
         }
         compressed(&batch, self.codec)

@@ -49,7 +49,7 @@ impl Changer<'_, '_> {
 
     fn fit_acquired_ranges(&mut self, members: &mut [Member], changed: &Field) {
         let Some(mut ranges) = AcquiredRanges::of(members) else { return };
-        ranges.complete();
+        ranges.fill_blank_ranges();
         if changed.field_type() == FieldType::Records && self.random.usually() {
             ranges.widen();
         }

@@ -35,7 +35,7 @@ impl<'m> Random<'m> {
         self.below(n) == 0
     }
 
-    /// Decides whether to keep a rule that a real peer keeps. A handler must also survive the exceptions.
+    /// Decides whether to follow a rule that real peers follow. A handler must also survive the exceptions.
     pub(super) fn usually(&mut self) -> bool {
         !self.one_in(16)
     }
