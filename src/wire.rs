@@ -1,4 +1,4 @@
-//! Reads and writes the fields of messages. No other code touches their bytes.
+//! Reads and writes the fields of messages.
 
 mod array;
 mod array_iter;

@@ -146,7 +146,8 @@ impl<I: Inflater> Members<I> {
             _ if written > 0 => {}
             Stop::NeedsRoom => match output.make_room(HISTORY, 1, STEP) {
                 Ok(()) => {}
-                // With a full output, miniz_oxide asks for room when it lacks input. That input may only end the stream.
+                // With a full output, miniz_oxide asks for room when it lacks input. That input may be just the end of
+                // the stream, which needs no room.
                 Err(_) if input.bytes().is_empty() && input.has_more() => return Err(input.missing_more()),
                 Err(kind) => return Err(input.error(with_size(kind, input, output))),
             },
