@@ -13,6 +13,7 @@ use kafka_view::messages::fetch::{FetchResponse, FetchableTopicResponse, Partiti
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView, ResponseHeaderView};
 use kafka_view::messages::share_fetch::{self, ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
 use kafka_view::mutator::{Input, mutate};
+use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::schema::{self, Event, MessageKind, Value, Walk};
 use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
 use kafka_view::{ApiKey, Encode, ErrorCode, frame};
@@ -300,6 +301,27 @@ fn a_batch_that_cannot_shrink_gets_every_codec() {
     let fields = (0..2000).flat_map(|seed| checked_fields(split(input, &mutated(input, &[], MAX_SIZE, seed))));
     let codecs = BTreeSet::from_iter(fields.filter(|field| field.0 == "codec").map(|field| field.1));
     assert_eq!(codecs, CODECS.map(|codec| codec.to_string()).into());
+}
+
+#[test]
+fn compression_does_not_hide_growth_from_the_size_limit() {
+    let value = vec![0; 40_000];
+    let mut plain = vec![0; 41_000];
+    let mut builder = RecordBatchBuilder::new(&mut plain, BatchSettings::default()).unwrap();
+    builder.push(&NewRecord { value: Some(&value), ..Default::default() }).unwrap();
+    let mut compressed = vec![0; 50_000];
+    let batch = builder.finish().unwrap().compress(Codec::Lz4, &mut compressed).unwrap();
+    let fetched = [share_fetch::PartitionData { records: Some(batch.as_bytes().into()), ..Default::default() }];
+    let topics = [ShareFetchableTopicResponse { partitions: (&fetched).into(), ..Default::default() }];
+    let response = ShareFetchResponse { responses: (&topics).into(), ..Default::default() };
+    let mut original = Vec::new();
+    frame::append_response(&response, 1, 0, &mut original).unwrap();
+    for seed in 0..200 {
+        let content = mutated(Input::Response(ApiKey::SHARE_FETCH, 1), &original[frame::PREFIX..], MAX_SIZE, seed);
+        for batch in partitions(&content, 1).flat_map(|partition| partition.records.unwrap().batches()) {
+            batch.unwrap().append_decompressed(64 << 10, &mut Vec::new()).unwrap();
+        }
+    }
 }
 
 #[test]
