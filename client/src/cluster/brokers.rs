@@ -5,6 +5,8 @@
 
 mod diagnostics;
 #[cfg(feature = "std")]
+mod failover;
+#[cfg(feature = "std")]
 mod failures;
 mod recovery;
 
@@ -13,7 +15,7 @@ pub(crate) use failures::BlamedPeer;
 
 use super::any_broker::AnyBrokerSelector;
 use super::connect_queue::{ConnectQueue, ConnectionKind};
-use super::context::Context;
+use super::context::{Context, FailureSource};
 use super::nodes::{BrokerStoreOutcome, KnownBrokers, SocketPeer};
 use super::refresh::MetadataRefreshSchedule;
 use super::socket_pool::SocketPool;
@@ -22,7 +24,7 @@ use super::warnings::WarningLimiter;
 use crate::error::Error;
 use crate::machine::Socket;
 use crate::platform::IS_HOST;
-use crate::slot::{SocketSlot, TopicSlot};
+use crate::slot::{PartitionSlot, SocketSlot, TopicSlot};
 use crate::trace::IS_LOGGING_ENABLED;
 
 /// Everything that the parts of a client share for talking to the cluster. It corresponds to Java's `NetworkClient` and
@@ -441,7 +443,13 @@ impl<'m> Brokers<'m> {
         if let Err(error) = outcome {
             self.refresh_schedule.on_connection_failed();
             self.context.report_error(error);
+            self.context.set_failure_source(|| FailureSource::Connection);
         }
+    }
+
+    /// Notes that the last error is the one that the broker on `socket` has returned for a partition.
+    pub fn attribute_failure_to_leader(&mut self, socket: SocketSlot, slot: PartitionSlot) {
+        self.context.set_failure_source(|| FailureSource::Leader(slot, self.sockets[socket].peer()));
     }
 
     /// Opens the connections that were asked for, and frees a socket if a broker is left waiting. Returns the uptime at which

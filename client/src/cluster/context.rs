@@ -1,10 +1,11 @@
 //! What every part of a client works with: the settings, the clock, random numbers, and the latest errors.
 
 use super::backoff::Backoff;
+use super::nodes::SocketPeer;
 use crate::config::Config;
 use crate::error::Error;
 use crate::platform::{HostOnly, IS_HOST, StdOnly};
-use crate::slot::InvalidSlotFlag;
+use crate::slot::{InvalidSlotFlag, PartitionSlot};
 use crate::time::NEVER;
 use core::task::Poll;
 use oorandom::Rand32;
@@ -27,8 +28,8 @@ pub(crate) struct Context<'m> {
     /// For jitter and IDs, not for secrets.
     random: Rand32,
     last_error: Option<Error>,
-    /// When the last error occurred. It is `None` once the client has recovered from that error.
-    failed_at: StdOnly<u64>,
+    /// When and where the last error occurred. It is `None` once the client has recovered from that error.
+    failure: StdOnly<Failure>,
     /// An error that retrying is unlikely to fix. It is kept until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot_flag: &'m InvalidSlotFlag,
@@ -36,6 +37,21 @@ pub(crate) struct Context<'m> {
     grace_period_ms: StdOnly<u32>,
     /// The longest round-trip time of any connection.
     round_trip_ms: HostOnly<u32>,
+}
+
+struct Failure {
+    occurred_at: u64,
+    source: FailureSource,
+}
+
+/// What has caused the last error. It decides whether a move to other brokers ends the failure.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "std"), allow(dead_code, reason = "only clients with `std` track their recovery"))]
+pub(super) enum FailureSource {
+    Connection,
+    /// A peer has returned an error for a partition that it was believed to lead.
+    Leader(PartitionSlot, SocketPeer),
+    Other,
 }
 
 /// The waits of a call that may have to connect first: its own timeout in milliseconds, and then the allowance for a slow link.
@@ -67,7 +83,7 @@ impl<'m> Context<'m> {
             config,
             random,
             last_error: None,
-            failed_at: StdOnly::NONE,
+            failure: StdOnly::NONE,
             unreported_error: None,
             invalid_slot_flag: invalid_slot,
             grace_period_ms: StdOnly::NONE,
@@ -175,7 +191,25 @@ impl<'m> Context<'m> {
     /// Sets the last error. The caller retries, or tells the application in another way.
     pub fn set_last_error(&mut self, error: Error) {
         self.last_error = Some(error);
-        self.failed_at = StdOnly::new(|| self.now);
+        self.failure = StdOnly::new(|| Failure { occurred_at: self.now, source: FailureSource::Other });
+    }
+
+    /// Notes the source of the error that has just been set.
+    pub(super) fn set_failure_source(&mut self, source: impl FnOnce() -> FailureSource) {
+        if let Some(failure) = self.failure.get_mut() {
+            failure.source = source();
+        }
+    }
+
+    /// The source of the last error, unless the client has recovered from that error.
+    #[cfg(feature = "std")]
+    pub(super) fn failure_source(&self) -> Option<FailureSource> {
+        self.last_error.and(self.failure.get()).map(|failure| failure.source)
+    }
+
+    /// Notes that the client has recovered from the last error.
+    pub(super) fn end_failure(&mut self) {
+        self.failure = StdOnly::NONE;
     }
 
     /// Notes that a response is arriving, and whether it answers a retry of the request that caused the last error.
@@ -184,15 +218,15 @@ impl<'m> Context<'m> {
     /// an error too, the code that reads it sets the last error again.
     pub(super) fn on_response(&mut self, is_retry: bool) {
         let recurs_within_ms = u64::from(self.config.request_timeout_ms) + u64::from(self.config.max_backoff_ms);
-        if self.failed_at.get().is_some_and(|failed_at| is_retry || self.now > failed_at + recurs_within_ms) {
-            self.failed_at = StdOnly::NONE;
+        if self.failure.get().is_some_and(|failure| is_retry || self.now > failure.occurred_at + recurs_within_ms) {
+            self.end_failure();
         }
     }
 
     /// The last error, unless the client has recovered from it.
     #[cfg(feature = "std")]
     pub fn current_error(&self) -> Option<Error> {
-        self.failed_at.get().and(self.last_error)
+        self.failure.get().and(self.last_error)
     }
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.

@@ -75,6 +75,12 @@ impl CoordinatorFinder {
         self.coordinator.map(|node| node.id)
     }
 
+    /// The coordinator's node ID, if it is known.
+    #[cfg(feature = "std")]
+    pub fn node(&self) -> Option<i32> {
+        self.coordinator.map(|node| node.id)
+    }
+
     fn send_find_coordinator(&mut self, brokers: &mut Brokers<'_>, group: &str) -> Option<SentRequest> {
         // The cluster ID has to come from the bootstrap list, not from the coordinator's address.
         if brokers.cluster_id().is_none() {

@@ -104,6 +104,7 @@ impl FetchResponseReader {
                             let broker_error = BrokerError::new(ApiKey::FETCH, code);
                             broker_error.log_for_partition(brokers, socket, slot);
                             cursors[slot].on_error_code(brokers, broker_error);
+                            brokers.attribute_failure_to_leader(socket, slot);
                         }
                     }
                 }

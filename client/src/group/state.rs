@@ -477,6 +477,10 @@ impl<'m> crate::cluster::ClusterClient<'m> for GroupConsumer<'m> {
     fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
         self.error_message()
     }
+
+    fn blocked_partition(&self) -> Option<crate::cluster::BlockedPartition<'_>> {
+        self.as_brokers().leaderless_partition(|slot| self.ownership.is_owned(slot))
+    }
 }
 
 impl<'m> Machine<'m> for GroupConsumer<'m> {
@@ -566,12 +570,20 @@ impl GroupConsumer<'_> {
     /// Ends the step, and returns when the next step is due.
     pub(super) fn end_step(&mut self) -> u64 {
         #[cfg(feature = "std")]
+        self.end_failure_after_failover();
+        #[cfg(feature = "std")]
         if let Some(observe) = self.observer.take_if_due(self.consumer.context()) {
             observe(self);
             self.observer.set(observe);
         }
         self.next_step_at = self.consumer.end_step();
         self.next_step_at
+    }
+
+    #[cfg(feature = "std")]
+    fn end_failure_after_failover(&mut self) {
+        let (brokers, coordinator) = self.consumer.brokers_and_coordinator();
+        brokers.end_failure_after_failover(coordinator.node(), |slot| self.ownership.is_owned(slot));
     }
 
     /// Makes the next poll take its slow path, which gives back the parked records.

@@ -55,8 +55,10 @@ pub struct MonitoredPartition {
 }
 
 impl Monitor {
-    /// The failure that the member is waiting out, such as an unreachable broker. It is `None` again once the member has
-    /// recovered. After the member has been dropped, it says that the client is closed. It is [`Error::TimedOut`] if the
+    /// The failure that the member is waiting out, such as an unreachable broker or a partition without a leader. It is `None`
+    /// again once the member has recovered, or its partitions and its coordinator have moved to working brokers.
+    ///
+    /// After the member has been dropped, it says that the client is closed. It is [`Error::TimedOut`] if the
     /// member has not been called for so long that its session has probably expired.
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
@@ -114,7 +116,7 @@ impl MonitorFeed {
         assignment: impl Iterator<Item = MonitoredPartition>,
     ) {
         let network = NetworkDiagnostics::without_socket_errors(self.has_tls);
-        let failure = member.as_brokers().context.current_error().map(|error| explain(error.into(), member, &network));
+        let failure = member.current_error().map(|error| explain(error.into(), member, &network));
         // The session counts from the latest heartbeat. A running member whose heartbeat is much older is still joining, has a
         // failure of its own, or has a longer session.
         let heartbeat_age_ms = member.as_brokers().context.now().saturating_sub(heartbeat_sent_at);

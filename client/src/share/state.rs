@@ -343,6 +343,8 @@ impl<'m> ShareConsumer<'m> {
         self.sessions.deactivate_idle_partitions(&self.cluster.brokers);
         self.sessions.fetcher.next_error.fail_if_corrupt(&self.cluster.brokers.context);
         #[cfg(feature = "std")]
+        self.end_failure_after_failover();
+        #[cfg(feature = "std")]
         if let Some(observe) = self.observer.take_if_due(&mut self.cluster.brokers.context) {
             observe(self);
             self.observer.set(observe);
@@ -410,6 +412,12 @@ impl<'m> ShareConsumer<'m> {
         }
     }
 
+    #[cfg(feature = "std")]
+    fn end_failure_after_failover(&mut self) {
+        let is_assigned = |slot| self.sessions.partitions[slot].is_assigned();
+        self.cluster.brokers.end_failure_after_failover(self.coordinator.node(), is_assigned);
+    }
+
     fn send_requests(&mut self) {
         let brokers = &mut self.cluster.brokers;
         self.is_next_job_delayed = false;
@@ -434,6 +442,10 @@ impl<'m> crate::cluster::ClusterClient<'m> for ShareConsumer<'m> {
 
     fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
         self.error_message()
+    }
+
+    fn blocked_partition(&self) -> Option<crate::cluster::BlockedPartition<'_>> {
+        self.as_brokers().leaderless_partition(|slot| self.sessions.partitions[slot].is_assigned())
     }
 }
 
