@@ -202,7 +202,6 @@ impl<'m> Context<'m> {
     }
 
     /// The source of the last error, unless the client has recovered from that error.
-    #[cfg(feature = "std")]
     pub(super) fn failure_source(&self) -> Option<FailureSource> {
         self.last_error.and(self.failure.get()).map(|failure| failure.source)
     }
@@ -219,6 +218,13 @@ impl<'m> Context<'m> {
     pub(super) fn on_response(&mut self, is_retry: bool) {
         let recurs_within_ms = u64::from(self.config.request_timeout_ms) + u64::from(self.config.max_backoff_ms);
         if self.failure.get().is_some_and(|failure| is_retry || self.now > failure.occurred_at + recurs_within_ms) {
+            self.end_failure();
+        }
+    }
+
+    /// Notes that a leader has answered for a partition without an error, which ends an earlier failure of that partition.
+    pub fn on_partition_fetched(&mut self, slot: PartitionSlot) {
+        if matches!(self.failure_source(), Some(FailureSource::Leader(failed, _)) if failed == slot) {
             self.end_failure();
         }
     }
@@ -312,6 +318,19 @@ mod tests {
         assert_eq!(context.current_error(), Some(Error::TimedOut));
         context.on_response(false);
         assert_eq!((context.current_error(), context.last_error()), (None, Some(Error::TimedOut)));
+    }
+
+    #[test]
+    #[cfg(feature = "std")]
+    fn the_error_of_a_partition_is_current_until_that_partition_is_fetched() {
+        let [failed, other] = [0, 1].map(crate::slot::Slot::at);
+        let mut context = Context::at(0);
+        context.set_last_error(Error::TimedOut);
+        context.set_failure_source(|| FailureSource::Leader(failed, SocketPeer::Retired));
+        context.on_partition_fetched(other);
+        assert_eq!(context.current_error(), Some(Error::TimedOut));
+        context.on_partition_fetched(failed);
+        assert_eq!(context.current_error(), None);
     }
 
     #[test]

@@ -99,7 +99,10 @@ impl FetchResponseReader {
                 }
                 if let Some(slot) = self.partition.filter(|slot| cursors[*slot].is_awaiting_response_on(socket)) {
                     match part.error_code().filter(|code| !code.is_ok()) {
-                        None => update_cursor_from_response(&mut cursors[slot], part, end_offset, aborted),
+                        None => {
+                            update_cursor_from_response(&mut cursors[slot], part, end_offset, aborted);
+                            brokers.context.on_partition_fetched(slot);
+                        }
                         Some(code) => {
                             let broker_error = BrokerError::new(ApiKey::FETCH, code);
                             broker_error.log_for_partition(brokers, socket, slot);

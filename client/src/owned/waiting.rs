@@ -147,7 +147,7 @@ macro_rules! waiting_methods {
     (@last_failure) => {
         /// Explains the failure that the client is retrying, such as an outage. Use it for a log or a health check.
         ///
-        /// It is `None` again once the client has recovered. After a failover or the error of a single partition, that takes a
+        /// It is `None` again once the client has recovered. After a failover or the error of a single partition, that can take a
         /// little longer than [`request_timeout_ms`](crate::Config::request_timeout_ms). A member of a group recovers from a
         /// failover as soon as it knows its new brokers.
         #[must_use]

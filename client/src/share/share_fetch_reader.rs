@@ -257,6 +257,7 @@ impl ShareFetchReader {
             cursor.seek(FetchPosition::at(partition.predicted_acquire_offset()));
             cursor.await_response_on(socket);
             cursor.backoff = Backoff::NONE;
+            brokers.context.on_partition_fetched(slot);
             self.last_acquired_offset = -1;
             sessions.fetcher.response(socket).set_partition(Some(slot));
         }

@@ -105,3 +105,18 @@ fn a_monitor_does_not_report_an_idle_member() {
     producer.flush().unwrap();
     assert_eq!(receiver.join().unwrap(), 0);
 }
+
+#[tokio::test]
+async fn a_monitor_shows_a_partition_without_a_leader_until_it_has_one() {
+    let broker = TcpBroker::start();
+    broker.cluster().elect(1, -1, 0, 0);
+    let mut worker = broker.client().lazy().tokio().share_consumer("workers", &[TOPIC]).await.unwrap();
+    let monitor = worker.monitor();
+    let script = async {
+        until(|| monitor.last_failure().is_some_and(|failure| failure.to_string().contains("LEADER_NOT_AVAILABLE")))
+            .await;
+        broker.cluster().elect(1, 0, 0, 0);
+        until(|| monitor.last_failure().is_none()).await;
+    };
+    worker.serve(8, script, |_| async { AcknowledgeType::ACCEPT }).await.unwrap();
+}
