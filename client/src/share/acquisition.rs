@@ -5,7 +5,8 @@
 //! - **A strict record limit** follows the broker's [`AcquisitionWindow`], and for concurrent jobs also its horizon.
 //! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
 //!   few of its records, so a strict limit transfers a large batch many times. Without a strict limit, the broker acquires the
-//!   rest of the batch in which it reaches the requested number.
+//!   rest of the batch in which it reaches the requested number. Under a quota, slower jobs also get large batches whole, if they can
+//!   finish them in time.
 
 use super::concurrent_jobs::ConcurrentJobs;
 use super::config::HOST_RECORD_LIMIT;
@@ -60,6 +61,8 @@ pub(super) struct AcquisitionBudget {
     pub buffer_len: usize,
     /// The most bytes that the settings and the link allow.
     pub max_response_bytes: u32,
+    /// Whether a quota paces the fetches, and batches are so large that each should be downloaded only once.
+    pub are_downloads_scarce: bool,
 }
 
 /// What a ShareFetch asks for.
@@ -105,7 +108,12 @@ impl AcquisitionSizer {
         window.on_request(records);
         let whole_batches = self.next_whole_batch_limits(records, job_time, budget);
         let max_bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
-        whole_batches.unwrap_or(AcquisitionLimits::with_strict_record_limit(records, max_bytes))
+        let mut limits = AcquisitionLimits::with_strict_record_limit(records, max_bytes);
+        if let Some(records) = paced_whole_batch_record_limit(job_time, budget) {
+            limits.records = limits.records.min(records);
+            limits.mode = ShareAcquireMode::BATCH_OPTIMIZED;
+        }
+        whole_batches.unwrap_or(limits)
     }
 
     /// Returns the limits of a request for whole batches, if the application is quick enough for them.
@@ -180,8 +188,7 @@ pub(super) fn max_buffered_bytes(max_response_bytes: u32, buffer_len: usize) -> 
     max_response_bytes.min(saturating_i32(buffer_len).unsigned_abs()).max(1)
 }
 
-/// The record limit of a request for whole batches. Returns `None` unless jobs are known to be quick, and the budget leaves time
-/// for the extra batch by which a broker may exceed the limit.
+/// The record limit of a request for whole batches. Returns `None` unless jobs are known to be quick.
 fn whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
     let job_us = history.average_job_us()?;
     let is_sample_complete = history.record_count() >= MIN_SAMPLE_JOBS.into();
@@ -190,6 +197,19 @@ fn whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &A
     if !is_sample_complete || !are_jobs_quick {
         return None;
     }
+    records_beside_extra_batch(history, budget)
+}
+
+/// The record limit of a request for whole batches that saves quota. The jobs only have to finish in time.
+fn paced_whole_batch_record_limit(job_time: &JobTimeEstimator, budget: &AcquisitionBudget) -> Option<u32> {
+    let history = history_for_whole_batches(job_time, budget).filter(|_| budget.are_downloads_scarce)?;
+    records_beside_extra_batch(history, budget)
+}
+
+/// How many records fit into the budget beside the extra batch by which a broker may exceed the limit. Returns `None` if there is
+/// no time for that batch.
+fn records_beside_extra_batch(history: &JobHistory, budget: &AcquisitionBudget) -> Option<u32> {
+    let job_us = history.average_job_us()?;
     let record_len = history.average_record_len()?;
     let records_per_batch = MAX_BATCH_LEN.checked_div(record_len)?;
     let time_us = u64::from((budget.lock_ms / 2).checked_div(budget.open_sessions)?) * TICK_US;
@@ -219,6 +239,7 @@ mod tests {
         free_range_rows: 2 * MAX_BATCH_RECORDS,
         buffer_len: 2 << 20,
         max_response_bytes: 50 << 20,
+        are_downloads_scarce: false,
     };
 
     /// The limits of successive requests, if each response reaches its limit and each job takes `job_ms`.
@@ -260,6 +281,14 @@ mod tests {
         assert_eq!(records_after(1000, 128, 999, 0), None);
         assert_eq!(records_after(1000, 128, 959, 1), Some(15_625 - 8192));
         assert_eq!(records_after(1000, 16, 499, 0), None);
+    }
+
+    #[test]
+    fn slower_jobs_have_time_for_a_whole_batch_if_all_sessions_finish_in_half_a_lock() {
+        for (job_us, open_sessions, records) in [(9999, 1, Some(1500 - 1024)), (19_999, 1, None), (9999, 2, None)] {
+            let history = JobHistory::of_equal_jobs(1000, 1024, job_us, 1);
+            assert_eq!(records_beside_extra_batch(&history, &AcquisitionBudget { open_sessions, ..BUDGET }), records);
+        }
     }
 
     #[test]

@@ -49,7 +49,8 @@ pub struct ShareConfig<'a> {
 
 impl<'a> ShareConfig<'a> {
     /// The [`max_records`](Self::max_records) that lets the limit grow. The limit is 500, except that with `Memory::on_heap`,
-    /// jobs that take under a millisecond get thousands of records, in whole batches.
+    /// jobs that take under a millisecond get thousands of records, in whole batches. Under a fetch quota, slower jobs also get
+    /// large batches whole, if they can finish them in time.
     ///
     /// Its value is 501, so that 500 remains a fixed limit. On a microcontroller, 501 is a fixed limit too.
     pub const ADAPTIVE_MAX_RECORDS: u32 = HOST_RECORD_LIMIT + 1;

@@ -49,7 +49,8 @@ pub(super) fn on_share_fetch_response(
         warn_if!(
             brokers.admit_broker_warning(socket, THROTTLED),
             "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery; \
-             raise consumer_byte_rate, or produce smaller batches",
+             raise consumer_byte_rate or request_percentage, or produce smaller batches: \
+             the quota's window needs room for at least one batch per worker",
             brokers.peer_name(socket)
         );
         sessions.flow_mut(socket).pacer.on_throttled(supply.throttle_ms, now);
@@ -63,6 +64,8 @@ pub(super) fn on_share_fetch_response(
     if supply.offset_count > 0 {
         pacer.delay_next_fetch(len, sent_at);
         pacer.raise_rate(len, supply.has_redelivery, lock_ms, now);
+    } else {
+        pacer.raise_rate(0, false, lock_ms, now);
     }
     update_window(brokers, sessions, app, socket, supply);
 }

@@ -5,6 +5,9 @@
 //!
 //! A broker does not state its quota. The pacer estimates it from the bytes before a throttle, stays below that estimate until
 //! the dropped records have come back, and then raises the rate slowly.
+//!
+//! A request quota empties responses in the same way. A consumer that has received next to nothing has learned nothing about a
+//! byte quota, so its pacing ends where the rate would start to rise.
 
 /// By default, Kafka measures a client's rate over this many samples of a second.
 const QUOTA_WINDOW_SECONDS: u32 = 11;
@@ -18,6 +21,12 @@ const REDELIVERY_LOCKS: u64 = 3;
 const MIN_BYTES_PER_SECOND: u32 = 512;
 /// Pacing ends once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
+/// Fewer bytes than this, in the window before a throttle or in one later response, say nothing about a byte quota.
+const MIN_EVIDENCE_LEN: u32 = 32 << 10;
+/// The pause after a first throttle, which empties the broker's window.
+const MIN_PAUSE_MS: u32 = QUOTA_WINDOW_SECONDS * 1000;
+/// Repeated throttles double the pause up to this length, so that members that share a quota come to take turns.
+const MAX_PAUSE_MS: u32 = 180_000;
 
 /// Decides when a session may fetch, and how many bytes.
 #[derive(Clone, Copy)]
@@ -31,6 +40,10 @@ pub(super) struct QuotaPacer {
 #[derive(Clone, Copy)]
 struct Pace {
     bytes_per_second: u32,
+    /// The most bytes that have arrived in the window before a throttle, or in one response since.
+    evidence_len: u32,
+    /// The pause after the next throttle.
+    next_pause_ms: u32,
     throttled_until: u64,
     ends_at: u64,
     next_fetch_at: u64,
@@ -64,6 +77,7 @@ impl QuotaPacer {
         if len >= pace.bytes_per_second / 2 {
             pace.ends_at = sent_at + PACING_LASTS_MS;
         }
+        pace.evidence_len = pace.evidence_len.max(len);
         // The quota admits at least this response in each window.
         pace.bytes_per_second = pace.bytes_per_second.max(len / QUOTA_WINDOW_SECONDS);
         let bits_per_ms = pace.bytes_per_second / 125;
@@ -71,26 +85,38 @@ impl QuotaPacer {
         pace.next_fetch_at = pace.next_fetch_at.max(sent_at) + u64::from(pause_ms);
     }
 
-    /// Raises the rate after a response with records, unless that could cost the dropped records another delivery.
+    /// Raises the rate or ends the pacing, unless that could cost the dropped records another delivery. `len` is the length of
+    /// the latest response, or 0 if it had no records.
     pub fn raise_rate(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
         let Some(pace) = &mut self.pace else { return };
         let locks_to_hold = if has_redelivery { REDELIVERY_LOCKS } else { 1 };
-        if now > pace.throttled_until + locks_to_hold * u64::from(lock_ms) {
+        if now <= pace.throttled_until + locks_to_hold * u64::from(lock_ms) {
+            return;
+        }
+        if pace.evidence_len < MIN_EVIDENCE_LEN {
+            self.pace = None;
+        } else if len > 0 {
+            // A rising rate is bound to reach the quota again, and that throttle needs no longer pause.
+            pace.next_pause_ms = (pace.next_pause_ms / 2).max(MIN_PAUSE_MS);
             let used = len.min(pace.bytes_per_second.saturating_mul(MAX_GROWTH_SECONDS));
             pace.bytes_per_second = pace.bytes_per_second.saturating_add(used / GROWTH_DIVISOR);
         }
     }
 
-    /// Handles a dropped response: pauses until the broker's window is empty, and then continues at four fifths of the quota.
+    /// Handles a dropped response: pauses, and then continues at four fifths of the quota.
     pub fn on_throttled(&mut self, throttle_ms: u32, now: u64) {
         let throttled_rate = self.pace.map_or(u32::MAX, |pace| pace.bytes_per_second);
         let quota = self.estimate_quota(throttle_ms, now).min(throttled_rate);
         let throttled_until = now + u64::from(throttle_ms);
+        let earlier_evidence_len = self.pace.map_or(0, |pace| pace.evidence_len);
+        let pause_ms = self.pace.map_or(MIN_PAUSE_MS, |pace| pace.next_pause_ms);
         self.pace = Some(Pace {
             bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
+            evidence_len: self.received.total(now).max(earlier_evidence_len),
+            next_pause_ms: pause_ms.saturating_mul(2).min(MAX_PAUSE_MS),
             throttled_until,
             ends_at: throttled_until + PACING_LASTS_MS,
-            next_fetch_at: now + u64::from(QUOTA_WINDOW_SECONDS) * 1000,
+            next_fetch_at: now + u64::from(pause_ms),
         });
     }
 
@@ -169,8 +195,42 @@ mod tests {
     }
 
     #[test]
+    fn without_evidence_of_a_byte_quota_pacing_ends_once_the_dropped_records_are_back() {
+        for (len_before, len_after, is_paced) in [(500, 1000, false), (100_000, 1000, true), (500, 100_000, true)] {
+            let mut pacer = QuotaPacer::NEW;
+            pacer.on_response(len_before, 0);
+            pacer.on_throttled(1000, 0);
+            pacer.delay_next_fetch(len_after, 11_000);
+            pacer.raise_rate(0, false, 30_000, 31_000);
+            pacer.raise_rate(1000, true, 30_000, 32_000);
+            assert!(pacer.max_bytes().is_some());
+            pacer.raise_rate(0, false, 30_000, 33_000);
+            assert_eq!(pacer.max_bytes().is_some(), is_paced);
+        }
+    }
+
+    #[test]
+    fn repeated_throttles_double_the_pause_and_a_rising_rate_shortens_it() {
+        let mut pacer = QuotaPacer::NEW;
+        pacer.on_response(1_000_000, 0);
+        let mut now = 0;
+        for pause_seconds in [11, 22, 44, 88, 176, 180, 180] {
+            pacer.on_throttled(100, now);
+            now += pause_seconds * 1000;
+            assert_eq!(pacer.next_fetch_at(), now);
+        }
+        for (responses, len, pause_seconds) in [(9, 0, 180), (1, 1000, 90), (9, 1000, 11)] {
+            (0..responses).for_each(|_| pacer.raise_rate(len, false, 30_000, now));
+            pacer.on_throttled(100, now);
+            now += pause_seconds * 1000;
+            assert_eq!(pacer.next_fetch_at(), now);
+        }
+    }
+
+    #[test]
     fn a_large_dropped_response_does_not_keep_the_rate_at_its_floor() {
         let mut pacer = QuotaPacer::NEW;
+        pacer.on_response(MIN_EVIDENCE_LEN, 0);
         for (now, expected_len) in [(0, 3_000_000), (12_000, 100)] {
             pacer.on_request(expected_len);
             pacer.on_throttled(100, now);
@@ -192,7 +252,7 @@ mod tests {
             assert_eq!(pacer.max_bytes(), Some(rate));
         }
         pacer.on_response(400, 300_000);
-        assert_eq!(pacer.next_fetch_at(), 59_000);
+        assert_eq!(pacer.next_fetch_at(), 48_000 + 176_000);
         pacer.on_response(400, 350_000);
         assert_eq!(pacer.max_bytes(), None);
     }

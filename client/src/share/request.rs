@@ -13,6 +13,7 @@ use super::next_request;
 use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
+use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
@@ -163,6 +164,8 @@ impl ShareRequestSender<'_, '_> {
         let store = &self.sessions.fetcher.store;
         let open_sessions = self.sessions.open_session_count();
         let round_trip_ms = self.brokers.sockets[self.socket].connection.round_trip_ms();
+        let batch_len = store.latest_batch_len();
+        let is_paced = self.sessions.flow(self.socket).pacer.max_bytes().is_some();
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
             horizon_ms: self.sessions.horizon_ms(self.socket),
@@ -171,8 +174,8 @@ impl ShareRequestSender<'_, '_> {
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
+            are_downloads_scarce: is_paced && batch_len > LARGE_BATCH_LEN,
         };
-        let batch_len = store.latest_batch_len();
         let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
         let flow = self.sessions.flow_mut(self.socket);
         let mut limits = self.app.acquisition_sizer.next_limits(&mut flow.window, &mut self.app.job_time, &budget);

@@ -2,7 +2,7 @@
 
 use super::TOPIC;
 use super::wire::{Wire, pass};
-use client_simulation::model::{LOCK_MS, Profile, RIVAL, Topic};
+use client_simulation::model::{Fault, LOCK_MS, Profile, RIVAL, Topic};
 use client_simulation::{World, writer::Writer};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -58,6 +58,31 @@ fn a_job_that_is_shorter_than_a_lock_is_done_once_and_in_time() {
         }
         assert_eq!((done, consumer.close()), (30 * brokers, Ok(())), "{brokers} brokers, {percent} %");
     }
+}
+
+#[test]
+fn renewals_and_acknowledgements_continue_while_repeated_throttles_pause_the_fetches() {
+    let mut world = World::new(0, 1);
+    world.cluster.create(Topic::new(TOPIC, 1));
+    Writer::new(Codec::None).write(&mut world, 0, 1);
+    let world = RefCell::new(world);
+    let config = ShareConfig::new("broker-0", "group", &[TOPIC]);
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut consumer = ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap();
+    let receipt = consumer.recv().unwrap().receipt;
+    world.borrow_mut().cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(100); 6]);
+    for _ in 0..40 {
+        assert_eq!(consumer.recv_timeout(Duration::from_secs(10)), Ok(None));
+        consumer.renew(receipt).unwrap();
+    }
+    consumer.accept(receipt).unwrap();
+    consumer.flush().unwrap();
+
+    let cluster = &world.borrow().cluster;
+    assert_eq!(cluster.partitions[0].share.start(), 1);
+    let throttled = Vec::from_iter(cluster.requests.iter().filter(|it| it.0 == ApiKey::SHARE_FETCH).skip(1));
+    let pause_seconds = Vec::from_iter(throttled.windows(2).map(|pair| (pair[1].2 - pair[0].2) / 1000));
+    assert_eq!(pause_seconds, [11, 22, 44, 88, 176]);
 }
 
 #[test]

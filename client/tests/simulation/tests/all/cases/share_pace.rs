@@ -167,3 +167,54 @@ fn a_quota_costs_no_job_its_last_deliveries_if_batches_exceed_the_buffer() {
     let config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
     Fleet::with(&mut world, &config, 1, 2000, |fleet| fleet.finish());
 }
+
+#[test]
+fn a_brief_request_quota_does_not_slow_a_later_burst() {
+    for is_trickling in [false, true] {
+        with_workers(1, |fleet, writer| {
+            writer.write(fleet.world, 0, 1);
+            run_jobs(fleet, 1);
+            fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(1000)]);
+            let earlier_fetches = fetch_count(fleet.world);
+            fleet.run_for(10_000);
+            assert_eq!(fetch_count(fleet.world), earlier_fetches + 1, "the worker should pause");
+            for _ in 0..30 {
+                if is_trickling {
+                    writer.write_sized(fleet.world, 0, 1, 1000);
+                }
+                fleet.run_for(1000);
+            }
+            (0..20).for_each(|_| writer.write_sized(fleet.world, 0, 10, 1000));
+            let elapsed_ms = run_jobs(fleet, 200);
+            assert!(elapsed_ms < 2000, "{elapsed_ms} ms");
+        });
+    }
+}
+
+#[test]
+fn a_quota_that_admits_next_to_nothing_costs_no_job_its_last_deliveries() {
+    with_workers(1, |fleet, writer| {
+        fleet.world.cluster.fetch_quota = Some(FetchQuota::new(2000));
+        fleet.world.cluster.partitions[0].share.delivery_limit = 3;
+        (0..300).for_each(|_| writer.write_sized(fleet.world, 0, 1, 1000));
+        fleet.finish();
+    });
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "only a host acquires whole batches")]
+fn a_paced_worker_acquires_the_rest_of_a_large_batch_if_its_jobs_are_quick_enough() {
+    for (fault, job_ms, is_whole) in
+        [(Fault::Throttle(100), 5, true), (Fault::Throttle(100), 200, false), (Fault::None, 5, false)]
+    {
+        with_workers(1, |fleet, writer| {
+            fleet.job_ms = vec![job_ms];
+            fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [fault]);
+            fleet.run_for(5000);
+            writer.write_sized(fleet.world, 0, 100, 1000);
+            run_jobs(fleet, 2);
+            let acquired = fleet.world.cluster.partitions[0].share.acquired.len();
+            assert_eq!(acquired == 100, is_whole, "{acquired} records for jobs of {job_ms} ms");
+        });
+    }
+}
