@@ -64,8 +64,6 @@ pub(super) fn on_share_fetch_response(
     if supply.offset_count > 0 {
         pacer.delay_next_fetch(len, sent_at);
         pacer.raise_rate(len, supply.has_redelivery, lock_ms, now);
-    } else {
-        pacer.raise_rate(0, false, lock_ms, now);
     }
     update_window(brokers, sessions, app, socket, supply);
 }

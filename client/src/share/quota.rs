@@ -7,7 +7,7 @@
 //! the dropped records have come back, and then raises the rate slowly.
 //!
 //! A request quota empties responses in the same way. A consumer that has received next to nothing has learned nothing about a
-//! byte quota, so its pacing ends where the rate would start to rise.
+//! byte quota, so its pacing ends once the dropped records are back.
 
 /// By default, Kafka measures a client's rate over this many samples of a second.
 const QUOTA_WINDOW_SECONDS: u32 = 11;
@@ -21,7 +21,7 @@ const REDELIVERY_LOCKS: u64 = 3;
 const MIN_BYTES_PER_SECOND: u32 = 512;
 /// Pacing ends once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
-/// Fewer bytes than this, in the window before a throttle or in one later response, say nothing about a byte quota.
+/// Fewer bytes than this say nothing about a byte quota.
 const MIN_EVIDENCE_LEN: u32 = 32 << 10;
 /// The pause after a first throttle, which empties the broker's window.
 const MIN_PAUSE_MS: u32 = QUOTA_WINDOW_SECONDS * 1000;
@@ -40,7 +40,7 @@ pub(super) struct QuotaPacer {
 #[derive(Clone, Copy)]
 struct Pace {
     bytes_per_second: u32,
-    /// The most bytes that have arrived in the window before a throttle, or in one response since.
+    /// The bytes that have arrived in the windows before the throttles, or in one later response if that is more.
     evidence_len: u32,
     /// The pause after the next throttle.
     next_pause_ms: u32,
@@ -85,17 +85,18 @@ impl QuotaPacer {
         pace.next_fetch_at = pace.next_fetch_at.max(sent_at) + u64::from(pause_ms);
     }
 
-    /// Raises the rate or ends the pacing, unless that could cost the dropped records another delivery. `len` is the length of
-    /// the latest response, or 0 if it had no records.
+    /// Raises the rate or ends the pacing after a response with records, unless that could cost the dropped records another
+    /// delivery. An empty response must not end the pacing, because an idle poll announces the dropped records with one.
     pub fn raise_rate(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
         let Some(pace) = &mut self.pace else { return };
         let locks_to_hold = if has_redelivery { REDELIVERY_LOCKS } else { 1 };
         if now <= pace.throttled_until + locks_to_hold * u64::from(lock_ms) {
             return;
         }
-        if pace.evidence_len < MIN_EVIDENCE_LEN {
+        // Under a very low byte quota, the dropped records can take many lock durations to arrive.
+        if pace.evidence_len < MIN_EVIDENCE_LEN && !has_redelivery {
             self.pace = None;
-        } else if len > 0 {
+        } else {
             // A rising rate is bound to reach the quota again, and that throttle needs no longer pause.
             pace.next_pause_ms = (pace.next_pause_ms / 2).max(MIN_PAUSE_MS);
             let used = len.min(pace.bytes_per_second.saturating_mul(MAX_GROWTH_SECONDS));
@@ -112,7 +113,7 @@ impl QuotaPacer {
         let pause_ms = self.pace.map_or(MIN_PAUSE_MS, |pace| pace.next_pause_ms);
         self.pace = Some(Pace {
             bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
-            evidence_len: self.received.total(now).max(earlier_evidence_len),
+            evidence_len: self.received.total(now).saturating_add(earlier_evidence_len),
             next_pause_ms: pause_ms.saturating_mul(2).min(MAX_PAUSE_MS),
             throttled_until,
             ends_at: throttled_until + PACING_LASTS_MS,
@@ -201,10 +202,10 @@ mod tests {
             pacer.on_response(len_before, 0);
             pacer.on_throttled(1000, 0);
             pacer.delay_next_fetch(len_after, 11_000);
-            pacer.raise_rate(0, false, 30_000, 31_000);
-            pacer.raise_rate(1000, true, 30_000, 32_000);
+            pacer.raise_rate(1000, false, 30_000, 31_000);
+            pacer.raise_rate(1000, true, 30_000, 100_000);
             assert!(pacer.max_bytes().is_some());
-            pacer.raise_rate(0, false, 30_000, 33_000);
+            pacer.raise_rate(1000, false, 30_000, 101_000);
             assert_eq!(pacer.max_bytes().is_some(), is_paced);
         }
     }
@@ -219,8 +220,8 @@ mod tests {
             now += pause_seconds * 1000;
             assert_eq!(pacer.next_fetch_at(), now);
         }
-        for (responses, len, pause_seconds) in [(9, 0, 180), (1, 1000, 90), (9, 1000, 11)] {
-            (0..responses).for_each(|_| pacer.raise_rate(len, false, 30_000, now));
+        for (responses, pause_seconds) in [(1, 90), (9, 11)] {
+            (0..responses).for_each(|_| pacer.raise_rate(1000, false, 30_000, now));
             pacer.on_throttled(100, now);
             now += pause_seconds * 1000;
             assert_eq!(pacer.next_fetch_at(), now);
