@@ -120,10 +120,13 @@ struct OwnedBatch {
 impl OwnedBatch {
     fn decode(batch: &RecordBatch<'_>) -> Option<Self> {
         let mut decompressed = Vec::new();
-        let records = batch.records().ok().or_else(|| {
-            batch.append_decompressed(MAX_DECOMPRESSED_LEN, &mut decompressed).ok()?;
-            batch.records_in(&decompressed).ok()
-        })?;
+        let records = match batch.records() {
+            Ok(records) => records,
+            Err(_) => {
+                batch.append_decompressed(MAX_DECOMPRESSED_LEN, &mut decompressed).ok()?;
+                batch.records_in(&decompressed).ok()?
+            }
+        };
         let records: Vec<_> = records.collect::<Result<_, _>>().ok()?;
         let settings = BatchSettings::of(batch);
         let base_offset = settings.base_offset.or(records.first().map(|record| record.offset))?;
