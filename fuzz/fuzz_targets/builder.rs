@@ -33,7 +33,10 @@ fn build(data: &[u8]) {
         let size = if set(6) { usize::from(choices) } else { first.len() };
         let mut builder = match RecordBatchBuilder::new(&mut first[..size], settings) {
             Ok(builder) => builder,
-            Err(error) => return assert_eq!(RecordBatchBuilder::size_of(settings, []), Err(error)),
+            Err(error) => {
+                assert_eq!(RecordBatchBuilder::size_of(settings, []), Err(error));
+                return;
+            }
         };
         let mut accepted = Vec::new();
         let mut names = Vec::new();
@@ -87,7 +90,8 @@ fn build(data: &[u8]) {
                     BuildError::BufferTooSmall { needed } => needed == built && built > size,
                     _ => false,
                 };
-                return assert!(is_fine, "{error}");
+                assert!(is_fine, "{error}");
+                return;
             }
         };
         assert_eq!((batch.size(), batch.verify_crc()), (built, Ok(())));

@@ -10,19 +10,19 @@ use test_support::any_message::AnyMessage;
 fuzz_target!(|data: &[u8]| -> Corpus { decode(data) });
 
 /// Kind and offset of an error. The number of missing bytes may differ, because some readers know it earlier.
-fn place(error: DecodeError) -> (DecodeErrorKind, u32) {
+fn kind_and_offset(error: DecodeError) -> (DecodeErrorKind, u32) {
     (error.kind, error.offset)
 }
 
 fn decode(data: &[u8]) -> Corpus {
     let Some((message, version, body)) = choose_message(data) else { return Corpus::Reject };
-    let skipped = schema::skip(message.schema(), body, version).map_err(place);
+    let skipped = schema::skip(message.schema(), body, version).map_err(kind_and_offset);
     let expected = match skipped {
         Ok(len) if len < body.len() => Err((DecodeErrorKind::TrailingBytes, len as u32)),
         skipped => skipped.map(|_| ()),
     };
-    assert_eq!(AnyMessage::from(message).decode(body, version).map_err(place), expected);
-    assert_eq!(AnyMessage::from(message).check_events(body, version).map_err(place), expected);
+    assert_eq!(AnyMessage::from(message).decode(body, version).map_err(kind_and_offset), expected);
+    assert_eq!(AnyMessage::from(message).check_events(body, version).map_err(kind_and_offset), expected);
 
     let mut walk = Walk::new(message.schema(), body, version).expect("the message has this version");
     let (mut end, mut depth) = (0, 0_usize);
@@ -37,7 +37,7 @@ fn decode(data: &[u8]) -> Corpus {
         }
         Ok(())
     });
-    assert_eq!(walked.map(|()| body.len() - walk.rest().len()).map_err(place), skipped);
+    assert_eq!(walked.map(|()| body.len() - walk.rest().len()).map_err(kind_and_offset), skipped);
     match skipped {
         Ok(len) => assert_eq!((depth, end as usize), (0, len)),
         Err((_, offset)) => {

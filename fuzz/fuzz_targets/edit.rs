@@ -19,7 +19,8 @@ fn edit(data: &[u8]) {
         after.copy_from_slice(before);
         let first = Batches::new(before).next();
         let Ok(mut batch) = RecordBatchMut::new(after) else {
-            return assert!(!first.is_some_and(|first| first.is_ok_and(|batch| batch.magic() == 2)));
+            assert!(!first.is_some_and(|first| first.is_ok_and(|batch| batch.magic() == 2)));
+            return;
         };
         let old = first.expect("the bytes begin with a batch").expect("the batch is valid");
         assert_eq!(batch.as_bytes(), old.as_bytes());

@@ -30,8 +30,8 @@ fn frames(data: &[u8]) {
             Some(length) if have - 4 < length => Err((Kind::Incomplete, have, length - (have - 4))),
             Some(length) => Ok(length as usize),
         };
-        let place = |error: DecodeError| (error.kind, i64::from(error.offset), i64::from(error.missing));
-        assert_eq!(split.map(|(content, _)| content.len()).map_err(place), expected);
+        let error_fields = |error: DecodeError| (error.kind, i64::from(error.offset), i64::from(error.missing));
+        assert_eq!(split.map(|(content, _)| content.len()).map_err(error_fields), expected);
         // A truncated frame misses at most the bytes that were cut off, or has the same error as the whole frame.
         let part = &stream[..cut.min(stream.len())];
         match (frame::split(part, kind, limit), split) {

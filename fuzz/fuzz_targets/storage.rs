@@ -73,7 +73,10 @@ fn same(bytes: &[u8], by_topic: Result<Stored<'_>, DecodeError>, by_enum: Result
         Ok(stored) => {
             assert_eq!(stored.message.is_none(), is_unknown);
             assert_eq!(*stored.body, bytes[stored.body_start..]);
-            let Some(message) = stored.message else { return assert_eq!(by_enum, Ok(())) };
+            let Some(message) = stored.message else {
+                assert_eq!(by_enum, Ok(()));
+                return;
+            };
             let skipped = schema::skip(message.schema(), stored.body, stored.version);
             match by_enum {
                 Ok(()) => assert_eq!(skipped, Ok(stored.body.len())),

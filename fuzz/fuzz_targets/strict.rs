@@ -8,10 +8,10 @@ use test_support::strict::{assert_agrees, findings};
 
 fuzz_target!(|data: &[u8]| -> Corpus {
     let Some((message, version, body)) = choose_message(data) else { return Corpus::Reject };
-    let place = |error: DecodeError| (error.kind, error.offset);
+    let kind_and_offset = |error: DecodeError| (error.kind, error.offset);
     match (findings(message, version, body), schema::skip(message.schema(), body, version)) {
         (Ok(found), Ok(_)) => assert_agrees(message, version, body, &found),
-        (found, skipped) => assert_eq!(found.err().map(place), skipped.err().map(place)),
+        (found, skipped) => assert_eq!(found.err().map(kind_and_offset), skipped.err().map(kind_and_offset)),
     }
     Corpus::Keep
 });

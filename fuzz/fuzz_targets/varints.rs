@@ -18,9 +18,12 @@ fn varints(data: &[u8]) {
             _ => Err((Kind::InvalidVarint, 0, 0)),
         }
     };
-    let place = |error: DecodeError| (error.kind, error.offset as usize, error.missing);
+    let error_fields = |error: DecodeError| (error.kind, error.offset as usize, error.missing);
     let zigzag = |(number, used): (u128, usize)| ((number >> 1) as i128 ^ -((number & 1) as i128), used);
-    assert_eq!(varint::unsigned(data).map(|(n, used)| (n.into(), used)).map_err(place), plain(32));
-    assert_eq!(varint::signed(data).map(|(n, used)| (n.into(), used)).map_err(place), plain(32).map(zigzag));
-    assert_eq!(varint::signed_long(data).map(|(n, used)| (n.into(), used)).map_err(place), plain(64).map(zigzag));
+    assert_eq!(varint::unsigned(data).map(|(n, used)| (n.into(), used)).map_err(error_fields), plain(32));
+    assert_eq!(varint::signed(data).map(|(n, used)| (n.into(), used)).map_err(error_fields), plain(32).map(zigzag));
+    assert_eq!(
+        varint::signed_long(data).map(|(n, used)| (n.into(), used)).map_err(error_fields),
+        plain(64).map(zigzag)
+    );
 }

@@ -2,7 +2,9 @@
 
 use test_support::rng::Rng;
 
-/// The first choices of an input apply to its whole message: the version, the damage, and how it is read.
+/// The length of the prefix that gets extra mutations, because choices for the whole message, such as its version, come first.
+///
+/// It covers the settings of `share_fetch`. `offset_fetch` has fewer, so the prefix also includes its first fields.
 const SETTINGS_LEN: usize = 22;
 
 /// A mutator for `fuzz_mutator!`, which leaves a quarter of the mutations to libFuzzer.

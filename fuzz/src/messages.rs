@@ -13,14 +13,14 @@ use test_support::chunks::{Chunks, Peer};
 /// The view must have the model's values. For a malformed body, every decoder must report the model's error.
 pub fn decode_checked<'a, M: WithLifetime>(body: &'a [u8], version: i16, model: BodyReader<'_>) -> Option<M::View<'a>> {
     let expected = model.finish();
-    let view = M::View::decode(body, version).map_err(place);
+    let view = M::View::decode(body, version).map_err(kind_and_offset);
     assert_eq!(view.map(|view| values(&view, version)), expected);
     let mut events = Events::<M::View<'a>>::new(body, version).expect("the version exists");
-    assert_eq!(events.find_map(Result::err).map(place), view.err());
+    assert_eq!(events.find_map(Result::err).map(kind_and_offset), view.err());
     if let Err(error) = expected {
         assert_eq!(error_in_chunks::<M>(body, version), error);
         let prefix_len = M::View::decode_prefix(body, version).map(|(_, rest)| body.len() - rest.len());
-        assert_eq!(prefix_len.map_or_else(place, |len| (DecodeErrorKind::TrailingBytes, len)), error);
+        assert_eq!(prefix_len.map_or_else(kind_and_offset, |len| (DecodeErrorKind::TrailingBytes, len)), error);
     }
     view.ok()
 }
@@ -47,13 +47,13 @@ fn error_in_chunks<M: WithLifetime>(body: &[u8], version: i16) -> Malformed {
             Ok(Next::More) => peer.send(&mut window),
             Ok(Next::End) => panic!("the malformed body is accepted in chunks"),
             Ok(_) => {}
-            Err(ReadError::Decode(error)) => return place(error),
+            Err(ReadError::Decode(error)) => return kind_and_offset(error),
             Err(error) => panic!("{error}, although the window holds the whole body"),
         }
     }
 }
 
-fn place(error: DecodeError) -> Malformed {
+fn kind_and_offset(error: DecodeError) -> Malformed {
     (error.kind, error.offset as usize)
 }
 

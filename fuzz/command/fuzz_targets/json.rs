@@ -14,8 +14,8 @@ fn to_json_and_back(data: &[u8]) -> Corpus {
     let by_view = by_view::decode(message, version, body);
     let by_table = json::decode(message, version, body);
     let (Ok(by_view), Ok(by_table)) = (&by_view, &by_table) else {
-        let place = |error: &DecodeError| (error.kind, error.offset);
-        assert_eq!(by_view.as_ref().map_err(place), by_table.as_ref().map_err(place));
+        let kind_and_offset = |error: &DecodeError| (error.kind, error.offset);
+        assert_eq!(by_view.as_ref().map_err(kind_and_offset), by_table.as_ref().map_err(kind_and_offset));
         return Corpus::Keep;
     };
     assert_eq!(by_view, by_table);

@@ -47,7 +47,7 @@ impl Message {
     }
 }
 
-/// A change to the meaning of the choices must not cost the seeds their purpose.
+/// The seeds must still generate long arrays after a change to the generator.
 #[test]
 fn seeds_have_more_than_255_partitions_with_classic_and_compact_lengths() {
     let mut versions = Vec::new();

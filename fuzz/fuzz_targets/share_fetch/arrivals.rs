@@ -2,6 +2,10 @@
 //!
 //! That depends on what the member skips, and on the records that came from a corrupt batch before its checksum. So the
 //! prediction starts from the events that have arrived, after comparing them with the log.
+//!
+//! [`Prediction`] follows the reader's own rules, so it finds a mistake in their implementation, but not a wrong rule. Three checks
+//! are independent of those rules: [`Arrivals::assert_match`] compares the events with the log, `Model::assert_safe` checks every
+//! outcome, and `chunked` compares a completely read partition with `Model::outcome` where that model applies.
 
 use super::acks::Ack;
 use super::fault::Fault;
@@ -182,7 +186,8 @@ impl Prediction {
         if batch.base_offset <= self.previous_last {
             self.order_faults += 1;
             self.previous_last = self.before_previous;
-            return self.give_up_after(self.before_previous);
+            self.give_up_after(self.before_previous);
+            return;
         }
         let before_batch = self.seen;
         let mut before_record = self.seen;
@@ -196,7 +201,8 @@ impl Prediction {
             }
         }
         if arrival.stage != Stage::Verified {
-            return self.give_up_after(before_batch);
+            self.give_up_after(before_batch);
+            return;
         }
         match arrival.interruption {
             None => self.pass_missing(batch.last_offset),

@@ -113,7 +113,10 @@ fn check_header(header: &BatchHeader<'_>, expected: &Batch<'_>) {
 
 fn check_records(records: Result<RecordIter<'_>, DecodeError>, expected: &Batch<'_>) {
     let has_fault = expected.first_fault().is_some();
-    let Ok(mut records) = records else { return assert!(has_fault, "{records:?}") };
+    let Ok(mut records) = records else {
+        assert!(has_fault, "{records:?}");
+        return;
+    };
     let mut wanted = expected.leading_records();
     let len = expected.leading_records().count() + usize::from(has_fault);
     for left in (0..=len).rev() {
@@ -151,7 +154,10 @@ fn check_reader(batch: &RecordBatch<'_>, expected: &Batch<'_>, decompressor: &mu
     }
     let mut reader = match RecordReader::new(batch, decompressor) {
         Ok(reader) => reader,
-        Err(error) => return assert_eq!(Some(Fault::of(error)), expected.first_fault()),
+        Err(error) => {
+            assert_eq!(Some(Fault::of(error)), expected.first_fault());
+            return;
+        }
     };
     for record in expected.leading_records() {
         assert_eq!(reader.next_record().expect("the record is valid").map(Record::from).as_ref(), Some(record));

@@ -27,7 +27,8 @@ pub fn check(
     decompressor: &mut Decompressor<'_>,
     settings: &Settings,
 ) {
-    let check_events = if settings.capacity.is_multiple_of(2) { check_events::<AMPLE> } else { check_events::<2> };
+    let check_events =
+        if settings.capacity_choice.is_multiple_of(2) { check_events::<AMPLE> } else { check_events::<2> };
     check_events(body, error_code, models, decompressor, settings);
 }
 

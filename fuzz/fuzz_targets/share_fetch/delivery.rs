@@ -18,7 +18,7 @@ pub fn check(
     decompressor: &mut Decompressor<'_>,
     settings: &Settings,
 ) {
-    let check_steps = match settings.capacity % 3 {
+    let check_steps = match settings.capacity_choice % 3 {
         0 => check_steps::<32>,
         1 => check_steps::<2>,
         _ => check_steps::<4>,

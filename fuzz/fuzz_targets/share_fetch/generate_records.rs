@@ -260,9 +260,10 @@ fn compressed_payload(input: &mut Input<'_>, codec: u8, mut plain: Vec<u8>) -> V
     }
     let choice = usize::from(input.byte());
     let frame_len = choice % 64;
+    let max_leading_frames = if choice < 192 { 1 } else { 7 };
     let mut rest = &plain[..];
     let mut payload = Vec::new();
-    for _ in 0..if choice < 192 { 1 } else { 7 } {
+    for _ in 0..max_leading_frames {
         if let Some(front @ [_, ..]) = rest.split_off(..frame_len) {
             payload.extend(frame(Codec::from_id(codec), front));
         }

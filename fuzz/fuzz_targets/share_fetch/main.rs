@@ -90,7 +90,7 @@ fn assert_broker_error(error: Option<BrokerError>, scope: ErrorScope, code: i16)
     assert_eq!(error.map(|error| (error.scope, error.code.0)), (code != 0).then_some((scope, code)));
 }
 
-/// A change to the meaning of the choices must not cost the seeds their purpose.
+/// The seeds must still generate long arrays after a change to the generator.
 #[test]
 fn seeds_have_more_than_255_partitions_and_ranges() {
     let mut most_partitions = 0;

@@ -18,7 +18,7 @@ pub fn check(input: Input<'_>, settings: &Settings) {
     if let Some(view) = decode_checked::<ShareFetchRequestView<'_>>(&body, settings.version, reader) {
         assert_eq!(ShareFetchRequest::new("group", "member", 1, view.topics).is_renew_ack, has_renewal(&acks));
     }
-    match settings.capacity % 3 {
+    match settings.capacity_choice % 3 {
         0 => check_acks::<5>(input),
         1 => check_acks::<2>(input),
         _ => check_acks::<64>(input),

@@ -11,7 +11,7 @@ pub const AMPLE_MEMORY: usize = 1 << 18;
 pub struct Settings {
     pub is_request: bool,
     /// Chooses the number of ranges that each reader has room for.
-    pub capacity: u8,
+    pub capacity_choice: u8,
     pub chunks: Chunks,
     /// `None` is a window that holds the whole body.
     pub window_len: Option<usize>,
@@ -37,7 +37,7 @@ impl Settings {
     pub fn new(input: &mut Input<'_>) -> Self {
         Settings {
             is_request: input.byte() >= 224,
-            capacity: input.byte(),
+            capacity_choice: input.byte(),
             chunks: Chunks::of_byte(input.byte() ^ 1),
             window_len: input.byte().checked_sub(128).map(|len| 64 + usize::from(len)),
             memory_len: match usize::from(input.byte()) {

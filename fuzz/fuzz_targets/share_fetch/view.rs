@@ -20,7 +20,7 @@ pub fn check(
     assert_broker_error(view.partitions().err(), ErrorScope::Request, view.error_code.0);
     let Ok(partitions) = view.partitions() else { return };
     // This takes a dozen passes over the partitions, so only some inputs ask for it.
-    if settings.capacity % 4 == 1 {
+    if settings.capacity_choice % 4 == 1 {
         assert_yields(
             || view.partitions().expect("the request has not failed"),
             |(topic_id, data)| (topic_id.0, data.partition_index),
@@ -28,7 +28,7 @@ pub fn check(
             settings.actions[0],
         );
     }
-    let check_calls = match settings.capacity % 5 {
+    let check_calls = match settings.capacity_choice % 5 {
         0 => check_calls::<64>,
         1 => check_calls::<0>,
         2 => check_calls::<1>,
