@@ -1,8 +1,9 @@
 //! Checks the plain loops over batches and records, with which a program inspects a response or a server fills one.
 
 use super::fault::Fault;
-use super::log::{self, Batch, Record, int32, int64};
+use super::log::{self, Batch, Log, Record, int32, int64};
 use super::model::Model;
+use super::settings::Settings;
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::records::{
     self, BatchHeader, BatchSettings, Batches, ChunkedPayload, ControlRecordView, RecordBatch, RecordBatchBuilder,
@@ -34,6 +35,21 @@ pub fn check(model: &Model<'_>, decompressor: &mut Decompressor<'_>, buf: &mut [
         None => assert!(model.log.truncated.is_none()),
     }
     assert!(batches.next().is_none());
+}
+
+/// Checks that the decompressor asks for more memory or a higher limit only if a batch's whole output does not fit.
+///
+/// An invalid payload is exempt, because it can lie about its size.
+pub fn check_size_faults(log: &Log<'_>, settings: &Settings, buf: &mut [u8]) {
+    let room = settings.output_limit.min(settings.memory_len as u64);
+    for entry in log.entries.iter().flatten() {
+        let mut faults = entry.items.iter().filter_map(|item| item.record().err());
+        let Some(fault) = faults.find(|fault| matches!(fault, Fault::Memory | Fault::Limit)) else { continue };
+        let batch = Batches::new(entry.bytes).next().and_then(Result::ok).expect("the entry is a whole batch");
+        if let Ok(output) = batch.decompress(buf) {
+            assert!(output.len() as u64 > room, "{fault:?}, but {} bytes fit into {room}: {batch:?}", output.len());
+        }
+    }
 }
 
 /// Checks that plain loops report an error too. Unlike the model's faults, their errors have a kind and a position.

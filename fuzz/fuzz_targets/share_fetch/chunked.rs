@@ -51,13 +51,18 @@ fn check_events<const N: usize>(
     let mut observed = Observed::default();
     let mut request_error = None;
     let mut event_count = 0;
+    let mut received_len = 0;
     loop {
         let next = match settings.memory_len {
             0 => events.next(&mut window),
             _ => events.next_with(&mut window, decompressor),
         };
         let next = match next {
-            Err(ReadError::WindowTooSmall { .. }) if window_len < body.len() => return,
+            Err(ReadError::WindowTooSmall { needed }) => {
+                let position = received_len - window.unread().len();
+                assert_window_too_small(needed, window_len, &body[position..], models);
+                return;
+            }
             next => next.expect("the response is valid"),
         };
         if let Next::Records(Ok(BatchEvent::Whole(batch))) = next {
@@ -98,13 +103,27 @@ fn check_events<const N: usize>(
                 take(&mut observed).compare(model, N, window_len);
                 acks.clear();
             }
-            Next::More => peer.send(&mut window),
+            Next::More => {
+                let unread_len = window.unread().len();
+                peer.send(&mut window);
+                received_len += window.unread().len() - unread_len;
+            }
             Next::End => break,
             _ => {}
         }
     }
     assert!(models.is_empty());
     assert_broker_error(request_error, ErrorScope::Request, error_code);
+}
+
+/// Checks a `WindowTooSmall` that stops the whole response. `rest` is the part of the body that has not been consumed.
+///
+/// In a records field, this error must come as `Next::Records` instead, so that the response continues.
+fn assert_window_too_small(needed: usize, window_len: usize, rest: &[u8], models: &[Model<'_>]) {
+    assert!(needed > window_len, "{needed} bytes fit into a window of {window_len}");
+    assert!(needed <= rest.len(), "{needed} bytes are needed, but only {} are left", rest.len());
+    let is_in_records = models.iter().any(|model| model.partition.records.as_ptr_range().contains(&rest.as_ptr()));
+    assert!(!is_in_records, "a records field has stopped the response");
 }
 
 /// What the events and the reader have returned for a partition.

@@ -1,6 +1,7 @@
 //! Parses a records field into owned values, as simply as possible.
 //!
 //! Only the decompressor comes from the library. It has the member's memory, so the log also shows which records do not fit.
+//! `batches::check_size_faults` checks that verdict against the size of the whole output.
 
 use super::fault::Fault;
 use crc::{Crc, Table};

@@ -74,6 +74,7 @@ fn check_response(body: &[u8], settings: &Settings) {
         let mut models = Vec::new();
         for partition in &response.partitions {
             let log = log::parse(partition.records, decompressor, settings.output_limit);
+            batches::check_size_faults(&log, settings, buf);
             models.push(Model::new(partition, log));
         }
         // Plain loops keep no state between partitions, so one partition is enough.
