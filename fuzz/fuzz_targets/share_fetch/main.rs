@@ -48,20 +48,20 @@ fn share_fetch(data: &[u8]) -> Corpus {
     ration_large_bodies(body.len())
 }
 
-/// Admits a large body to the corpus only while such bodies are rare among the executions.
+/// Admits a large body to the corpus only while such bodies are rare among the recent executions.
 ///
 /// Each one is slow and reaches new loop counts, so they would otherwise fill the corpus and take most of the time.
 fn ration_large_bodies(len: usize) -> Corpus {
     const LARGE: usize = 2000;
     const SMALL_PER_LARGE: i64 = 100;
+    const MAX_CREDIT: i64 = 10 * SMALL_PER_LARGE;
     // The initial credit admits the large seeds.
-    thread_local! { static CREDIT: Cell<i64> = const { Cell::new(10 * SMALL_PER_LARGE) } }
-    if len < LARGE {
-        CREDIT.set(CREDIT.get() + 1);
-        return Corpus::Keep;
-    }
-    CREDIT.set(CREDIT.get() - SMALL_PER_LARGE);
-    if CREDIT.get() >= 0 { Corpus::Keep } else { Corpus::Reject }
+    thread_local! { static CREDIT: Cell<i64> = const { Cell::new(MAX_CREDIT) } }
+    let is_large = len >= LARGE;
+    let change = if is_large { -SMALL_PER_LARGE } else { 1 };
+    let credit = (CREDIT.get() + change).clamp(-MAX_CREDIT, MAX_CREDIT);
+    CREDIT.set(credit);
+    if is_large && credit < 0 { Corpus::Reject } else { Corpus::Keep }
 }
 
 fn check_response(body: &[u8], settings: &Settings) {
