@@ -258,7 +258,7 @@ impl<'m> Brokers<'m> {
 
     /// Asks for new metadata. Unlike `request_metadata_refresh`, this does not count toward a change of broker.
     #[inline(never)]
-    pub(super) fn start_metadata_refresh(&mut self) {
+    pub fn start_metadata_refresh(&mut self) {
         if !self.is_refreshing_metadata() {
             self.refresh_schedule.start();
             self.context.wake_now();
@@ -442,14 +442,16 @@ impl<'m> Brokers<'m> {
         }
         if let Err(error) = outcome {
             self.refresh_schedule.on_connection_failed();
-            self.context.report_error(error);
-            self.context.set_failure_source(|| FailureSource::Connection);
+            self.context.report_error_from(error, FailureSource::Connection);
         }
     }
 
-    /// Notes that the last error is the one that the broker on `socket` has returned for a partition.
-    pub fn attribute_failure_to_leader(&mut self, socket: SocketSlot, slot: PartitionSlot) {
-        self.context.set_failure_source(|| FailureSource::Leader(slot, self.sockets[socket].peer()));
+    /// Sets the last error to that of a partition. `sender` is the socket of the broker that has returned it, if any.
+    pub fn set_last_partition_error(&mut self, error: Error, slot: PartitionSlot, sender: Option<SocketSlot>) {
+        self.context.set_last_error_from(error, || match sender {
+            Some(socket) => FailureSource::Leader(slot, self.sockets[socket].peer()),
+            None => FailureSource::Other,
+        });
     }
 
     /// Opens the connections that were asked for, and frees a socket if a broker is left waiting. Returns the uptime at which

@@ -190,15 +190,13 @@ impl<'m> Context<'m> {
 
     /// Sets the last error. The caller retries, or tells the application in another way.
     pub fn set_last_error(&mut self, error: Error) {
-        self.last_error = Some(error);
-        self.failure = StdOnly::new(|| Failure { occurred_at: self.now, source: FailureSource::Other });
+        self.set_last_error_from(error, || FailureSource::Other);
     }
 
-    /// Notes the source of the error that has just been set.
-    pub(super) fn set_failure_source(&mut self, source: impl FnOnce() -> FailureSource) {
-        if let Some(failure) = self.failure.get_mut() {
-            failure.source = source();
-        }
+    /// Sets the last error and its source. Only clients with `std` evaluate `source`.
+    pub(super) fn set_last_error_from(&mut self, error: Error, source: impl FnOnce() -> FailureSource) {
+        self.last_error = Some(error);
+        self.failure = StdOnly::new(|| Failure { occurred_at: self.now, source: source() });
     }
 
     /// The source of the last error, unless the client has recovered from that error.
@@ -237,7 +235,11 @@ impl<'m> Context<'m> {
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.
     pub fn report_error(&mut self, error: Error) {
-        self.set_last_error(error);
+        self.report_error_from(error, FailureSource::Other);
+    }
+
+    pub(super) fn report_error_from(&mut self, error: Error, source: FailureSource) {
+        self.set_last_error_from(error, || source);
         if !error.is_retriable() {
             self.unreported_error = Some(error);
         }
@@ -325,8 +327,7 @@ mod tests {
     fn the_error_of_a_partition_is_current_until_that_partition_is_fetched() {
         let [failed, other] = [0, 1].map(crate::slot::Slot::at);
         let mut context = Context::at(0);
-        context.set_last_error(Error::TimedOut);
-        context.set_failure_source(|| FailureSource::Leader(failed, SocketPeer::Retired));
+        context.set_last_error_from(Error::TimedOut, || FailureSource::Leader(failed, SocketPeer::Retired));
         context.on_partition_fetched(other);
         assert_eq!(context.current_error(), Some(Error::TimedOut));
         context.on_partition_fetched(failed);

@@ -159,8 +159,14 @@ impl FetchCursor {
     /// Handles a broker's error code for the partition, and keeps the position. Returns whether the error will be reported.
     ///
     /// An error that is not transient is stored in the cursor. The partition backs off, except after a Fetch that was out of
-    /// range.
-    pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, broker_error: BrokerError) -> bool {
+    /// range. `sender` is the socket on which the error has arrived, if any.
+    pub fn on_error_code(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        broker_error: BrokerError,
+        slot: PartitionSlot,
+        sender: Option<SocketSlot>,
+    ) -> bool {
         let socket = self.awaited_socket.take();
         brokers.on_leader_error(socket, broker_error.code, &self.backoff);
         if broker_error.api == ApiKey::FETCH && broker_error.code == ErrorCode::OFFSET_OUT_OF_RANGE {
@@ -171,7 +177,7 @@ impl FetchCursor {
         if is_reported {
             self.set_error(PartitionError::Broker(broker_error.code));
         }
-        brokers.context.set_last_error(broker_error.error());
+        brokers.set_last_partition_error(broker_error.error(), slot, sender);
         brokers.context.back_off(&mut self.backoff);
         is_reported
     }
@@ -227,17 +233,32 @@ impl FetchCursor {
 mod tests {
     use super::*;
     use crate::cluster::with_brokers;
+    use crate::slot::Slot;
 
     /// The error that a broker's error code leaves in the cursor, and whether the next request can be sent at once.
     fn after_error_code(api: ApiKey, code: ErrorCode) -> (Option<PartitionError>, bool) {
         with_brokers(|brokers| {
             let mut cursor = FetchCursor::NEW;
             cursor.await_response_on(SocketSlot::FIRST);
-            let is_reported = cursor.on_error_code(brokers, BrokerError::new(api, code));
+            let is_reported = cursor.on_error_code(brokers, BrokerError::new(api, code), PartitionSlot::at(0), None);
             assert!(brokers.is_refreshing_metadata() && !cursor.is_awaiting_response() && !cursor.can_fetch(0));
             assert_eq!(is_reported, cursor.has_error());
             (cursor.take_error_unless_unreadable(), cursor.can_send_request(0))
         })
+    }
+
+    #[test]
+    #[cfg(feature = "std")]
+    fn a_fetch_after_an_offset_reset_does_not_end_an_unrelated_failure() {
+        with_brokers(|brokers| {
+            let slot = PartitionSlot::at(0);
+            let mut cursor = FetchCursor::NEW;
+            brokers.context.set_last_error(crate::Error::TimedOut);
+            let out_of_range = BrokerError::new(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE);
+            cursor.on_error_code(brokers, out_of_range, slot, Some(SocketSlot::FIRST));
+            brokers.context.on_partition_fetched(slot);
+            assert_eq!(brokers.context.current_error(), Some(crate::Error::TimedOut));
+        });
     }
 
     #[test]

@@ -106,8 +106,7 @@ impl FetchResponseReader {
                         Some(code) => {
                             let broker_error = BrokerError::new(ApiKey::FETCH, code);
                             broker_error.log_for_partition(brokers, socket, slot);
-                            cursors[slot].on_error_code(brokers, broker_error);
-                            brokers.attribute_failure_to_leader(socket, slot);
+                            cursors[slot].on_error_code(brokers, broker_error, slot, Some(socket));
                         }
                     }
                 }

@@ -249,8 +249,7 @@ impl ShareFetchReader {
             self.summary.partition_error = Some((code, cursor.backoff));
             let broker_error = BrokerError::new(API, code);
             broker_error.log_for_partition(brokers, socket, slot);
-            cursor.on_error_code(brokers, broker_error);
-            brokers.attribute_failure_to_leader(socket, slot);
+            cursor.on_error_code(brokers, broker_error, slot, Some(socket));
         } else if !partition.has_unread_records() {
             partition.unread = self.free_rows.empty_at_start();
             partition.locks = AcquisitionLocks::held_until(self.locked_until);

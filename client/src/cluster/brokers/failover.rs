@@ -75,7 +75,6 @@ mod tests {
             }
             let state = brokers.nodes.connect_state_mut(FAILED).unwrap();
             state.on_connection_outcome(&Err(Error::TimedOut), &mut brokers.context);
-            brokers.context.set_last_error(Error::TimedOut);
             let topic = brokers.topics.find_or_add_topic("t", PartitionScope::Selected).unwrap();
             let slot = brokers.topics.add_partition(topic, 0).unwrap();
             test(brokers, slot);
@@ -93,7 +92,7 @@ mod tests {
             (None, WORKING, true, false),
         ] {
             after_failure(|brokers, slot| {
-                brokers.context.set_failure_source(|| FailureSource::Connection);
+                brokers.context.set_last_error_from(Error::TimedOut, || FailureSource::Connection);
                 brokers.topics.set_leader(slot, leader, 1);
                 brokers.end_failure_after_failover(coordinator, |_| is_assigned);
                 assert_eq!(brokers.context.current_error().is_none(), is_healthy, "{coordinator:?}, leader {leader}");
@@ -109,7 +108,7 @@ mod tests {
             for (source, is_healthy) in
                 [(FailureSource::Other, false), (leader(WORKING), false), (leader(FAILED), true)]
             {
-                brokers.context.set_failure_source(|| source);
+                brokers.context.set_last_error_from(Error::TimedOut, || source);
                 brokers.end_failure_after_failover(Some(WORKING), |_| true);
                 assert_eq!(brokers.context.current_error().is_none(), is_healthy);
             }

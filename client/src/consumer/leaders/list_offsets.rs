@@ -74,8 +74,7 @@ pub(super) fn poll_response(
         }
         let broker_error = BrokerError::new(ApiKey::LIST_OFFSETS, result.code);
         broker_error.log_for_partition(brokers, socket, result.slot);
-        let is_reported = cursor.on_error_code(brokers, broker_error);
-        brokers.attribute_failure_to_leader(socket, result.slot);
+        let is_reported = cursor.on_error_code(brokers, broker_error, result.slot, Some(socket));
         if is_reported {
             positions.fail_query_for_end_offset(result.slot, broker_error.error());
             on_failed(result.slot, broker_error.error());

@@ -126,7 +126,7 @@ impl Positions<'_> {
             brokers.topics.partition_name(slot)
         );
         let cursor = &mut self.fetcher.cursors[slot];
-        cursor.on_error_code(brokers, broker_error);
+        cursor.on_error_code(brokers, broker_error, slot, None);
         // The offset may have been committed for another topic or cluster. No leader would then ever reach its epoch, so the
         // application has to learn why the partition makes no progress.
         if cursor.backoff.failures() % STALE_EPOCH_CHECKS_PER_ERROR == 0 {
