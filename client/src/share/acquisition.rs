@@ -62,7 +62,7 @@ pub(super) struct AcquisitionBudget {
     /// The most bytes that the settings and the link allow.
     pub max_response_bytes: u32,
     /// Whether a quota paces the fetches, and batches are so large that each should be downloaded only once.
-    pub are_downloads_scarce: bool,
+    pub is_paced_with_large_batches: bool,
 }
 
 /// What a ShareFetch asks for.
@@ -106,14 +106,19 @@ impl AcquisitionSizer {
         self.planned_ms = budget.horizon_ms;
         let records = strict_record_limit(window, job_time, budget);
         window.on_request(records);
-        let whole_batches = self.next_whole_batch_limits(records, job_time, budget);
-        let max_bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
-        let mut limits = AcquisitionLimits::with_strict_record_limit(records, max_bytes);
-        if let Some(records) = paced_whole_batch_record_limit(job_time, budget) {
-            limits.records = limits.records.min(records);
-            limits.mode = ShareAcquireMode::BATCH_OPTIMIZED;
+        if let Some(limits) = self.next_whole_batch_limits(records, job_time, budget) {
+            return limits;
         }
-        whole_batches.unwrap_or(limits)
+        let bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
+        let paced_limit = history_for_whole_batches(job_time, budget)
+            .and_then(|history| paced_whole_batch_record_limit(history, job_time.job_ms(), budget));
+        match paced_limit {
+            Some(limit) => {
+                self.requested_whole_batches = true;
+                AcquisitionLimits { records: records.min(limit), bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED }
+            }
+            None => AcquisitionLimits::with_strict_record_limit(records, bytes),
+        }
     }
 
     /// Returns the limits of a request for whole batches, if the application is quick enough for them.
@@ -197,19 +202,23 @@ fn whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &A
     if !is_sample_complete || !are_jobs_quick {
         return None;
     }
-    records_beside_extra_batch(history, budget)
+    records_beside_extra_batch(history, job_us, budget)
 }
 
 /// The record limit of a request for whole batches that saves quota. The jobs only have to finish in time.
-fn paced_whole_batch_record_limit(job_time: &JobTimeEstimator, budget: &AcquisitionBudget) -> Option<u32> {
-    let history = history_for_whole_batches(job_time, budget).filter(|_| budget.are_downloads_scarce)?;
-    records_beside_extra_batch(history, budget)
+///
+/// It does not wait for a full sample of jobs, because each fetch for that sample would download a large batch.
+fn paced_whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
+    if !budget.is_paced_with_large_batches {
+        return None;
+    }
+    let job_us = history.average_job_us()?.max(u64::from(latest_job_ms) * TICK_US);
+    records_beside_extra_batch(history, job_us, budget)
 }
 
 /// How many records fit into the budget beside the extra batch by which a broker may exceed the limit. Returns `None` if there is
 /// no time for that batch.
-fn records_beside_extra_batch(history: &JobHistory, budget: &AcquisitionBudget) -> Option<u32> {
-    let job_us = history.average_job_us()?;
+fn records_beside_extra_batch(history: &JobHistory, job_us: u64, budget: &AcquisitionBudget) -> Option<u32> {
     let record_len = history.average_record_len()?;
     let records_per_batch = MAX_BATCH_LEN.checked_div(record_len)?;
     let time_us = u64::from((budget.lock_ms / 2).checked_div(budget.open_sessions)?) * TICK_US;
@@ -239,7 +248,7 @@ mod tests {
         free_range_rows: 2 * MAX_BATCH_RECORDS,
         buffer_len: 2 << 20,
         max_response_bytes: 50 << 20,
-        are_downloads_scarce: false,
+        is_paced_with_large_batches: false,
     };
 
     /// The limits of successive requests, if each response reaches its limit and each job takes `job_ms`.
@@ -285,10 +294,14 @@ mod tests {
 
     #[test]
     fn slower_jobs_have_time_for_a_whole_batch_if_all_sessions_finish_in_half_a_lock() {
-        for (job_us, open_sessions, records) in [(9999, 1, Some(1500 - 1024)), (19_999, 1, None), (9999, 2, None)] {
-            let history = JobHistory::of_equal_jobs(1000, 1024, job_us, 1);
-            assert_eq!(records_beside_extra_batch(&history, &AcquisitionBudget { open_sessions, ..BUDGET }), records);
-        }
+        let records_after = |job_us, latest_job_ms, open_sessions| {
+            let budget = AcquisitionBudget { open_sessions, is_paced_with_large_batches: true, ..BUDGET };
+            paced_whole_batch_record_limit(&JobHistory::of_equal_jobs(1000, 1024, job_us, 1), latest_job_ms, &budget)
+        };
+        assert_eq!(records_after(9999, 10, 1), Some(1500 - 1024));
+        assert_eq!(records_after(19_999, 10, 1), None);
+        assert_eq!(records_after(9999, 2000, 1), None);
+        assert_eq!(records_after(9999, 10, 2), None);
     }
 
     #[test]

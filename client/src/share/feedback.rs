@@ -63,7 +63,7 @@ pub(super) fn on_share_fetch_response(
     pacer.on_response(len, now);
     if supply.offset_count > 0 {
         pacer.delay_next_fetch(len, sent_at);
-        pacer.raise_rate(len, supply.has_redelivery, lock_ms, now);
+        pacer.relax(len, supply.has_redelivery, lock_ms, now);
     }
     update_window(brokers, sessions, app, socket, supply);
 }

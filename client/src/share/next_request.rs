@@ -29,7 +29,7 @@ pub(super) fn choose_request_kind(
         Some(ShareRequestKind::Acquire)
     } else if rules.should_acknowledge_without_fetch(brokers) {
         Some(ShareRequestKind::Acknowledge)
-    } else if rules.should_close_to_free_moved_partition() {
+    } else if rules.should_close_to_free_moved_partition(brokers.context.now()) {
         Some(ShareRequestKind::Close)
     } else if rules.should_refetch(brokers) {
         Some(ShareRequestKind::Refetch)
@@ -53,7 +53,9 @@ struct NextRequestInputs {
     has_partitions_to_fetch: bool,
     /// The next acquired record of a partition is missing from the record buffer.
     has_records_to_refetch: bool,
-    /// A partition with unread records has moved to another leader, but the broker's side of the session still has it.
+    /// A partition has moved to another leader, but the broker's side of the session still has it.
+    has_moved_partition: bool,
+    /// Such a partition has unread records.
     has_moved_partition_with_unread: bool,
 }
 
@@ -83,8 +85,9 @@ impl NextRequestInputs {
             facts.has_partitions_to_fetch |=
                 partition.is_in_broker_session() || sessions.should_be_in_broker_session(brokers, slot);
             facts.has_records_to_refetch |= sessions.should_refetch(brokers, slot);
-            facts.has_moved_partition_with_unread |=
-                partition.is_in_broker_session_with_unread() && !sessions.is_attached_to_leader(&brokers.topics, slot);
+            let has_moved = partition.is_in_broker_session() && !sessions.is_attached_to_leader(&brokers.topics, slot);
+            facts.has_moved_partition |= has_moved;
+            facts.has_moved_partition_with_unread |= has_moved && partition.has_unread_records();
         }
         Some(facts)
     }
@@ -153,10 +156,16 @@ impl NextRequestRules<'_, '_> {
         self.is_out_of_records() || is_after_slow_job || brokers.context.poll_timer(linger_until).is_ready()
     }
 
-    /// Only a ShareFetch can remove a partition from a session, and a ShareFetch needs free rows in the range table. Without
-    /// them, the session has to close before the partition can join the session of its new leader.
-    fn should_close_to_free_moved_partition(&self) -> bool {
-        self.is_out_of_records() && self.facts.has_moved_partition_with_unread && !self.has_free_range_rows()
+    /// Only a ShareFetch can remove a partition from a session. If a full range table or a quota holds up that request, the session
+    /// has to close before the partition can join the session of its new leader. A quota's pause ends by itself, so it is no reason
+    /// to give up locks.
+    fn should_close_to_free_moved_partition(&self, now: u64) -> bool {
+        if !self.is_out_of_records() || !self.facts.has_moved_partition {
+            return false;
+        }
+        let is_table_blocked = self.facts.has_moved_partition_with_unread && !self.has_free_range_rows();
+        let is_paused = now < self.sessions.flow(self.socket).pacer.next_fetch_at();
+        is_table_blocked || (is_paused && !self.sessions.has_locked_records(self.socket, now))
     }
 
     /// One session at a time fetches missing records, into an empty buffer. No lock can be renewed during that Fetch. With slow

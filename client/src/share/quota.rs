@@ -45,6 +45,8 @@ struct Pace {
     /// The pause after the next throttle.
     next_pause_ms: u32,
     throttled_until: u64,
+    paused_until: u64,
+    next_leader_check_at: u64,
     ends_at: u64,
     next_fetch_at: u64,
 }
@@ -59,6 +61,16 @@ impl QuotaPacer {
     /// The byte limit of a response, while the fetches are paced. Small responses put few records at risk.
     pub fn max_bytes(&self) -> Option<u32> {
         self.pace.map(|pace| pace.bytes_per_second)
+    }
+
+    /// Whether it is time to look for moved partitions. During a long pause, no fetch would reveal them.
+    pub fn take_due_leader_check(&mut self, now: u64) -> bool {
+        let Some(pace) = &mut self.pace else { return false };
+        let is_due = (pace.next_leader_check_at..pace.paused_until).contains(&now);
+        if is_due {
+            pace.next_leader_check_at = now + u64::from(MIN_PAUSE_MS);
+        }
+        is_due
     }
 
     pub fn on_request(&mut self, expected_len: u32) {
@@ -77,7 +89,6 @@ impl QuotaPacer {
         if len >= pace.bytes_per_second / 2 {
             pace.ends_at = sent_at + PACING_LASTS_MS;
         }
-        pace.evidence_len = pace.evidence_len.max(len);
         // The quota admits at least this response in each window.
         pace.bytes_per_second = pace.bytes_per_second.max(len / QUOTA_WINDOW_SECONDS);
         let bits_per_ms = pace.bytes_per_second / 125;
@@ -87,17 +98,22 @@ impl QuotaPacer {
 
     /// Raises the rate or ends the pacing after a response with records, unless that could cost the dropped records another
     /// delivery. An empty response must not end the pacing, because an idle poll announces the dropped records with one.
-    pub fn raise_rate(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
+    pub fn relax(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
         let Some(pace) = &mut self.pace else { return };
         let locks_to_hold = if has_redelivery { REDELIVERY_LOCKS } else { 1 };
-        if now <= pace.throttled_until + locks_to_hold * u64::from(lock_ms) {
+        let records_return_by = pace.throttled_until + locks_to_hold * u64::from(lock_ms);
+        // The rate has to prove itself in a lock duration of fetching, however long the pause was.
+        let rate_proven_at = pace.paused_until + u64::from(lock_ms);
+        let is_holding = now <= records_return_by.max(rate_proven_at);
+        // This response is not evidence yet: it may start a burst on an idle topic. A redelivery never ends the pacing, because
+        // under a very low byte quota, the dropped records can take many lock durations to arrive.
+        if !is_holding && pace.evidence_len < MIN_EVIDENCE_LEN && !has_redelivery {
+            self.pace = None;
             return;
         }
-        // Under a very low byte quota, the dropped records can take many lock durations to arrive.
-        if pace.evidence_len < MIN_EVIDENCE_LEN && !has_redelivery {
-            self.pace = None;
-        } else {
-            // A rising rate is bound to reach the quota again, and that throttle needs no longer pause.
+        pace.evidence_len = pace.evidence_len.max(len);
+        if !is_holding {
+            // A rising rate is bound to reach the quota again, and a short pause is enough for that throttle.
             pace.next_pause_ms = (pace.next_pause_ms / 2).max(MIN_PAUSE_MS);
             let used = len.min(pace.bytes_per_second.saturating_mul(MAX_GROWTH_SECONDS));
             pace.bytes_per_second = pace.bytes_per_second.saturating_add(used / GROWTH_DIVISOR);
@@ -111,13 +127,16 @@ impl QuotaPacer {
         let throttled_until = now + u64::from(throttle_ms);
         let earlier_evidence_len = self.pace.map_or(0, |pace| pace.evidence_len);
         let pause_ms = self.pace.map_or(MIN_PAUSE_MS, |pace| pace.next_pause_ms);
+        let paused_until = now + u64::from(pause_ms);
         self.pace = Some(Pace {
             bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
             evidence_len: self.received.total(now).saturating_add(earlier_evidence_len),
             next_pause_ms: pause_ms.saturating_mul(2).min(MAX_PAUSE_MS),
             throttled_until,
+            paused_until,
+            next_leader_check_at: now + u64::from(MIN_PAUSE_MS),
             ends_at: throttled_until + PACING_LASTS_MS,
-            next_fetch_at: now + u64::from(pause_ms),
+            next_fetch_at: paused_until,
         });
     }
 
@@ -186,10 +205,10 @@ mod tests {
         assert_eq!(pacer.next_fetch_at(), 31_000);
         pacer.delay_next_fetch(40_000, 31_000);
         assert_eq!(pacer.next_fetch_at(), 31_500);
-        pacer.raise_rate(80_000, false, 30_000, 49_000);
-        pacer.raise_rate(80_000, true, 30_000, 60_000);
+        pacer.relax(80_000, false, 30_000, 49_000);
+        pacer.relax(80_000, true, 30_000, 60_000);
         assert_eq!(pacer.max_bytes(), Some(80_000));
-        pacer.raise_rate(80_000, false, 30_000, 61_000);
+        pacer.relax(80_000, false, 30_000, 62_000);
         assert_eq!(pacer.max_bytes(), Some(85_000));
         pacer.on_response(20, 340_000);
         assert_eq!(pacer.max_bytes(), None);
@@ -201,30 +220,43 @@ mod tests {
             let mut pacer = QuotaPacer::NEW;
             pacer.on_response(len_before, 0);
             pacer.on_throttled(1000, 0);
-            pacer.delay_next_fetch(len_after, 11_000);
-            pacer.raise_rate(1000, false, 30_000, 31_000);
-            pacer.raise_rate(1000, true, 30_000, 100_000);
+            pacer.relax(len_after, false, 30_000, 11_000);
+            pacer.relax(1000, false, 30_000, 31_000);
+            pacer.relax(1000, true, 30_000, 100_000);
             assert!(pacer.max_bytes().is_some());
-            pacer.raise_rate(1000, false, 30_000, 101_000);
+            pacer.relax(100_000, false, 30_000, 101_000);
             assert_eq!(pacer.max_bytes().is_some(), is_paced);
         }
     }
 
     #[test]
-    fn repeated_throttles_double_the_pause_and_a_rising_rate_shortens_it() {
+    fn repeated_throttles_double_the_pause_and_a_lock_duration_of_fetching_shortens_it() {
         let mut pacer = QuotaPacer::NEW;
-        pacer.on_response(1_000_000, 0);
         let mut now = 0;
         for pause_seconds in [11, 22, 44, 88, 176, 180, 180] {
             pacer.on_throttled(100, now);
             now += pause_seconds * 1000;
             assert_eq!(pacer.next_fetch_at(), now);
+            pacer.relax(1_000_000, false, 30_000, now);
         }
         for (responses, pause_seconds) in [(1, 90), (9, 11)] {
-            (0..responses).for_each(|_| pacer.raise_rate(1000, false, 30_000, now));
+            now += 31_000;
+            (0..responses).for_each(|_| pacer.relax(1000, false, 30_000, now));
             pacer.on_throttled(100, now);
             now += pause_seconds * 1000;
             assert_eq!(pacer.next_fetch_at(), now);
+        }
+    }
+
+    #[test]
+    fn a_first_batch_after_a_long_pause_does_not_end_the_pacing() {
+        let mut pacer = QuotaPacer::NEW;
+        for now in [0, 11_000, 33_000] {
+            pacer.on_throttled(100, now);
+        }
+        for now in [77_000, 120_000] {
+            pacer.relax(1_000_000, false, 30_000, now);
+            assert!(pacer.max_bytes().is_some());
         }
     }
 
@@ -238,7 +270,7 @@ mod tests {
         }
         assert_eq!(pacer.max_bytes(), Some(MIN_BYTES_PER_SECOND));
         for second in 23..200 {
-            pacer.raise_rate(pacer.max_bytes().unwrap(), true, 30_000, second * 1000);
+            pacer.relax(pacer.max_bytes().unwrap(), true, 30_000, second * 1000);
         }
         assert!(pacer.max_bytes() > Some(100_000));
     }

@@ -52,6 +52,9 @@ pub(super) fn send_next_session_request<'m>(
     if session.request().is_some() {
         return;
     }
+    if sessions.flow_mut(socket).pacer.take_due_leader_check(brokers.context.now()) {
+        brokers.start_metadata_refresh();
+    }
     let Some(kind) = next_request::choose_request_kind(brokers, sessions, app, socket) else { return };
     if brokers.socket_to(connection.node, ConnectionKind::Data).is_some() {
         ShareRequestSender { brokers, sessions, app, member_id, socket }.send(kind);
@@ -174,7 +177,7 @@ impl ShareRequestSender<'_, '_> {
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
-            are_downloads_scarce: is_paced && batch_len > LARGE_BATCH_LEN,
+            is_paced_with_large_batches: is_paced && batch_len > LARGE_BATCH_LEN,
         };
         let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
         let flow = self.sessions.flow_mut(self.socket);

@@ -4,7 +4,7 @@ use super::{requests, world};
 use client_simulation::app::Fleet;
 use client_simulation::model::{Fault, FetchQuota, Profile, Topic};
 use client_simulation::writer::Writer;
-use client_simulation::{App, BOOTSTRAP, World};
+use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view_client::share::ShareConfig;
@@ -170,7 +170,7 @@ fn a_quota_costs_no_job_its_last_deliveries_if_batches_exceed_the_buffer() {
 
 #[test]
 fn a_brief_request_quota_does_not_slow_a_later_burst() {
-    for is_trickling in [false, true] {
+    for (is_trickling, record_len) in [(false, 1000), (true, 1000), (false, 10_000), (true, 10_000)] {
         with_workers(1, |fleet, writer| {
             writer.write(fleet.world, 0, 1);
             run_jobs(fleet, 1);
@@ -184,11 +184,31 @@ fn a_brief_request_quota_does_not_slow_a_later_burst() {
                 }
                 fleet.run_for(1000);
             }
-            (0..20).for_each(|_| writer.write_sized(fleet.world, 0, 10, 1000));
+            (0..20).for_each(|_| writer.write_sized(fleet.world, 0, 10, record_len));
             let elapsed_ms = run_jobs(fleet, 200);
             assert!(elapsed_ms < 2000, "{elapsed_ms} ms");
         });
     }
+}
+
+#[test]
+fn a_moved_partition_does_not_wait_for_the_pause_of_its_former_leader() {
+    let mut writer = Writer::new(Codec::None);
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.idle_wait_ms = 0; // a throttled idle poll causes no pause
+    Fleet::with(&mut world(1), &config, 1, 2000, |fleet| {
+        writer.write(fleet.world, 0, 1);
+        run_jobs(fleet, 1);
+        fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(100); 4]);
+        fleet.run_for(80_000);
+        let earlier_fetches = fetch_count(fleet.world);
+        writer.write(fleet.world, 0, 1);
+        fleet.run_for(10_000);
+        assert_eq!((fetch_count(fleet.world), fleet.jobs.len()), (earlier_fetches, 1), "the worker should pause");
+        fleet.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        let elapsed_ms = run_jobs(fleet, 1);
+        assert!(elapsed_ms < 17_000, "{elapsed_ms} ms");
+    });
 }
 
 #[test]
