@@ -10,6 +10,7 @@ mod dump;
 mod ellipsis;
 mod escaped_dump;
 mod heading;
+mod labels;
 mod lists;
 mod log;
 mod packets;

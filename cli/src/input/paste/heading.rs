@@ -1,7 +1,7 @@
 //! Decides whether the number that ends a heading is the first byte. In `len=53` it is not, but in `data: 53` it is.
 
 use super::runs::{self, HeadingNumber, Run};
-use super::{log, whole};
+use super::{labels, whole};
 use crate::input::reading::Reading;
 
 /// Extends a run by the number in its heading, if that number is data. If both readings are possible, a remark names
@@ -13,7 +13,7 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
     if runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len()) {
         return (run, None);
     }
-    let subject = match log::label(number.before).as_str() {
+    let subject = match labels::label(number.before).as_str() {
         "" => "the number at the end of a heading".to_owned(),
         label => format!("the number after \"{label}\""),
     };
@@ -37,7 +37,7 @@ fn is_data(number: HeadingNumber<'_>, run: Run<'_>, rest: &[u8], extended: &[u8]
     let punctuation = number.before.rsplit(char::is_alphanumeric).next().unwrap_or_default();
     if runs::is_length(number.before, number.text) {
         looks_like_rest && completes_message
-    } else if log::is_label(number.before) && punctuation.contains([':', '=']) {
+    } else if labels::is_label(number.before) && punctuation.contains([':', '=']) {
         // The byte stays even if the message is valid without it, because it may be the bug that the user looks for.
         completes_message || (looks_like_rest && !counts_rest)
     } else {

@@ -1,15 +1,12 @@
 //! Collects the bytes in a log, a shell command or prose. Each entry contributes its likeliest value.
 
 use super::candidate::{Candidate, LONG, TRUNCATED};
+use super::labels::{NEAR, announces_bytes, begins_line, label, near};
 use super::pieces::{self, Piece};
 use super::runs::{self, Run};
-use super::sides::Side;
 use super::{heading, unquoted, whole};
 use crate::input::reading::Reading;
 use crate::input::unicode;
-
-/// How far from a value its label is sought, in bytes.
-const NEAR: usize = 64;
 
 /// Returns the bytes among the words of a text. Returns `None` if the text has no words, and is damaged instead.
 pub(super) fn read(text: &str, reading: Reading<'_>) -> Result<Option<Candidate>, String> {
@@ -192,41 +189,6 @@ fn rank(found: &Result<Candidate, String>, before: &str, looks_like_bytes: bool,
 /// `may_lead` says whether the value counts at the start of a line, where a log has its date.
 fn is_announced(before: &str, may_lead: bool) -> bool {
     (may_lead && begins_line(before)) || announces_bytes(&label(before).to_ascii_lowercase())
-}
-
-fn announces_bytes(label: &str) -> bool {
-    const LABELS: &str = "base64 body buf buffer bytes data frame hex message msg packet payload raw value";
-    LABELS.split(' ').any(|it| it == label) || Side::named_in(label).is_some()
-}
-
-/// Whether words introduce another value even without a colon, as in the message of a failed test.
-pub(super) fn is_label(words: &str) -> bool {
-    let label = label(words).to_ascii_lowercase();
-    announces_bytes(&label) || ["actual", "expected", "got", "want"].contains(&label.as_str())
-}
-
-fn begins_line(before: &str) -> bool {
-    !near(before).rsplit('\n').next().unwrap_or_default().contains(char::is_alphanumeric)
-}
-
-/// The end of the text before a value.
-fn near(before: &str) -> &str {
-    (before.len().saturating_sub(NEAR)..).find_map(|at| before.get(at..)).unwrap_or_default()
-}
-
-/// The last word before a value on its line. In a system call such as `write(3, `, it includes the descriptor, and
-/// in a source location the line number.
-pub(super) fn label(before: &str) -> String {
-    let line = near(before).rsplit('\n').next().unwrap_or_default();
-    if let Some(location) = line.split_whitespace().next_back().filter(|word| runs::ends_with_source_location(word)) {
-        // The file's name is left out, because a name such as `request.go` says nothing about the value.
-        return location.rsplit('.').next().unwrap_or(location).to_owned();
-    }
-    let mut words = line.rsplit(|c: char| !c.is_alphabetic());
-    let word = words.find(|word| word.len() > 1).unwrap_or_default();
-    let call = line.strip_suffix(", ").and_then(|line| line.rsplit_once('('));
-    let descriptor = call.map_or("", |(_, it)| it.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default());
-    [word, descriptor].concat()
 }
 
 /// The text before the escaped string of an entry, or else before its longest list.

@@ -2,7 +2,7 @@
 
 use super::candidate::{Candidate, LONG};
 use super::digits::is_hex;
-use super::{log, whole};
+use super::{labels, whole};
 use crate::input::reading::{Form, Reading};
 use std::ops::Range;
 
@@ -32,7 +32,7 @@ fn among_numbers(text: &str, found: &Candidate, reading: Reading<'_>) -> Option<
         let left = before.rsplit(|c| !is_numeric(c)).next().unwrap_or_default();
         let right = after.split(|c| !is_numeric(c)).next().unwrap_or_default();
         let has_colon = right.strip_prefix(':').is_some_and(|it| !left.contains(':') || it.starts_with([' ', '\n']));
-        if has_colon || log::is_label(part(phrase.clone())) {
+        if has_colon || labels::is_label(part(phrase.clone())) {
             continue;
         }
         let is_stray = if is_only {
@@ -111,7 +111,7 @@ fn among_base64(text: &str) -> Option<usize> {
     let (mut at, mut is_open, mut stray) = (0, false, None);
     for word in text.split_inclusive(' ') {
         let trimmed = word.split_whitespace().next().unwrap_or_default();
-        if is_open && trimmed.chars().all(char::is_lowercase) && !word.contains('\n') && !log::is_label(trimmed) {
+        if is_open && trimmed.chars().all(char::is_lowercase) && !word.contains('\n') && !labels::is_label(trimmed) {
             stray.get_or_insert(at);
         } else {
             let is_data =
