@@ -449,7 +449,7 @@ impl<'m> Brokers<'m> {
     /// Sets the last error to that of a partition. `sender` is the socket of the broker that has returned it, if any.
     pub fn set_last_partition_error(&mut self, error: Error, slot: PartitionSlot, sender: Option<SocketSlot>) {
         self.context.set_last_error_from(error, || match sender {
-            Some(socket) => FailureSource::Leader(slot, self.sockets[socket].peer()),
+            Some(socket) => FailureSource::Leader(slot, self.sockets[socket].peer().node_id()),
             None => FailureSource::Other,
         });
     }

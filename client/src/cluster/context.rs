@@ -1,7 +1,6 @@
 //! What every part of a client works with: the settings, the clock, random numbers, and the latest errors.
 
 use super::backoff::Backoff;
-use super::nodes::SocketPeer;
 use crate::config::Config;
 use crate::error::Error;
 use crate::platform::{HostOnly, IS_HOST, StdOnly};
@@ -49,8 +48,8 @@ struct Failure {
 #[cfg_attr(not(feature = "std"), allow(dead_code, reason = "only clients with `std` track their recovery"))]
 pub(super) enum FailureSource {
     Connection,
-    /// A peer has returned an error for a partition that it was believed to lead.
-    Leader(PartitionSlot, SocketPeer),
+    /// A broker has returned an error for a partition that it was believed to lead. A retired connection has no node ID.
+    Leader(PartitionSlot, Option<i32>),
     Other,
 }
 
@@ -327,7 +326,7 @@ mod tests {
     fn the_error_of_a_partition_is_current_until_that_partition_is_fetched() {
         let [failed, other] = [0, 1].map(crate::slot::Slot::at);
         let mut context = Context::at(0);
-        context.set_last_error_from(Error::TimedOut, || FailureSource::Leader(failed, SocketPeer::Retired));
+        context.set_last_error_from(Error::TimedOut, || FailureSource::Leader(failed, None));
         context.on_partition_fetched(other);
         assert_eq!(context.current_error(), Some(Error::TimedOut));
         context.on_partition_fetched(failed);

@@ -57,6 +57,15 @@ pub(super) enum SocketPeer {
     Retired,
 }
 
+impl SocketPeer {
+    pub fn node_id(self) -> Option<i32> {
+        match self {
+            SocketPeer::Node(id, _) => Some(id),
+            SocketPeer::Bootstrap(_) | SocketPeer::Retired => None,
+        }
+    }
+}
+
 /// A broker's ID and address in a Metadata or FindCoordinator response.
 pub(super) struct AdvertisedBroker<'a> {
     pub id: i32,

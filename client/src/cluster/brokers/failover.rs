@@ -5,7 +5,6 @@
 use super::Brokers;
 use crate::cluster::client::BlockedPartition;
 use crate::cluster::context::FailureSource;
-use crate::cluster::nodes::SocketPeer;
 use crate::error::Error;
 use crate::slot::PartitionSlot;
 use kafka_view::{ApiKey, ErrorCode};
@@ -19,7 +18,9 @@ impl Brokers<'_> {
     ) {
         match self.context.failure_source() {
             None | Some(FailureSource::Other) => return,
-            Some(FailureSource::Leader(slot, peer)) if is_assigned(slot) && self.is_leader(peer, slot) => return,
+            Some(FailureSource::Leader(slot, Some(node))) if is_assigned(slot) && node == self.topics[slot].leader => {
+                return;
+            }
             Some(FailureSource::Leader(..) | FailureSource::Connection) => {}
         }
         let has_coordinator = coordinator.is_some_and(|node| self.is_working(node));
@@ -41,10 +42,6 @@ impl Brokers<'_> {
         Some(BlockedPartition { topic: self.topics.name(partition.topic), index: partition.index, error })
     }
 
-    fn is_leader(&self, peer: SocketPeer, slot: PartitionSlot) -> bool {
-        matches!(peer, SocketPeer::Node(node, _) if node == self.topics[slot].leader)
-    }
-
     fn are_leaders_working(&self, is_assigned: impl Fn(PartitionSlot) -> bool) -> bool {
         let mut assigned = self.topics.partitions().filter(|(slot, _)| is_assigned(*slot));
         assigned.all(|(_, partition)| self.is_working(partition.leader))
@@ -60,7 +57,7 @@ impl Brokers<'_> {
 mod tests {
     use super::*;
     use crate::cluster::nodes::AdvertisedBroker;
-    use crate::cluster::{ConnectionKind, PartitionScope, with_brokers};
+    use crate::cluster::{PartitionScope, with_brokers};
 
     const WORKING: i32 = 1;
     const FAILED: i32 = 2;
@@ -104,7 +101,7 @@ mod tests {
     fn another_error_ends_only_if_it_came_from_a_former_leader() {
         after_failure(|brokers, slot| {
             brokers.topics.set_leader(slot, WORKING, 1);
-            let leader = |node| FailureSource::Leader(slot, SocketPeer::Node(node, ConnectionKind::Data));
+            let leader = |node| FailureSource::Leader(slot, Some(node));
             for (source, is_healthy) in
                 [(FailureSource::Other, false), (leader(WORKING), false), (leader(FAILED), true)]
             {
