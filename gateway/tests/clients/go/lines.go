@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -97,16 +98,20 @@ func sendWithSarama(bootstrap, topic string, settings []string) {
 	}
 	producer, err := sarama.NewAsyncProducer(brokers, config)
 	must(err)
+	var unconfirmed sync.WaitGroup
 	go func() {
-		defer producer.AsyncClose()
 		readLines(func(line, source, key []byte, timestamp time.Time) {
 			headers := []sarama.RecordHeader{
 				{Key: []byte("source"), Value: source}, {Key: []byte("empty"), Value: []byte{}}, {Key: []byte("null")},
 			}
+			unconfirmed.Add(1)
 			producer.Input() <- &sarama.ProducerMessage{
 				Topic: topic, Key: sarama.ByteEncoder(key), Value: sarama.ByteEncoder(line), Headers: headers, Timestamp: timestamp,
 			}
 		})
+		// Once it is closing, sarama may fail a batch instead of retrying it.
+		unconfirmed.Wait()
+		producer.AsyncClose()
 	}()
 	go func() {
 		for err := range producer.Errors() {
@@ -115,5 +120,6 @@ func sendWithSarama(bootstrap, topic string, settings []string) {
 	}()
 	for message := range producer.Successes() {
 		confirm(message.Value.(sarama.ByteEncoder), message.Offset)
+		unconfirmed.Done()
 	}
 }
