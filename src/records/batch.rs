@@ -152,15 +152,17 @@ impl<'a> RecordBatch<'a> {
     #[cfg_attr(kafka_view_small, inline)]
     pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
         let Some(fields) = self.header.fields else { return self.message_records() };
-        let count_error = self.error(Kind::RecordCount, COUNT_AT);
         let codec = self.payload_codec();
         if codec != Codec::None {
             // Decompression cannot fix a negative count.
-            let is_negative = fields.records_count.get() < 0;
-            return Err(if is_negative { count_error } else { self.error(Kind::Compressed(codec), ATTRIBUTES_AT) });
+            if fields.records_count.get() < 0 {
+                return Err(self.error(Kind::RecordCount, COUNT_AT));
+            }
+            return Err(self.error(Kind::Compressed(codec), ATTRIBUTES_AT));
         }
         let payload = self.as_bytes().get(HEADER_LEN..).unwrap_or_default();
-        records_of(fields, payload, self.start().saturating_add(HEADER_LEN), count_error)
+        // Both positions are inside the records field, so they cannot wrap.
+        records_of(fields, payload, self.start().wrapping_add(HEADER_LEN), self.start().wrapping_add(COUNT_AT))
     }
 
     /// Decompresses the [payload](Self::payload) into `output`, for [`records_in`](Self::records_in), and returns the written
@@ -224,16 +226,15 @@ impl<'a> RecordBatch<'a> {
     /// ```
     #[inline]
     pub fn records_in<'d>(&self, decompressed: &'d [u8]) -> Result<RecordIter<'d>, DecodeError> {
-        let error_at_end = |kind| DecodeError::new(kind, decompressed.len());
         if let Some(fields) = self.header.fields {
-            return records_of(fields, decompressed, 0, error_at_end(Kind::RecordCount));
+            return records_of(fields, decompressed, 0, decompressed.len());
         }
         if let kind @ Kind::MessageCodec(_) = compressed_message(self.codec()) {
             return Err(DecodeError::new(kind, 0));
         }
         let set = MessageSet::new(decompressed);
         if set.bytes.is_empty() {
-            return Err(error_at_end(Kind::NoMessages));
+            return Err(DecodeError::new(Kind::NoMessages, decompressed.len()));
         }
         let base = set.base(&self.header).map_err(|(kind, at)| DecodeError::new(kind, at))?;
         Ok(RecordIter::of_messages(&set, base, 0))
@@ -263,17 +264,17 @@ const fn compressed_message(codec: Codec) -> Kind {
     }
 }
 
-/// The records of a batch of magic 2, whose payload begins at position `start`.
+/// The records of a batch of magic 2, whose payload begins at position `start`. An incorrect count is reported at `count_at`.
 #[inline]
 fn records_of<'p>(
     header: &HeaderFields,
     payload: &'p [u8],
     start: usize,
-    count_error: DecodeError,
+    count_at: usize,
 ) -> Result<RecordIter<'p>, DecodeError> {
     match usize::try_from(header.records_count.get()) {
-        Ok(count) if count <= payload.len() => Ok(RecordIter::new(payload, count, header.base(), start, count_error)),
-        _ => Err(count_error),
+        Ok(count) if count <= payload.len() => Ok(RecordIter::new(payload, count, header.base(), start, count_at)),
+        _ => Err(DecodeError::new(Kind::RecordCount, count_at)),
     }
 }
 

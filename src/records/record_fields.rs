@@ -62,9 +62,8 @@ impl<'a> Short<'a> {
         if value & 1 == 1 {
             return Some(None);
         }
-        let end = self.at.wrapping_add((value >> 1) as usize);
-        let bytes = self.bytes.get(self.at..end)?;
-        self.at = end;
+        let bytes = self.bytes.get(self.at..)?.get(..(value >> 1) as usize)?;
+        self.at = self.at.wrapping_add(bytes.len());
         Some(Some(bytes))
     }
 }

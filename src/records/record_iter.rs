@@ -37,8 +37,8 @@ pub struct RecordIter<'a> {
     base: Base,
     /// The position of the bytes in the records field.
     start: usize,
-    /// The error for an incorrect count.
-    count_error: DecodeError,
+    /// The position at which an incorrect count is reported.
+    count_at: usize,
 }
 
 /// The place of a [`RecordIter`] between two records.
@@ -49,21 +49,20 @@ pub(crate) struct Position {
 
 impl<'a> RecordIter<'a> {
     #[inline]
-    pub(super) fn new(bytes: &'a [u8], left: usize, base: Base, start: usize, count_error: DecodeError) -> Self {
-        RecordIter { bytes, at: 0, left, is_legacy: false, base, start, count_error }
+    pub(super) fn new(bytes: &'a [u8], left: usize, base: Base, start: usize, count_at: usize) -> Self {
+        RecordIter { bytes, at: 0, left, is_legacy: false, base, start, count_at }
     }
 
     /// Iterates over the messages of a set.
     #[inline]
     pub(super) fn of_messages(set: &MessageSet<'a>, base: Base, start: usize) -> Self {
-        let count_error = DecodeError::new(Kind::RecordCount, start);
-        RecordIter { bytes: set.bytes, at: 0, left: 0, is_legacy: true, base, start, count_error }
+        RecordIter { bytes: set.bytes, at: 0, left: 0, is_legacy: true, base, start, count_at: start }
     }
 
     /// The same position in other bytes. With empty ones, the position can be stored without a borrow.
     pub(crate) fn with_bytes<'b>(&self, bytes: &'b [u8]) -> RecordIter<'b> {
-        let RecordIter { at, left, is_legacy, base, start, count_error, .. } = *self;
-        RecordIter { bytes, at, left, is_legacy, base, start, count_error }
+        let RecordIter { at, left, is_legacy, base, start, count_at, .. } = *self;
+        RecordIter { bytes, at, left, is_legacy, base, start, count_at }
     }
 
     pub(crate) fn rest(&self) -> &'a [u8] {
@@ -123,7 +122,7 @@ impl<'a> Iterator for RecordIter<'a> {
                 Ok(record)
             }
             Err(fault) => {
-                let error = error_of(fault, self.start + self.at, self.count_error);
+                let error = error_of(fault, self.start + self.at, self.count_at);
                 self.at = self.bytes.len();
                 self.left = 0;
                 Err(error)
@@ -147,9 +146,9 @@ impl FusedIterator for RecordIter<'_> {}
 
 /// Converts a fault in the record at position `start` of the records field.
 #[cold]
-fn error_of((kind, at): Fault, start: usize, count_error: DecodeError) -> DecodeError {
+fn error_of((kind, at): Fault, start: usize, count_at: usize) -> DecodeError {
     match kind {
-        Kind::RecordCount => count_error,
+        Kind::RecordCount => DecodeError::new(kind, count_at),
         // The batch is complete, so the length of a truncated record is invalid.
         Kind::Incomplete => DecodeError::new(Kind::InvalidLength, start + at),
         kind => DecodeError::new(kind, start + at),
@@ -168,7 +167,6 @@ mod tests {
     #[test]
     fn ways_agree() {
         let base = Base { offset: 1 << 40, timestamp: -5, timestamp_mask: -1, sequence: i32::MAX };
-        let count_error = DecodeError::new(Kind::RecordCount, 57);
         let mut rng = TestRng::deterministic_rng(RngAlgorithm::XorShift);
         let mut next = |below: u64| rng.next_u64() % below;
         let (mut records, mut headers) = (0, 0);
@@ -181,7 +179,7 @@ mod tests {
             }
             let len = 8 + usize::try_from(next(17)).unwrap();
             bytes[0] = u8::try_from(2 * (len - [0, 1, 1, 1, 2, 3][next(6) as usize])).unwrap();
-            let iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
+            let iter = RecordIter::new(&bytes[..len], 1, base, 61, 57);
             let wanted = iter.any_record();
             if let Some((record, end)) = iter.peek_short() {
                 assert_eq!(wanted, Ok((record, end.at)), "{bytes:?}");

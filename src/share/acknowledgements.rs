@@ -115,11 +115,11 @@ impl<const N: usize> Acknowledgements<N> {
     #[inline]
     pub(super) fn continue_last(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
         let Some(entry) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
-        let continues = entry.kind() == kind && entry.last() == first - 1;
-        if continues {
-            entry.last_offset.set(last);
+        if entry.kind() != kind || entry.last() != first - 1 {
+            return false;
         }
-        continues
+        entry.last_offset.set(last);
+        true
     }
 
     inline_on_hosts! {

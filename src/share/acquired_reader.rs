@@ -44,33 +44,49 @@ pub struct AcquiredReader<'a, 'w> {
 }
 
 struct State {
-    /// The last offset of the batch that is being read, if any.
-    last_offset: Option<i64>,
+    /// The last offset of the current batch, or `i64::MAX` after the last batch. At the start and after a failure it is -1, which
+    /// covers no acquired offset. An `Option` would cost the fast path a branch per record.
+    last_offset: i64,
     /// How to acknowledge the offsets before the next record.
     missing: AcknowledgeType,
+    /// The value of `missing` at the start of the next batch.
+    missing_after_batch: AcknowledgeType,
 }
 
 impl State {
-    const BETWEEN_BATCHES: Self = State { last_offset: None, missing: AcknowledgeType::GAP };
+    const START: Self = State::without_batch(-1, AcknowledgeType::GAP);
+    /// The failed batch's header may be wrong, so any offset before the next good record may have been in that batch.
+    const FAILED: Self = State::without_batch(-1, AcknowledgeType::RELEASE);
     /// No more batches follow, so nothing is known about the remaining offsets.
-    const END: Self = State { last_offset: Some(i64::MAX), missing: AcknowledgeType::RELEASE };
+    const END: Self = State::without_batch(i64::MAX, AcknowledgeType::RELEASE);
 
-    /// Whether a batch is being read that ends at or after this offset.
-    #[inline]
-    fn covers(&self, offset: i64) -> bool {
-        self.last_offset.is_some_and(|last| offset <= last)
+    const fn without_batch(last_offset: i64, missing: AcknowledgeType) -> Self {
+        State { last_offset, missing, missing_after_batch: missing }
     }
 
-    /// Gives up the batch. Its header may be wrong, so any offset before the next good record may have been in it.
+    /// Starts an intact batch. A failed batch before it cannot contain the offsets after it, so the next batch starts with `GAP`.
+    fn start_batch(&mut self, last_offset: i64) {
+        self.last_offset = last_offset;
+        self.missing = self.missing_after_batch;
+        self.missing_after_batch = AcknowledgeType::GAP;
+    }
+
+    /// Whether a batch is being read that ends at or after this acquired offset.
+    #[inline]
+    fn covers(&self, offset: i64) -> bool {
+        offset <= self.last_offset
+    }
+
+    /// Gives up the batch.
     fn fail(&mut self, error: impl Into<ShareError>) -> ShareError {
-        *self = State { last_offset: None, missing: AcknowledgeType::RELEASE };
+        *self = State::FAILED;
         error.into()
     }
 }
 
 /// Where [`AcquiredReader::advance`] has stopped.
 pub(super) enum Progress {
-    /// At the start of a range or a batch, whose records may be on the fast path.
+    /// At the start of a range or a batch, or after a skipped batch. The next record may be on the fast path.
     Moved,
     /// After acquired offsets without a record, which need this acknowledgement.
     Missing(RangeInclusive<i64>, AcknowledgeType),
@@ -90,7 +106,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
             batches: Batches::new(&[]),
             previous_last: -1,
             records: BatchCursor::new(decompressor),
-            state: State::BETWEEN_BATCHES,
+            state: State::START,
         }
     }
 
@@ -102,7 +118,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
         self.range = RangeCursor::new();
         self.batches = partition.records.unwrap_or_default().batches();
         self.previous_last = -1;
-        self.state = State::BETWEEN_BATCHES;
+        self.state = State::START;
         Ok(())
     }
 
@@ -131,11 +147,13 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
         // Without room in `acks`, the locks of offsets without a record expire.
         loop {
-            if let Some(record) = self.take_plain(|offsets, kind| _ = acks.add(offsets, kind)) {
-                return Ok(Some(record));
-            }
-            if let Some(layout) = self.peek_decompressed() {
-                return Ok(Some(self.take_decompressed(layout)));
+            if let Some(wanted) = self.wanted_offset() {
+                if let Some(record) = self.take_plain(wanted, |offsets, kind| _ = acks.add(offsets, kind)) {
+                    return Ok(Some(record));
+                }
+                if let Some(layout) = self.peek_decompressed(wanted) {
+                    return Ok(Some(self.take_decompressed(layout)));
+                }
             }
             match self.advance()? {
                 Progress::Moved => {}
@@ -150,18 +168,18 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
 
     /// The next acquired offset, if it is in the current range and batch.
     #[inline]
-    fn wanted_offset(&self) -> Option<i64> {
-        self.range.peek().filter(|wanted| self.state.covers(*wanted))
+    pub(super) fn wanted_offset(&self) -> Option<i64> {
+        self.range.peek_through(self.state.last_offset)
     }
 
-    /// The fast path for uncompressed batches: takes the next acquired record of the current range and batch, and passes the
-    /// acquired offsets before that record to `on_missing`.
+    /// The fast path for uncompressed batches: takes the first record at or after the [wanted offset](Self::wanted_offset), if it is in
+    /// the current range and batch. Passes the acquired offsets before that record to `on_missing`.
     #[inline(always)]
     pub(super) fn take_plain(
         &mut self,
+        wanted: i64,
         on_missing: impl FnOnce(RangeInclusive<i64>, AcknowledgeType),
     ) -> Option<AcquiredRecord<'a>> {
-        let wanted = self.wanted_offset()?;
         let records = self.records.plain()?;
         loop {
             let (record, end) = records.peek_short()?;
@@ -182,10 +200,9 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
         }
     }
 
-    /// The fast path for compressed batches: returns the layout of the next record, if that has the next acquired offset.
+    /// The fast path for compressed batches: returns the layout of the next record, if that has the wanted offset.
     #[inline(always)]
-    pub(super) fn peek_decompressed(&self) -> Option<RecordLayout> {
-        let wanted = self.wanted_offset()?;
+    pub(super) fn peek_decompressed(&self, wanted: i64) -> Option<RecordLayout> {
         self.records.peek_decompressed(wanted)
     }
 
@@ -203,8 +220,12 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
             let Some(range) = self.ranges.next() else { return Ok(Progress::End) };
             return self.range.start(&range).map(|()| Progress::Moved);
         };
-        let progress = if self.state.covers(wanted) { self.seek_record(wanted) } else { self.seek_batch(wanted) };
-        progress.map_err(|error| self.state.fail(error))
+        if self.state.covers(wanted) {
+            return self.seek_record(wanted).map_err(|error| self.state.fail(error));
+        }
+        self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
+        // A batch that ends before the wanted offset passes no offsets, so the next call reads the next batch.
+        Ok(if self.records.has_batch() { Progress::Moved } else { self.pass_missing(i64::MAX) })
     }
 
     /// Returns an error, once per partition, if this released offset lies in or after a truncated batch.
@@ -213,14 +234,6 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     #[inline]
     pub(super) fn take_truncation(&mut self, released: i64) -> Option<ShareError> {
         self.batches.take_truncated(released).map(|error| ReadError::Decode(error).into())
-    }
-
-    /// Skips the batches before the wanted offset.
-    fn seek_batch(&mut self, wanted: i64) -> Result<Progress, ShareError> {
-        while !self.state.covers(wanted) {
-            self.next_batch(wanted)?;
-        }
-        Ok(if self.records.has_batch() { Progress::Moved } else { self.pass_missing(i64::MAX) })
     }
 
     /// Skips the records before the wanted offset, which is in the current batch.
@@ -242,7 +255,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     /// Passes the offsets up to and including `last`, as far as they are in the current range and batch.
     #[inline]
     fn pass_missing(&mut self, last: i64) -> Progress {
-        let offsets = self.state.last_offset.and_then(|batch_last| self.range.take_through(last.min(batch_last)));
+        let offsets = self.range.take_through(last.min(self.state.last_offset));
         offsets.map_or(Progress::Moved, |offsets| Progress::Missing(offsets, self.state.missing))
     }
 
@@ -270,17 +283,13 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     }
 
     fn next_batch(&mut self, wanted: i64) -> Result<(), ShareError> {
-        if self.state.last_offset.is_some() {
-            // An intact batch has ended, so no earlier batch can have had the offsets after it.
-            self.state = State::BETWEEN_BATCHES;
-        }
         self.records.clear();
         match self.batches.next() {
             Some(Ok(batch)) => {
                 batch.verify_crc().map_err(ReadError::Decode)?;
                 let last_offset = batch.last_offset();
                 self.check_order(batch.base_offset(), last_offset)?;
-                self.state.last_offset = Some(last_offset);
+                self.state.start_batch(last_offset);
                 if !batch.is_control() && wanted <= last_offset {
                     self.records.start(&batch)?;
                 }

@@ -116,40 +116,40 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     ///   delivery would fail too.
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
-        let step = loop {
-            // After a `Send` step, this test fails or the reader has ended. So `advance` clears the acknowledgements first.
+        let record = loop {
+            // After a `Send` step, there is no room or the reader has ended. So `advance` clears the acknowledgements first.
             if self.acks.len() < self.send_at {
-                let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);
-                if let Some(record) = self.reader.take_plain(on_missing) {
-                    self.pending = Pending::Acknowledge(record.offset);
-                    break Step::Process(record);
-                }
-                if let Some(layout) = self.reader.peek_decompressed() {
-                    self.pending = Pending::Acknowledge(layout.offset());
-                    break Step::Process(self.reader.take_decompressed(layout));
+                if let Some(wanted) = self.reader.wanted_offset() {
+                    let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);
+                    if let Some(record) = self.reader.take_plain(wanted, on_missing) {
+                        break record;
+                    }
+                    if let Some(layout) = self.reader.peek_decompressed(wanted) {
+                        break self.reader.take_decompressed(layout);
+                    }
                 }
             }
-            match self.advance() {
-                Next::Read => {}
+            let step = match self.advance() {
+                Next::Read => continue,
                 Next::Take(offset) => match self.reader.take(offset) {
-                    Ok(record) => {
-                        self.pending = Pending::Acknowledge(offset);
-                        break Step::Process(record);
-                    }
+                    Ok(record) => break record,
                     Err(error) => {
                         add_missing(&mut self.acks, offset..=offset, AcknowledgeType::RELEASE);
-                        break report(error, &mut self.failure);
+                        report(error, &mut self.failure)
                     }
                 },
-                Next::Report(error) => break report(error, &mut self.failure),
+                Next::Report(error) => report(error, &mut self.failure),
                 Next::Send => {
                     self.pending = Pending::Clear;
-                    break Step::Send(&self.acks);
+                    Step::Send(&self.acks)
                 }
                 Next::End => return self.failure.take().map_or(Ok(None), Err),
-            }
+            };
+            return Ok(Some((self.topic_id, self.partition_index, step)));
         };
-        Ok(Some((self.topic_id, self.partition_index, step)))
+        // With a single assignment, the compiler can pass the offset to `acknowledge` in a register.
+        self.pending = Pending::Acknowledge(record.offset);
+        Ok(Some((self.topic_id, self.partition_index, Step::Process(record))))
     }
 
     /// Accepts, releases or rejects the record of the latest step. There is always room for that.

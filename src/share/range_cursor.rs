@@ -41,6 +41,12 @@ impl RangeCursor {
         (self.taken < self.last).then_some(self.taken.wrapping_add(1))
     }
 
+    /// The next offset, if it is in the range and at most `last`.
+    #[inline]
+    pub(super) fn peek_through(&self, last: i64) -> Option<i64> {
+        (self.taken < self.last && self.taken < last).then_some(self.taken.wrapping_add(1))
+    }
+
     /// Whether the range ends at or after this offset.
     pub(super) fn covers(&self, offset: i64) -> bool {
         offset <= self.last
@@ -55,7 +61,7 @@ impl RangeCursor {
     /// Takes the offsets up to and including `last`, if the range has any.
     #[inline]
     pub(super) fn take_through(&mut self, last: i64) -> Option<RangeInclusive<i64>> {
-        let first = self.peek().filter(|first| *first <= last)?;
+        let first = self.peek_through(last)?;
         self.taken = last.min(self.last);
         Some(first..=self.taken)
     }
