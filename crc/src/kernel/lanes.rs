@@ -9,6 +9,8 @@
 use super::polynomial::{multiply, power_of_x};
 
 const LANE_LEN: usize = 256;
+/// The bytes per iteration of a single lane.
+const CHUNK_LEN: usize = 64;
 
 /// For each byte of a register and each of its values, the result of a shift past one lane.
 static LANE_SHIFT: [[u32; 256]; 4] = {
@@ -53,12 +55,27 @@ pub(super) fn in_one_lane(
     feed_byte: impl Fn(u32, u8) -> u32,
 ) -> u32 {
     let mut register = u64::from(register);
-    while let Some((word, rest)) = bytes.split_first_chunk() {
-        register = feed_word(register, u64::from_le_bytes(*word));
+    while let Some((chunk, rest)) = bytes.split_first_chunk::<CHUNK_LEN>() {
+        // The body is written out, because builds for size do not unroll loops.
+        register = feed_word(register, word(chunk, 0));
+        register = feed_word(register, word(chunk, 1));
+        register = feed_word(register, word(chunk, 2));
+        register = feed_word(register, word(chunk, 3));
+        register = feed_word(register, word(chunk, 4));
+        register = feed_word(register, word(chunk, 5));
+        register = feed_word(register, word(chunk, 6));
+        register = feed_word(register, word(chunk, 7));
         bytes = rest;
     }
+    // At most seven words and seven bytes remain. Constant limits let builds for speed unroll both loops.
+    for index in 0..CHUNK_LEN / 8 - 1 {
+        let Some(next) = bytes.get(8 * index..8 * index + 8).and_then(<[u8]>::first_chunk) else { break };
+        register = feed_word(register, u64::from_le_bytes(*next));
+    }
     let mut register = register as u32;
-    for &byte in bytes {
+    let tail = bytes.chunks_exact(8).remainder();
+    for index in 0..7 {
+        let Some(&byte) = tail.get(index) else { break };
         register = feed_byte(register, byte);
     }
     register

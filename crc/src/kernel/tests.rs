@@ -27,7 +27,7 @@ fn noise(len: usize) -> Vec<u8> {
 /// The stride is shorter than a step on x86-64, so every size of block occurs, both alone and after a full block.
 #[test]
 fn every_short_length_and_every_block_size() {
-    let bytes = noise(36_000);
+    let bytes = noise(46_000);
     let mut digest = TABLE.digest();
     for len in 0..bytes.len() {
         if len < 2400 || len % 67 == 0 {
@@ -44,6 +44,22 @@ fn continues_the_tables_checksum_at_any_byte() {
     let expected = if_supported(TABLE.checksum(&bytes));
     for at in 0..=bytes.len() {
         assert_eq!(crc32c_append(TABLE.checksum(&bytes[..at]), &bytes[at..]), expected, "split at {at}");
+    }
+}
+
+/// On x86-64, input of 129 steps (22,704 bytes) or more starts with an aligned block, so its address decides the head's length.
+#[test]
+fn long_input_at_every_alignment() {
+    let bytes = noise(46_000);
+    for start in 0..64 {
+        for len in [22_703, 22_704, 45_260] {
+            let expected = if_supported(TABLE.checksum(&bytes[..start + len]));
+            assert_eq!(
+                crc32c_append(TABLE.checksum(&bytes[..start]), &bytes[start..start + len]),
+                expected,
+                "{len} bytes at {start}"
+            );
+        }
     }
 }
 
