@@ -14,7 +14,7 @@ pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {
         all.extend([
-            with_acquired(name, "acquired", &bytes),
+            with_acquired(name, &bytes),
             Workload::read(name, "view", &bytes, |bytes| by_view(bytes, records::verify_crc)),
             Workload::read(name, "Events", &bytes, |bytes| by_events(bytes, records::verify_crc)),
             Workload::read(name, "ChunkedEvents", &bytes, by_chunks),
@@ -101,9 +101,9 @@ pub fn response_with_ranges(
 }
 
 /// Reads and accepts the acquired records with an `AcquiredReader`.
-pub fn with_acquired(name: impl Into<String>, way: &'static str, response: &[u8]) -> Workload {
+fn with_acquired(name: &str, response: &[u8]) -> Workload {
     let decompressor = records::decompressor();
-    Workload::read(name, way, response, move |bytes| by_acquired(bytes, &mut decompressor.borrow_mut()))
+    Workload::read(name, "acquired", response, move |bytes| by_acquired(bytes, &mut decompressor.borrow_mut()))
 }
 
 /// It also reads the fields that a member ignores, so that its sum is the same as with the other ways.
@@ -134,18 +134,12 @@ fn by_acquired(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
 }
 
 pub fn by_view(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
-    by_view_with(bytes, |all| records::every_record(all, check))
-}
-
-/// Same as [`by_view`], with a function that reads the records of a partition.
-#[inline(always)]
-pub fn by_view_with(bytes: &[u8], read: impl Fn(Records<'_>) -> u64) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
     let mut sum = of_response(&response);
     for topic in response.responses {
         sum += u64::from(topic.topic_id.0[0]);
         for partition in topic.partitions {
-            sum += of_partition(&partition) + read(partition.records.unwrap_or_default());
+            sum += of_partition(&partition) + records::every_record(partition.records.unwrap_or_default(), check);
             for range in partition.acquired_records {
                 sum += of_range(&range);
             }

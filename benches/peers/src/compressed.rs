@@ -5,7 +5,7 @@ use kafka_view::compression::Codec;
 use kafka_view::records::BuildError;
 use test_support::content;
 use workloads::workload::Workload;
-use workloads::{codecs, share_fetch};
+use workloads::{codecs, consume, records, share_fetch};
 
 /// The responses, with the names of their workloads.
 pub fn responses() -> Vec<(String, Vec<u8>)> {
@@ -21,45 +21,20 @@ pub fn responses() -> Vec<(String, Vec<u8>)> {
                 Ok::<_, BuildError>(payload.len())
             };
             let batch = batch.with_payload(codec, plain.clone().leak(), copy).unwrap();
-            let name = format!("read ShareFetch, {codec}, {count} records");
+            let name = format!("consume ShareFetch, {codec}, {count} records");
             all.push((name, share_fetch::response(batch.as_bytes(), 1, 1, 1)));
         }
     }
     all
 }
 
-/// Reads each response with `acquired`.
-pub fn with_acquired(way: &'static str) -> Vec<Workload> {
-    responses().into_iter().map(|(name, bytes)| share_fetch::with_acquired(name, way, &bytes)).collect()
-}
-
-/// Reads each response with a loop over its batches, and with memory that is reused.
-#[cfg(feature = "native")]
-pub fn by_batch() -> Vec<Workload> {
-    use workloads::records;
-
-    /// Decompresses each batch as a whole, as krabka does.
-    fn by_buffer(records: Records<'_>, memory: &mut [u8]) -> u64 {
-        let mut sum = 0u64;
-        for batch in records.batches() {
-            let batch = batch.unwrap();
-            records::verify_crc(&batch);
-            for record in batch.records_in(batch.decompress(memory).unwrap()).unwrap() {
-                sum = sum.wrapping_add(records::of_record(&record.unwrap()));
-            }
-        }
-        sum
-    }
-
+/// Consumes each response with the README's loop.
+pub fn by_delivery(way: &'static str) -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {
-        let memory = std::cell::RefCell::new(vec![0; 1 << 20]);
-        all.push(Workload::read(&*name, "decompress", &bytes, move |bytes| {
-            share_fetch::by_view_with(bytes, |records| by_buffer(records, &mut memory.borrow_mut()))
-        }));
         let decompressor = records::decompressor();
-        all.push(Workload::read(name, "RecordReader", &bytes, move |bytes| {
-            share_fetch::by_view_with(bytes, |records| records::by_reader(records, &mut decompressor.borrow_mut()))
+        all.push(Workload::read(name, way, &bytes, move |bytes| {
+            consume::by_delivery(bytes, &mut decompressor.borrow_mut())
         }));
     }
     all

@@ -19,10 +19,8 @@ pub fn workloads() -> Vec<Workload> {
     for (name, bytes) in share_fetch::responses() {
         all.push(read(name, &bytes, share_fetch_response));
     }
-    for (name, bytes) in crate::compressed::responses() {
-        all.push(read(name, &bytes, share_fetch_response));
-    }
-    for (name, bytes) in consume::responses() {
+    let plain = consume::responses().into_iter().map(|(name, bytes)| (name.to_owned(), bytes));
+    for (name, bytes) in plain.chain(crate::compressed::responses()) {
         let member = RefCell::new(Member::default());
         all.push(read(name, &bytes, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut())));
     }

@@ -22,8 +22,7 @@ pub fn workloads() -> Vec<Workload> {
         all.push(Workload::read(name, WAY, &bytes, share_fetch_response));
     }
     for (name, bytes) in consume::responses() {
-        let member = RefCell::new(Member::default());
-        all.push(Workload::read(name, WAY, &bytes, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut())));
+        all.push(consume(name, &bytes));
     }
     for (name, bytes) in offset_fetch::responses() {
         all.push(Workload::read(name, WAY, &bytes, |mut bytes| {
@@ -91,10 +90,13 @@ pub fn workloads() -> Vec<Workload> {
     all
 }
 
-#[cfg(feature = "native")]
 pub fn compressed_workloads() -> Vec<Workload> {
-    let responses = crate::compressed::responses().into_iter();
-    responses.map(|(name, bytes)| Workload::read(name, WAY, &bytes, share_fetch_response)).collect()
+    crate::compressed::responses().iter().map(|(name, bytes)| consume(name, bytes)).collect()
+}
+
+fn consume(name: &str, response: &[u8]) -> Workload {
+    let member = RefCell::new(Member::default());
+    Workload::read(name, WAY, response, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut()))
 }
 
 fn write(message: &impl Encode, buf: &mut [u8], version: i16) -> usize {

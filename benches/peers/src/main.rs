@@ -9,6 +9,8 @@
 //!
 //! The feature `native` builds the library with its own `native`, and keeps only the workloads that this affects.
 
+#[cfg(feature = "native")]
+mod bare_loops;
 mod codecs;
 mod compressed;
 #[cfg(not(feature = "native"))]
@@ -45,7 +47,8 @@ fn all() -> Vec<Workload> {
     let mut more = kafka_protocol::workloads();
     more.extend(krabka::workloads());
     more.extend(codecs::workloads(OURS));
-    more.extend(compressed::with_acquired("acquired"));
+    more.extend(compressed::by_delivery("portable"));
+    more.extend(krabka::compressed_workloads());
     workloads::all(more)
 }
 
@@ -53,8 +56,8 @@ fn all() -> Vec<Workload> {
 fn all() -> Vec<Workload> {
     let mut all = codecs::workloads(OURS);
     // In one program, so that their rounds alternate.
-    all.extend(compressed::with_acquired(OURS));
-    all.extend(compressed::by_batch());
+    all.extend(compressed::by_delivery(OURS));
+    all.extend(bare_loops::workloads());
     all.extend(krabka::compressed_workloads());
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all

@@ -1,9 +1,11 @@
-//! A bar chart of the time that each library takes to read ShareFetch and OffsetFetch.
+//! A bar chart of the time that each library takes to consume ShareFetch and to read OffsetFetch.
+//!
+//! This crate's bars are the README's calls. Each bar is the best of the runs.
 
+use crate::figure::Figure;
 use crate::results::{
-    CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_BATCHES, SMALL_SHARE_FETCH, compressed_share_fetch,
+    CODECS, MANY_PARTITIONS, OFFSET_FETCH, ONE_PARTITION, Results, SMALL_BATCHES, compressed_share_fetch,
 };
-use crate::tables::rounded;
 use anyhow::Result;
 use plotters::coord::Shift;
 use plotters::prelude::*;
@@ -22,10 +24,10 @@ const PEERS: [Bar; 4] = [
     ("franz-go", "franz-go (Go)", GRAY),
     ("Java", "Apache Kafka (Java)", GRAY),
 ];
-const NATIVE: Bar = ("native", "kafka-view, native", LIGHT_BLUE);
-const ACQUIRED: Bar = ("acquired", "kafka-view", BLUE);
+const NATIVE: Bar = ("native", "kafka-view, native", BLUE);
+const PORTABLE: Bar = ("portable", "kafka-view, portable", LIGHT_BLUE);
+const DELIVERY: Bar = ("ShareDelivery", "kafka-view", BLUE);
 const COMMITTED_OFFSETS: Bar = ("committed_offsets", "kafka-view", BLUE);
-const LOOPS: Bar = ("view", "kafka-view, bare loops", LIGHT_BLUE);
 
 // In pixels.
 const SIZE: (u32, u32) = (960, 760);
@@ -50,34 +52,35 @@ pub fn svg(results: &Results) -> Result<String> {
 }
 
 /// The title, the workload and this crate's bars of each panel. The compressed batches fill the second column.
-fn panels() -> impl Iterator<Item = (String, String, [Bar; 2])> {
+fn panels() -> impl Iterator<Item = (String, String, Vec<Bar>)> {
     let compressed = CODECS.map(|codec| {
         (
-            format!("Read ShareFetch: 2,000 JSON records, {codec}"),
+            format!("ShareFetch: 2,000 JSON records, {codec}"),
             compressed_share_fetch(codec, 2000),
-            [ACQUIRED, NATIVE],
+            vec![NATIVE, PORTABLE],
         )
     });
     let plain = [
-        ("Read ShareFetch: 11 kB, uncompressed", SMALL_SHARE_FETCH, [ACQUIRED, LOOPS]),
-        ("Read ShareFetch: 1.1 MB, uncompressed", LARGE_SHARE_FETCH, [ACQUIRED, LOOPS]),
-        ("Read ShareFetch: 100 batches of one record", SMALL_BATCHES, [ACQUIRED, LOOPS]),
-        ("Read OffsetFetch: 21 kB", OFFSET_FETCH, [COMMITTED_OFFSETS, LOOPS]),
+        ("ShareFetch: 100 records, uncompressed", ONE_PARTITION, DELIVERY),
+        ("ShareFetch: 100 batches of one record", SMALL_BATCHES, DELIVERY),
+        ("ShareFetch: 500 partitions of one record", MANY_PARTITIONS, DELIVERY),
+        ("OffsetFetch: 1,000 partitions", OFFSET_FETCH, COMMITTED_OFFSETS),
     ];
-    plain.into_iter().map(|(title, workload, bars)| (title.into(), workload.into(), bars)).chain(compressed)
+    plain.into_iter().map(|(title, workload, bar)| (title.into(), workload.into(), vec![bar])).chain(compressed)
 }
 
-fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(f64, Bar)>) -> Result<()> {
+fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(Figure, Bar)>) -> Result<()> {
     let style =
         |weight, side| TextStyle::from(("sans-serif", 17, weight).into_font()).pos(Pos::new(side, VPos::Center));
     area.draw_text(title, &style(FontStyle::Bold, HPos::Left), (16, LINE - 4))?;
-    bars.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let longest = bars.iter().map(|bar| bar.0).fold(0.0, f64::max);
+    bars.sort_by(|a, b| a.0.lowest().total_cmp(&b.0.lowest()));
+    let longest = bars.iter().map(|bar| bar.0.lowest()).fold(0.0, f64::max);
     for (line, (micros, (_, label, color))) in (2..).zip(bars) {
-        let (end, y) = (LABELS + (LONGEST_BAR * micros / longest) as i32, line * LINE);
+        let y = line * LINE;
+        let end = LABELS + (LONGEST_BAR * micros.lowest() / longest) as i32;
         area.draw_text(label, &style(FontStyle::Normal, HPos::Right), (LABELS - 8, y))?;
         area.draw(&Rectangle::new([(LABELS, y - 8), (end, y + 8)], color.filled()))?;
-        area.draw_text(&format!("{} µs", rounded(micros)), &style(FontStyle::Normal, HPos::Left), (end + 6, y))?;
+        area.draw_text(&format!("{} µs", micros.lowest_text()), &style(FontStyle::Normal, HPos::Left), (end + 6, y))?;
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 //! `report RESULTS` prints the tables. `report RESULTS REPOSITORY` also writes them into the manual.
 
 mod chart;
+mod figure;
 mod results;
 mod tables;
 

@@ -1,7 +1,8 @@
 //! The tables, in Markdown.
 
+use crate::figure::Figure;
 use crate::results::{
-    CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, Row, SMALL_BATCHES, SMALL_SHARE_FETCH, compressed_share_fetch,
+    CODECS, MANY_PARTITIONS, OFFSET_FETCH, ONE_PARTITION, Results, Row, SMALL_BATCHES, compressed_share_fetch,
 };
 use anyhow::{Context, Result};
 
@@ -9,20 +10,20 @@ const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 
 /// The headline workloads, each with the way that the manual teaches.
 const DOCUMENTED: [(&str, &str); 21] = [
-    ("consume ShareFetch, 1 partition", "ShareDelivery"),
-    ("consume ShareFetch, 100 batches of 1 record", "ShareDelivery"),
-    ("consume ShareFetch, 500 partitions of 1 record", "ShareDelivery"),
+    (ONE_PARTITION, "ShareDelivery"),
+    (SMALL_BATCHES, "ShareDelivery"),
+    (MANY_PARTITIONS, "ShareDelivery"),
     ("consume ShareFetch, compacted", "ShareDelivery"),
     ("consume ShareFetch, small transactions", "ShareDelivery"),
     ("consume ShareFetch, a fifth redelivered", "ShareDelivery"),
     ("consume ShareFetch, values of 100 kB", "ShareDelivery"),
-    (SMALL_SHARE_FETCH, "acquired"),
-    (LARGE_SHARE_FETCH, "acquired"),
     (OFFSET_FETCH, "committed_offsets"),
     ("read OffsetFetch, metadata of 200 B", "committed_offsets"),
+    ("read ShareFetch, 1 partition", "acquired"),
+    ("read ShareFetch, 100 partitions", "acquired"),
     ("read ShareFetch, README", "acquired"),
     ("read ShareFetch, hourly records", "acquired"),
-    (SMALL_BATCHES, "acquired"),
+    ("read ShareFetch, 100 batches of 1 record", "acquired"),
     ("read ShareFetch, 500 partitions of 1 record", "acquired"),
     ("read Fetch", "view"),
     ("read Produce", "view"),
@@ -39,9 +40,14 @@ pub fn documented(results: &Results) -> Result<String> {
         let ours = results.micros(workload, way)?;
         // The Go and Java programs only read.
         let peers = PEERS.map(|peer| results.micros(workload, peer).ok());
-        let best = peers.into_iter().flatten().reduce(f64::min).with_context(|| format!("{workload} has no peer"))?;
-        let cells = peers.map(|micros| micros.map(rounded).unwrap_or_default()).join(" | ");
-        table += &format!("| {workload} | {way} | {} | {cells} | **{}** |\n", rounded(ours), rounded(ours / best));
+        let best =
+            peers.into_iter().flatten().reduce(Figure::min).with_context(|| format!("{workload} has no peer"))?;
+        let cells = peers.map(|micros| micros.map(Figure::lowest_text).unwrap_or_default()).join(" | ");
+        table += &format!(
+            "| {workload} | {way} | {} | {cells} | **{}** |\n",
+            ours.lowest_text(),
+            (ours / best).range_text()
+        );
     }
     Ok(table)
 }
@@ -63,8 +69,10 @@ pub fn codecs(results: &Results) -> Result<String> {
         ("`zstd`", "zstd", "view", "libzstd"),
         ("`zstd-native`", "zstd", "native", "libzstd"),
     ] {
-        let [decompress, compress, size] = results.codec_ratios(codec, way, peer)?;
-        table += &format!("| {features} | {peer} | {} | {} | {size:.2} |\n", rounded(decompress), rounded(compress));
+        let decompress = results.time_ratio(&format!("decompress JSON, {codec}"), way, peer)?.range_text();
+        let compress = results.time_ratio(&format!("compress JSON, {codec}"), way, peer)?.range_text();
+        let size = results.size_ratio(codec, way, peer)?;
+        table += &format!("| {features} | {peer} | {decompress} | {compress} | {size:.2} |\n");
     }
     Ok(table)
 }
@@ -76,17 +84,17 @@ pub fn details(results: &Results) -> String {
 
 /// The section on compressed batches.
 pub fn compressed(results: &Results) -> Result<String> {
-    const WAYS: [&str; 7] = ["native", "decompress", "RecordReader", "acquired", "kafka-protocol", "franz-go", "Java"];
+    const WAYS: [&str; 7] = ["native", "portable", "decompress", "RecordReader", "kafka-protocol", "franz-go", "Java"];
     let mut table =
-        format!("| read ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
+        format!("| consume ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
     for codec in CODECS {
         for count in [100, 2000] {
             let workload = compressed_share_fetch(codec, count);
             table += &format!("| {codec}, {count} records |");
             for way in WAYS {
-                table += &format!(" {} |", rounded(results.time_ratio(&workload, way, "krabka")?));
+                table += &format!(" {} |", results.time_ratio(&workload, way, "krabka")?.range_text());
             }
-            table += &format!(" {} |\n", rounded(results.micros(&workload, "krabka")?));
+            table += &format!(" {} |\n", results.micros(&workload, "krabka")?.lowest_text());
         }
     }
     Ok(format!("## Compressed batches, × krabka's time\n\n{table}"))
@@ -98,10 +106,10 @@ fn times(results: &Results) -> String {
         format!("| workload | {} | other ways |\n|---|{}---|\n", COLUMNS.join(" | "), "--:|".repeat(COLUMNS.len()));
     for (workload, rows) in workloads(results).filter(|(workload, _)| !is_compressed(workload)) {
         let rows = rows.iter().filter(|row| !is_in_headline(row));
-        let cell = |way| rows.clone().find(|row| row.way == way).map(|row| rounded(row.micros));
+        let cell = |way| rows.clone().find(|row| row.way == way).map(|row| row.micros.lowest_text());
         let columns = COLUMNS.map(|way| cell(way).unwrap_or_default());
         let others = rows.filter(|row| !COLUMNS.contains(&row.way.as_str()));
-        let others: Vec<_> = others.map(|row| format!("{} {}", row.way, rounded(row.micros))).collect();
+        let others: Vec<_> = others.map(|row| format!("{} {}", row.way, row.micros.lowest_text())).collect();
         table += &format!("| {workload} | {} | {} |\n", columns.join(" | "), others.join("; "));
     }
     table
@@ -131,14 +139,5 @@ fn workloads(results: &Results) -> impl Iterator<Item = (&str, &[Row])> {
 }
 
 fn is_compressed(workload: &str) -> bool {
-    CODECS.iter().any(|codec| workload.starts_with(&format!("read ShareFetch, {codec}")))
-}
-
-/// A time or a ratio of times with two significant digits. Further digits would be noise.
-pub fn rounded(figure: f64) -> String {
-    let scientific = format!("{figure:.1e}");
-    let exponent: i32 = scientific.split_once('e').and_then(|(_, exponent)| exponent.parse().ok()).unwrap_or(0);
-    let nearest: f64 = scientific.parse().unwrap_or(figure);
-    let decimals = usize::try_from(1 - exponent).unwrap_or(0);
-    format!("{nearest:.decimals$}")
+    CODECS.iter().any(|codec| workload.starts_with(&format!("consume ShareFetch, {codec}")))
 }
