@@ -10,7 +10,7 @@ pub const RUNS: usize = 3;
 pub struct Figure(pub [f64; RUNS]);
 
 impl Figure {
-    /// The lower of both values in each run.
+    /// The lower of the two values in each run.
     pub fn min(self, other: Figure) -> Figure {
         Figure(array::from_fn(|run| self.0[run].min(other.0[run])))
     }

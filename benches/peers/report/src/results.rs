@@ -80,7 +80,7 @@ impl Row {
     }
 }
 
-/// Adds a row. Both builds measure some of the peers, whose better time in each run counts.
+/// Merges a row into the results. If both builds have measured it in a run, the better time counts.
 fn merge(rows: &mut Vec<Row>, row: Row) -> Result<()> {
     if let Some(first) = rows.iter().find(|first| first.workload == row.workload) {
         ensure!(first.result == row.result, "{}: {} and {} return different results", row.workload, first.way, row.way);
