@@ -74,7 +74,7 @@ impl Brokers<'_> {
 
     /// Records that a socket's peer has answered a Metadata request, so the settings for TLS and SASL suit it.
     pub(in crate::cluster) fn mark_peer_answered(&mut self, socket: SocketSlot) {
-        let SocketPeer::Node(id, _) = self.sockets[socket].peer() else { return };
+        let Some(id) = self.sockets[socket].peer().node_id() else { return };
         if let Some(state) = self.nodes.connect_state_mut(id) {
             state.has_answered = true;
         }
