@@ -8,6 +8,9 @@ use anyhow::{Context, Result};
 
 const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 
+/// The number of records in each compressed batch.
+const RECORD_COUNTS: [u32; 2] = [100, 2000];
+
 /// The headline workloads, each with the way that the manual teaches.
 const DOCUMENTED: [(&str, &str); 21] = [
     (ONE_PARTITION, "ShareDelivery"),
@@ -88,7 +91,7 @@ pub fn compressed(results: &Results) -> Result<String> {
     let mut table =
         format!("| consume ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
     for codec in CODECS {
-        for count in [100, 2000] {
+        for count in RECORD_COUNTS {
             let workload = compressed_share_fetch(codec, count);
             table += &format!("| {codec}, {count} records |");
             for way in WAYS {
@@ -138,6 +141,7 @@ fn workloads(results: &Results) -> impl Iterator<Item = (&str, &[Row])> {
     results.rows.chunk_by(|a, b| a.workload == b.workload).map(|rows| (rows[0].workload.as_str(), rows))
 }
 
+/// Whether the section on compressed batches shows this workload.
 fn is_compressed(workload: &str) -> bool {
-    CODECS.iter().any(|codec| workload.starts_with(&format!("consume ShareFetch, {codec}")))
+    CODECS.iter().any(|codec| RECORD_COUNTS.iter().any(|&count| workload == compressed_share_fetch(codec, count)))
 }
