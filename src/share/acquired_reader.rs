@@ -64,7 +64,7 @@ impl State {
         State { last_offset, missing, missing_after_batch: missing }
     }
 
-    /// Starts an intact batch. A failed batch before it cannot contain the offsets after it, so the next batch starts with `GAP`.
+    /// Starts an intact batch. An earlier failed batch cannot reach beyond this batch, so the next batch starts with `GAP`.
     fn start_batch(&mut self, last_offset: i64) {
         self.last_offset = last_offset;
         self.missing = self.missing_after_batch;
@@ -224,7 +224,7 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
             return self.seek_record(wanted).map_err(|error| self.state.fail(error));
         }
         self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
-        // A batch that ends before the wanted offset passes no offsets, so the next call reads the next batch.
+        // If the batch ends before the wanted offset, `pass_missing` returns `Moved`, and the next call reads the next batch.
         Ok(if self.records.has_batch() { Progress::Moved } else { self.pass_missing(i64::MAX) })
     }
 

@@ -117,7 +117,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
         let record = loop {
-            // After a `Send` step, there is no room or the reader has ended. So `advance` clears the acknowledgements first.
+            // After a `Send` step, `acks` has reached `send_at` or the reader has ended. So `advance` runs next, and clears `acks`.
             if self.acks.len() < self.send_at {
                 if let Some(wanted) = self.reader.wanted_offset() {
                     let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);

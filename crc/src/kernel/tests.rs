@@ -47,7 +47,8 @@ fn continues_the_tables_checksum_at_any_byte() {
     }
 }
 
-/// On x86-64, input of 129 steps (22,704 bytes) or more starts with an aligned block, so its address decides the head's length.
+/// On x86-64, the first block starts at a cache line if the input has 129 steps (22,704 bytes) or more. The input's address then
+/// determines the head's length.
 #[test]
 fn long_input_at_every_alignment() {
     let bytes = noise(46_000);
