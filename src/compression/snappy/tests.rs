@@ -12,7 +12,7 @@ fn agree(bytes: &[u8]) -> bool {
     // Neither gets a block with an invalid or impossible size.
     let Ok(block) = Block::new(&Input::new(bytes, 0), 0, bytes) else { return false };
     let (mut ours, mut theirs) = (vec![1; size(block.size)], vec![2; size(block.size)]);
-    let is_valid = elements(block.elements, &mut ours).is_ok();
+    let is_valid = elements::decode(block.elements, &mut ours).is_ok();
     assert_eq!(by_snap(bytes, &mut theirs), is_valid, "{bytes:02x?}");
     assert!(!is_valid || ours == theirs, "{bytes:02x?}");
     is_valid

@@ -178,6 +178,11 @@ fn main() -> ! {
         let batch = include_bytes!("../../../../data/zstd/java-16k.batch");
         decompress(Codec::Zstd, black_box(&batch[HEADER_LEN..]), &mut memory).map_or(0, <[u8]>::len)
     });
+    let mut snappy = [0; 8 << 10];
+    let snappy_len = compress(Codec::Snappy, &memory[..15_122], &mut snappy).unwrap_or(0);
+    region("a byte: the same records, decompressed with snappy", 15_122, || {
+        decompress(Codec::Snappy, black_box(&snappy[..snappy_len]), &mut memory).map_or(0, <[u8]>::len)
+    });
     region("a Produce request around a batch, as pieces to send", 1, || {
         let partitions = [PartitionProduceData { records: Some(Records::from(batch)), ..Default::default() }];
         let topics =
