@@ -35,59 +35,21 @@ impl Frame {
         Ok(false)
     }
 
-    /// Reads the header of a frame (section 3.1.1.1).
+    /// Reads the header of a frame, and checks it against the limits.
     pub(super) fn read_header(input: &mut Input<'_>, output: &Output<'_>) -> Result<Self, Halt> {
-        if input.peek_at(0)? != MAGIC {
-            return Err(input.error(Kind::InvalidHeader));
-        }
-        let [flags] = input.peek_at(4)?;
-        if flags & RESERVED != 0 {
-            return Err(input.error_at(Kind::InvalidHeader, 4));
-        }
-        let mut end = 5;
-        let mut window_size = None;
-        if flags & SINGLE_SEGMENT == 0 {
-            let [descriptor] = input.peek_at(end)?;
-            let base = 1u64 << 10 << (descriptor >> 3);
-            window_size = Some(base + base / 8 * u64::from(descriptor & 7));
-            end += 1;
-        }
-        let did_field_size = [0, 1, 2, 4].get(usize::from(flags & 3)).copied().unwrap_or(0);
-        let dictionary_at = end;
-        end += did_field_size;
-        let dictionary_id = input.peek(end)?.get(dictionary_at..).unwrap_or_default();
-        let content_size_at = end;
-        let content_size = match (flags >> 6, flags & SINGLE_SEGMENT) {
-            (0, 0) => None,
-            (0, _) => Some((u64::from(input.peek_at::<1>(end)?[0]), 1)),
-            (1, _) => Some((u64::from(u16::from_le_bytes(input.peek_at(end)?)) + 256, 2)),
-            (2, _) => Some((u64::from(u32::from_le_bytes(input.peek_at(end)?)), 4)),
-            _ => Some((u64::from_le_bytes(input.peek_at(end)?), 8)),
-        };
-        end += content_size.map_or(0, |(_, width)| width);
-        let content_size = content_size.map(|(size, _)| size);
-        if dictionary_id.iter().any(|&byte| byte != 0) {
-            return Err(input.error_at(Kind::Unsupported, dictionary_at));
-        }
-        if let Some(window_size) = window_size {
-            if window_size > MAX_WINDOW_SIZE as u64 {
-                return Err(input.error_at(Kind::Unsupported, 5));
-            }
-        }
-        if let Some(size) = content_size {
-            // The input cannot expand to that size: it is truncated, or the size is wrong. A block has at least four bytes.
-            if size.div_ceil(MAX_BLOCK_SIZE as u64) > input.left() as u64 / 4 {
-                return Err(input.truncated());
-            }
-            if size > output.left() {
-                return Err(input.error_at(output.too_large(size), content_size_at));
-            }
-        }
+        let header = FrameHeader::parse(input)?;
+        header.check_limits(input, output)?;
+        input.advance(header.len);
         // References never exceed the limit on the output.
-        let window_size = size(window_size.or(content_size).unwrap_or(0).min(output.left())).min(MAX_WINDOW_SIZE);
-        let hash = (flags & CHECKSUM != 0).then(XxHash64::default);
-        input.advance(end);
-        Ok(Frame { window_size, hash, checksum: 0, content_size, decompressed_size: 0, has_more_blocks: true })
+        let window_size = header.window_size.or(header.content_size).unwrap_or(0).min(output.left());
+        Ok(Frame {
+            window_size: size(window_size).min(MAX_WINDOW_SIZE),
+            hash: header.has_checksum.then(XxHash64::default),
+            checksum: 0,
+            content_size: header.content_size,
+            decompressed_size: 0,
+            has_more_blocks: true,
+        })
     }
 
     /// The size of the window, reduced to the limit on the output.
@@ -152,6 +114,81 @@ impl Frame {
         }
         if self.hash.as_ref().is_some_and(|hash| hash.finish() & 0xffff_ffff != u64::from(self.checksum)) {
             return Err(DecompressError::new(Kind::ChecksumMismatch, input.at() - 4).into());
+        }
+        Ok(())
+    }
+}
+
+/// The header of a frame (section 3.1.1.1). Its length and positions count from the magic number.
+struct FrameHeader {
+    /// `None` for a single segment, whose window is its whole content.
+    window_size: Option<u64>,
+    has_dictionary: bool,
+    dictionary_at: usize,
+    content_size: Option<u64>,
+    content_size_at: usize,
+    has_checksum: bool,
+    len: usize,
+}
+
+impl FrameHeader {
+    const DESCRIPTOR_AT: usize = 4;
+    const WINDOW_DESCRIPTOR_AT: usize = 5;
+
+    /// Parses the header, without advancing the input.
+    fn parse(input: &Input<'_>) -> Result<Self, Halt> {
+        if input.peek_at(0)? != MAGIC {
+            return Err(input.error(Kind::InvalidHeader));
+        }
+        let [flags] = input.peek_at(Self::DESCRIPTOR_AT)?;
+        if flags & RESERVED != 0 {
+            return Err(input.error_at(Kind::InvalidHeader, Self::DESCRIPTOR_AT));
+        }
+        let mut end = Self::WINDOW_DESCRIPTOR_AT;
+        let mut window_size = None;
+        if flags & SINGLE_SEGMENT == 0 {
+            let [descriptor] = input.peek_at(end)?;
+            let base = 1u64 << 10 << (descriptor >> 3);
+            window_size = Some(base + base / 8 * u64::from(descriptor & 7));
+            end += 1;
+        }
+        let did_field_size = [0, 1, 2, 4].get(usize::from(flags & 3)).copied().unwrap_or(0);
+        let dictionary_at = end;
+        end += did_field_size;
+        let dictionary_id = input.peek(end)?.get(dictionary_at..).unwrap_or_default();
+        let (content_size, fcs_field_size) = match (flags >> 6, flags & SINGLE_SEGMENT) {
+            (0, 0) => (None, 0),
+            (0, _) => (Some(u64::from(input.peek_at::<1>(end)?[0])), 1),
+            (1, _) => (Some(u64::from(u16::from_le_bytes(input.peek_at(end)?)) + 256), 2),
+            (2, _) => (Some(u64::from(u32::from_le_bytes(input.peek_at(end)?))), 4),
+            _ => (Some(u64::from_le_bytes(input.peek_at(end)?)), 8),
+        };
+        Ok(FrameHeader {
+            window_size,
+            has_dictionary: dictionary_id.iter().any(|&byte| byte != 0),
+            dictionary_at,
+            content_size,
+            content_size_at: end,
+            has_checksum: flags & CHECKSUM != 0,
+            len: end + fcs_field_size,
+        })
+    }
+
+    /// Refuses a frame that needs more than the decoder, the input or the output can provide.
+    fn check_limits(&self, input: &Input<'_>, output: &Output<'_>) -> Result<(), Halt> {
+        if self.has_dictionary {
+            return Err(input.error_at(Kind::Unsupported, self.dictionary_at));
+        }
+        if self.window_size.is_some_and(|size| size > MAX_WINDOW_SIZE as u64) {
+            return Err(input.error_at(Kind::Unsupported, Self::WINDOW_DESCRIPTOR_AT));
+        }
+        let Some(size) = self.content_size else { return Ok(()) };
+        // The input cannot expand to that size: it is truncated, or the size is wrong. A block has at least four bytes.
+        if size.div_ceil(MAX_BLOCK_SIZE as u64) > input.left() as u64 / 4 {
+            return Err(input.truncated());
+        }
+        if size > output.left() {
+            return Err(input.error_at(output.too_large(size), self.content_size_at));
         }
         Ok(())
     }
