@@ -48,10 +48,11 @@ pub enum DecompressErrorKind {
     /// The memory of the [`Decompressor`](super::Decompressor) cannot hold the next piece and the history that the format
     /// refers to.
     MemoryTooSmall {
-        /// A size that is sufficient for the next piece or record.
+        /// A size that is sufficient for the next record or block. Less may be enough for it, and a later one may need more.
         ///
-        /// With `zstd-decode`, it covers the rest of the frame. Unless the frame states its size, each block counts as 128 KiB, so
-        /// less may be enough. If you read in chunks, the size about doubles with each error instead.
+        /// With `zstd-decode`, it covers the rest of the current frame, unless a record is larger than the frame's window. If the
+        /// frame does not state its size, each block counts as 128 KiB. If you read in chunks, the size about doubles with each
+        /// error instead.
         needed: usize,
     },
     /// The [`Decompressor`](super::Decompressor) was used for another payload, or not passed in, before this one was finished. Or
@@ -91,7 +92,10 @@ impl fmt::Display for DecompressErrorKind {
                     return write!(f, "decompressed data above the limit: {needed} bytes or more");
                 }
                 Kind::MemoryTooSmall { needed } => {
-                    return write!(f, "memory of the decompressor too small: {needed} bytes are needed");
+                    return write!(
+                        f,
+                        "memory of the decompressor too small: up to {needed} bytes are needed for the next record or block"
+                    );
                 }
                 Kind::Unavailable(codec @ Codec::Unknown(_)) => return write!(f, "{codec} cannot be decompressed"),
                 Kind::Unavailable(codec) => return write!(f, "the feature `{codec}` is needed for the data"),

@@ -886,6 +886,35 @@ fn large_records() {
     }
 }
 
+/// Java's batches grow as it learns the compression ratio, and each error costs a share member a delivery.
+#[test]
+fn growing_snappy_batches_need_at_most_two_sizes() {
+    for record_len in [140, 5000] {
+        let mut sizes = vec![16 << 10];
+        for len in (5000..110_000).step_by(3000) {
+            let (payload, count) = payload(vec![record_len; len / record_len]);
+            let mut frame = vec![0; 2 * len];
+            let frame_len = kafka_view::compression::compress(Codec::Snappy, &payload, &mut frame).unwrap();
+            let bytes = batch(Codec::Snappy, count, &frame[..frame_len]);
+            let batch = Batches::new(&bytes).next().unwrap().unwrap();
+            while let (_, Some(error)) = through_window(&batch, *sizes.last().unwrap(), u64::MAX) {
+                let ReadError::Decompress(DecompressError { kind: Kind::MemoryTooSmall { needed }, .. }) = error else {
+                    panic!("{error}")
+                };
+                assert!(payload.len() > sizes[0], "a batch that fits needs no full chunk");
+                assert!(
+                    error
+                        .to_string()
+                        .contains(&format!("up to {needed} bytes are needed for the next record or block"))
+                );
+                sizes.push(needed);
+                assert!(sizes.len() <= 3, "{sizes:?}");
+            }
+        }
+        assert!(sizes.len() > 1);
+    }
+}
+
 /// A record with a false length. The errors never ask for a window above what the limit allows.
 #[test]
 fn lengths_that_lie() {
