@@ -157,6 +157,7 @@ macro_rules! message_struct {
 macro_rules! define_struct {
     ([$($about:literal)*] $name:ident, $view:ident, $kafka_name:expr, tags $tags:tt $(, search $search:ident)?;
      $( [$($doc:literal)*] $kafka:ident $field:ident $declared:tt $flags:tt; )*) => {
+        #[cfg_attr(doc, doc = " Decoded view:")]
         $(#[doc = $about])*
         #[non_exhaustive]
         pub struct $view<'a> {
@@ -167,6 +168,7 @@ macro_rules! define_struct {
             known_tags: known_tags!(type $tags),
         }
 
+        #[cfg_attr(doc, doc = " Value to encode:")]
         $(#[doc = $about])*
         pub struct $name<'a> {
             $( $(#[doc = $doc])* #[cfg_attr(doc, doc = "", doc = facts!($kafka $declared $flags))]

@@ -253,9 +253,13 @@ impl<'a> FetchPartition<'a> {
     }
 }
 
+/// To consume a response, pass it to a [`ShareDelivery`](crate::share::ShareDelivery), which selects, verifies and acknowledges
+/// your member's records. The batches can also hold other members' records.
 impl<'a> ShareFetchResponseView<'a> {
-    /// Iterates over the partitions of all topics, each with its topic ID. [`PartitionDataView::acquired`] reads their
-    /// records.
+    /// Iterates over the partitions of all topics, each with its topic ID.
+    ///
+    /// A consumer needs this and [`PartitionDataView::acquired`] only to acknowledge records out of order. Otherwise, use a
+    /// [`ShareDelivery`](crate::share::ShareDelivery).
     ///
     /// # Errors
     /// The error for the whole request, which would otherwise look like a response without records.
