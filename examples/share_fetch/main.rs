@@ -11,6 +11,7 @@ mod work;
 
 use kafka_view::compression::Decompressor;
 use kafka_view::frame::{self, FrameKind};
+use kafka_view::messages::share_acknowledge::AcknowledgeTopic;
 use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
 use std::process::ExitCode;
 use work::work;
@@ -19,6 +20,7 @@ use work::work;
 const RECORDED: &[u8] = include_bytes!("../data/share-fetch-response.bin");
 /// The largest response, and the largest batch after decompression.
 const LIMIT: usize = 64 << 20;
+const HINT: &str = "`kafka-view explain` also reads hex dumps, bare bodies and truncated messages.";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
@@ -43,10 +45,12 @@ fn run(args: &[String]) -> Result<(), String> {
 
 fn print_records(received: &[u8], version: i16) -> Result<(), String> {
     let (response, rest) = frame::split(received, FrameKind::Response, LIMIT)
-        .map_err(|error| format!("expected a four-byte length and a whole response: {error}"))?;
+        .map_err(|error| format!("expected a four-byte length and a whole response: {error}\n{HINT}"))?;
     let mut memory = vec![0; LIMIT]; // only for compressed batches
     let mut decompressor = Decompressor::new(&mut memory, LIMIT as u64);
+    let mut has_records = false;
     let process = |record: &AcquiredRecord<'_>| {
+        has_records = true;
         let value = record.value.unwrap_or(b"(null)").escape_ascii();
         println!("offset {}, delivery {}: {value}", record.offset, record.delivery_count);
         AcknowledgeType::ACCEPT
@@ -56,12 +60,33 @@ fn print_records(received: &[u8], version: i16) -> Result<(), String> {
         eprintln!("{topic_id}-{partition}: {error}");
         has_failed = true;
     };
-    match work(response, version, &mut decompressor, process, report, |topic| println!("send {topic:?}")) {
+    match work(response, version, &mut decompressor, process, report, print_acknowledgements) {
         Err(ShareError::Decode(error)) => Err(format!("not a ShareFetch response of version {version}: {error}")),
         Err(error) => Err(error.to_string()),
         Ok(()) if has_failed => Err("a part of the response has failed".into()),
         Ok(()) if !rest.is_empty() => Err(format!("{} unread bytes follow the response", rest.len())),
-        Ok(()) => Ok(()),
+        Ok(()) if has_records => Ok(()),
+        Ok(()) => {
+            println!("the response has no records for this member");
+            Ok(())
+        }
+    }
+}
+
+/// A real member would send these to the broker.
+fn print_acknowledgements(topic: AcknowledgeTopic<'_>) {
+    for partition in topic.partitions.iter() {
+        for range in partition.acknowledgement_batches.iter() {
+            // A `ShareDelivery` gives each range one type.
+            let action = match range.acknowledge_types.iter().next().map(AcknowledgeType) {
+                Some(AcknowledgeType::ACCEPT) => "accept",
+                Some(AcknowledgeType::RELEASE) => "release",
+                Some(AcknowledgeType::GAP) => "skip",
+                _ => "acknowledge",
+            };
+            let index = partition.partition_index;
+            println!("{}-{index}: {action} offsets {} to {}", topic.topic_id, range.first_offset, range.last_offset);
+        }
     }
 }
 
@@ -96,6 +121,7 @@ mod tests {
     fn names_a_fault_in_the_file() {
         assert_fails(print_records(&RECORDED[..100], 1), "incomplete at byte 100");
         assert_fails(print_records(&RECORDED[9..], 1), "expected a four-byte length");
+        assert_fails(print_records(b"00 00 02 5e", 1), "kafka-view explain");
         assert_fails(print_records(&RECORDED.repeat(2), 1), "unread bytes follow");
         let mut corrupt = RECORDED.to_vec();
         corrupt[200] ^= 1;
