@@ -30,6 +30,9 @@
 
 mod calls;
 mod clients;
+#[expect(dead_code, reason = "this only shows that the example compiles without `std` and `alloc`")]
+#[path = "../../../examples/offset_fetch/connection.rs"]
+mod connection;
 mod editing;
 mod generated;
 
