@@ -159,6 +159,9 @@ macro_rules! adapters {
         /// Reads a whole frame, and returns its content without the length. The window keeps the content until you use it
         /// again.
         ///
+        /// Pass a `limit` far above the window's capacity, such as 100 MiB. The error for a frame that does not fit then states
+        /// the size that is needed.
+        ///
         /// # Errors
         /// The errors of [`fill`], the errors of [`frame::split`] for the length, and
         /// [`WindowTooSmall`](ReadError::WindowTooSmall) if the frame does not fit. In that case nothing was consumed, so

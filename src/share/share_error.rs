@@ -37,7 +37,8 @@ impl ShareError {
     /// archives the records. When reading in chunks, corruption can also cause such an error; a checksum mismatch then
     /// follows at the end of the batch.
     ///
-    /// That includes [`FrameTooLarge`], because the broker has already acquired the records of a response that does not fit.
+    /// That includes [`WindowTooSmall`](ReadError::WindowTooSmall) and [`FrameTooLarge`], because the broker has already acquired
+    /// the records of a response that does not fit.
     #[must_use]
     pub const fn is_configuration(&self) -> bool {
         match self {

@@ -83,3 +83,60 @@ mod fetch_ten {
         }
     }
 }
+
+mod receive {
+    program!("receive.rs" in "docs/reading.md");
+
+    fn receive_len(mut socket: &[u8], buffer_size: usize) -> Result<usize, Failure<std::convert::Infallible>> {
+        receive(&mut socket, &mut Window::new(&mut vec![0; buffer_size])).map(<[u8]>::len)
+    }
+
+    #[test]
+    fn stops_with_a_size_that_is_enough() {
+        let frame = [&860_000_i32.to_be_bytes()[..], &vec![0; 860_000]].concat();
+        for buffer_size in [16 << 10, 860_003] {
+            let result = receive_len(&frame, buffer_size);
+            assert!(matches!(result, Err(Failure::Stop(ReadError::WindowTooSmall { needed: 860_004 }))), "{result:?}");
+        }
+        assert_eq!(receive_len(&frame, 860_004).unwrap(), 860_000);
+    }
+
+    #[test]
+    fn stops_above_the_generous_limit_too() {
+        assert!(matches!(receive_len(&i32::MAX.to_be_bytes(), 100), Err(Failure::Stop(_))));
+    }
+
+    #[test]
+    fn reconnects_after_a_broken_connection_or_frame() {
+        assert!(matches!(receive_len(&[0, 0, 0, 9, 0], 100), Err(Failure::Reconnect(IoError::Closed))));
+        assert!(matches!(receive_len(&[0xff; 4], 100), Err(Failure::Reconnect(IoError::Read(_)))));
+    }
+}
+
+mod frame_size {
+    program!("frame_size.rs" in "docs/reading.md");
+
+    #[test]
+    fn a_large_response_is_a_configuration_error_with_its_size() {
+        let prefix = 860_000_i32.to_be_bytes();
+        for buffer_size in [16 << 10, 860_003] {
+            let error = frame_size(prefix, buffer_size).unwrap_err();
+            assert!(error.is_configuration());
+            assert_eq!(error.to_string(), "window too small: at least 860004 bytes are needed");
+        }
+        assert_eq!(frame_size(prefix, 860_004), Ok(860_004));
+        assert!(frame_size(i32::MAX.to_be_bytes(), 100).unwrap_err().is_configuration());
+        assert!(!frame_size([0xff; 4], 100).unwrap_err().is_configuration());
+    }
+}
+
+mod heartbeat {
+    use crate::records::share::encode;
+
+    program!("heartbeat.rs" in "docs/reading.md");
+
+    #[test]
+    fn joins_with_its_topics() {
+        assert_eq!(encode(&heartbeat("id", 0, &["jobs".into()]), 1), b"\x08workers\x03id\0\0\0\0\0\x02\x05jobs\0");
+    }
+}

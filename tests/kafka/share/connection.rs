@@ -31,10 +31,16 @@ impl Connection {
         self.call_in(self.versions.best_version_for(request).unwrap(), request)
     }
 
-    pub fn call_in<R: Request>(&mut self, version: i16, request: &R) -> R::Response<'static> {
+    /// Sends a request, and returns the socket on which its response arrives.
+    pub fn send(&mut self, version: i16, request: &impl Request) -> &TcpStream {
         let mut out = Vec::new();
         frame::append_request(request, version, 1, Some("tests".into()), &mut out).unwrap();
         self.socket.write_all(&out).unwrap();
+        &self.socket
+    }
+
+    pub fn call_in<R: Request>(&mut self, version: i16, request: &R) -> R::Response<'static> {
+        self.send(version, request);
         let mut length = [0; frame::PREFIX];
         self.socket.read_exact(&mut length).unwrap();
         let mut response = vec![0; frame::length(&length, FrameKind::Response, 1 << 24).unwrap()];

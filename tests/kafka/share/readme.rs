@@ -4,15 +4,18 @@ use super::connection::{Connection, eventually};
 use super::group::{self, MEMBER};
 use crate::readme::work;
 use crate::support::java;
+use embedded_io_adapters::std::FromStd;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::create_acls::{AclCreation, CreateAclsRequest};
 use kafka_view::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, INITIAL_EPOCH, ShareFetchRequest};
-use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
+use kafka_view::share::{AcknowledgeType, AcquiredRecord};
 use kafka_view::{ErrorCode, Uuid};
 use std::io::Write;
 use std::process::{Command, Stdio};
+
+include!("../../manual/programs/receive.rs");
 
 #[test]
 #[ignore = "needs a broker with ACLs, and kcat: tests/kafka/run readme"]
@@ -61,15 +64,36 @@ fn a_configuration_error_costs_one_delivery() {
     member.await_no_lag(100);
 }
 
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn a_small_buffer_costs_one_restart() {
+    produce_lines("large", &format!("key:{}\n", "x".repeat(860_000)), "none");
+    let mut member = Member { buffer_size: 16 << 10, ..Member::join("small-buffer", &["large"]) };
+    let error = member.consume(1).unwrap_err();
+    let ShareError::Batch(ReadError::WindowTooSmall { needed }) = error else { panic!("{error}") };
+
+    // The broker releases the record when the connection closes.
+    drop(member);
+    let mut member = Member { buffer_size: needed, ..Member::join("small-buffer", &["large"]) };
+    member.consume(1).unwrap();
+    assert_eq!(member.delivery_counts, [2]);
+    member.await_no_lag(1);
+}
+
 /// Creates a topic in which every fourth record is a tombstone.
 fn produce(topic: &str, count: usize, codec: &str) {
+    let lines: String = (0..count).map(|n| if n % 4 == 3 { "key:\n" } else { "key:a job\n" }).collect();
+    produce_lines(topic, &lines, codec);
+}
+
+/// Creates a topic with a record for each line of the form `key:value`.
+fn produce_lines(topic: &str, lines: &str, codec: &str) {
     let mut broker = Connection::open();
     let topics =
         [CreatableTopic { name: topic.into(), num_partitions: 1, replication_factor: 1, ..Default::default() }];
     broker.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() });
     broker.topic_id(topic);
 
-    let lines: String = (0..count).map(|n| if n % 4 == 3 { "key:\n" } else { "key:a job\n" }).collect();
     let arguments = ["-P", "-b", &java::broker(), "-t", topic, "-K", ":", "-Z", "-z", codec];
     let mut kcat = Command::new("kcat").args(arguments).stdin(Stdio::piped()).spawn().expect("kcat is installed");
     kcat.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
@@ -100,6 +124,8 @@ struct Member {
     topic_ids: Vec<Uuid>,
     session_epoch: i32,
     batch_size: i32,
+    /// The size of the buffer for ShareFetch responses.
+    buffer_size: usize,
     /// The size of the decompressor's memory.
     memory: usize,
     /// The delivery count of each processed record.
@@ -117,6 +143,7 @@ impl Member {
             group,
             session_epoch: INITIAL_EPOCH,
             batch_size: 500,
+            buffer_size: 1 << 20,
             memory: 256 << 10,
             delivery_counts: Vec::new(),
             rejected: 0,
@@ -137,8 +164,16 @@ impl Member {
         let partitions = [FetchPartition::new(0, &[])];
         let topics: Vec<_> = self.topic_ids.iter().map(|id| FetchTopic::new(*id, &partitions)).collect();
         let request = ShareFetchRequest::new(self.group, MEMBER, self.session_epoch, &topics);
-        self.broker.call_in(1, &ShareFetchRequest { batch_size: self.batch_size, ..request });
+        let socket = self.broker.send(1, &ShareFetchRequest { batch_size: self.batch_size, ..request });
         self.session_epoch += 1;
+
+        let mut buffer = vec![0; self.buffer_size];
+        let mut window = Window::new(&mut buffer);
+        let response = match receive(&mut FromStd::new(socket), &mut window) {
+            Ok(response) => response,
+            Err(Failure::Stop(error)) => return Err(error.into()),
+            Err(Failure::Reconnect(error)) => panic!("{error}"),
+        };
 
         let mut memory = vec![0; self.memory];
         let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
@@ -148,7 +183,7 @@ impl Member {
             if record.value.is_some() { AcknowledgeType::ACCEPT } else { AcknowledgeType::REJECT }
         };
         let report = |topic_id, _, error| self.reported.push((topic_id, error));
-        work(self.broker.response, 1, &mut decompressor, process, report, |topic| {
+        work(response, 1, &mut decompressor, process, report, |topic| {
             let response =
                 self.broker.call(&ShareAcknowledgeRequest::new(self.group, MEMBER, self.session_epoch, &[topic]));
             self.session_epoch += 1;

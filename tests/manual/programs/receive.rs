@@ -1,0 +1,18 @@
+use kafka_view::frame::FrameKind;
+use kafka_view::io::{self, IoError};
+use kafka_view::{ReadError, Window, share::ShareError};
+
+#[derive(Debug)]
+enum Failure<E> {
+    Stop(ReadError),
+    Reconnect(IoError<E>),
+}
+
+/// Returns the next response, without its four-byte length.
+fn receive<'w, S: embedded_io::Read>(socket: &mut S, window: &'w mut Window<'_>) -> Result<&'w [u8], Failure<S::Error>> {
+    match io::read_frame(socket, window, FrameKind::Response, 100 << 20) {
+        Ok(response) => Ok(response),
+        Err(IoError::Read(error)) if ShareError::from(error).is_configuration() => Err(Failure::Stop(error)),
+        Err(error) => Err(Failure::Reconnect(error)),
+    }
+}
