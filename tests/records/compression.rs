@@ -256,6 +256,14 @@ fn too_small(way: &Way, input: &[u8], content: &[u8], name: &str) {
     assert!(result.is_ok() && out == content, "{name}: {needed} bytes are not enough: {result:?}");
 }
 
+/// The window that an error asks for. For snappy frames, that is at least a full chunk of Java's, and 4 KiB to spare.
+fn stated_window(way: &Way) -> usize {
+    match way.codec {
+        Codec::Snappy if way.is_open => way.window.max(32 << 10) + (4 << 10),
+        _ => way.window,
+    }
+}
+
 /// Each format needs a window of exactly the expected size.
 #[test]
 fn windows() {
@@ -270,6 +278,7 @@ fn windows() {
             _ => way.window,
         };
         let smaller = if way.codec == Codec::Lz4 { 1000 } else { needed - 1 };
+        let needed = if way.codec == Codec::Snappy && way.is_open { stated_window(&way) } else { needed };
         let (_, result) = streamed(way.codec, &input, smaller, u64::MAX);
         assert_eq!(result.unwrap_err().kind, Kind::MemoryTooSmall { needed }, "{}", way.name);
     }
@@ -880,7 +889,11 @@ fn large_records() {
         };
         let Kind::MemoryTooSmall { needed } = error.kind else { panic!("{}: {error}", way.name) };
         assert!(read.len() == 2 || way.name.contains("raw"), "{}", way.name);
-        assert!(needed > 150_000 && needed < 150_100 + way.window.min(payload.len()) + 1000, "{}: {needed}", way.name);
+        assert!(
+            needed > 150_000 && needed < 150_100 + stated_window(&way).min(payload.len()) + 1000,
+            "{}: {needed}",
+            way.name
+        );
         let (read, error) = through_window(&batch, needed, u64::MAX);
         assert_eq!((read.len(), error), (4, None), "{}", way.name);
     }
@@ -889,10 +902,11 @@ fn large_records() {
 /// Java's batches grow as it learns the compression ratio, and each error costs a share member a delivery.
 #[test]
 fn growing_snappy_batches_need_at_most_two_sizes() {
-    for record_len in [140, 5000] {
+    for (record_len, spread) in [(140, 1), (150, 40), (100, 1900), (5000, 1)] {
         let mut sizes = vec![16 << 10];
         for len in (5000..110_000).step_by(3000) {
-            let (payload, count) = payload(vec![record_len; len / record_len]);
+            let (payload, count) =
+                payload((0..len / (record_len + spread / 2)).map(|i| record_len + (len + i) * 7919 % spread));
             let mut frame = vec![0; 2 * len];
             let frame_len = kafka_view::compression::compress(Codec::Snappy, &payload, &mut frame).unwrap();
             let bytes = batch(Codec::Snappy, count, &frame[..frame_len]);
