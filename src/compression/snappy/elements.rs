@@ -17,7 +17,7 @@ pub(super) fn decode(block: &[u8], out: &mut [u8]) -> Result<(), usize> {
     loop {
         while decoder.try_fast_path().is_some() {}
         let Some(&tag) = decoder.rest.first() else { break };
-        match any(tag, decoder.rest, decoder.out, decoder.end) {
+        match decode_element(tag, decoder.rest, decoder.out, decoder.end) {
             Ok((used, written)) => decoder.advance(used, written).ok_or(block.len())?,
             Err(Fault::Cut) => return Err(block.len()),
             Err(Fault::Element) => return Err(block.len() - decoder.rest.len()),
@@ -37,7 +37,7 @@ struct Decoder<'a> {
 impl Decoder<'_> {
     /// Decodes the next element by copying a fixed number of bytes. The following elements overwrite the excess.
     ///
-    /// Returns `None` for an element that needs [`any`], because it is rare, invalid, or close to the end of the block.
+    /// Returns `None` for an element that needs [`decode_element`], because it is rare, invalid, or close to the end of the block.
     #[inline]
     fn try_fast_path(&mut self) -> Option<()> {
         let &[tag, ref after_tag @ ..] = self.rest.first_chunk::<{ 1 + SHORT_LEN }>()?;
@@ -61,13 +61,13 @@ impl Decoder<'_> {
         if len <= SHORT_LEN && source.len() >= SHORT_LEN {
             *free.first_chunk_mut::<SHORT_LEN>()? = *source.first_chunk()?;
         } else if !SMALL && len <= SHORT_LEN && len <= offset {
-            // Tiny records refer to bytes this close. Only the excess overlaps the destination.
+            // Tiny records often copy from such a short distance. Only the excess overlaps the destination.
             let source: [u8; SHORT_LEN] = *self.out.get(start..)?.first_chunk()?;
             *self.out.get_mut(self.end..)?.first_chunk_mut()? = source;
         } else {
             *free = *source.first_chunk()?;
         }
-        // The kind is the size of the offset field.
+        // Kinds 1 and 2 have offset fields of one and two bytes.
         self.advance(1 + kind, len)
     }
 
@@ -81,7 +81,7 @@ impl Decoder<'_> {
 
 /// What a tag says about a copy whose offset field has one or two bytes.
 #[derive(Clone, Copy)]
-#[repr(align(8))]
+#[repr(align(8))] // so that indexing the table needs no multiplication
 struct CopyTag {
     len: u8,
     /// Selects the offset field from the two bytes after the tag.
@@ -90,7 +90,7 @@ struct CopyTag {
     high_bits: u16,
 }
 
-/// Hosts look a tag up, because a processor cannot predict the kind of a copy.
+/// Hosts use a table, because a branch on the copy's kind is often mispredicted.
 #[expect(clippy::indexing_slicing, reason = "it runs at compile time")]
 static COPY_TAGS: [CopyTag; 256] = {
     let mut table = [CopyTag::new(0); 256];
@@ -130,10 +130,10 @@ enum Fault {
     Element,
 }
 
-/// Handles any element.
+/// Decodes any element, and writes only its own bytes.
 #[cold]
 #[inline(never)]
-fn any(tag: u8, rest: &[u8], out: &mut [u8], end: usize) -> Result<Done, Fault> {
+fn decode_element(tag: u8, rest: &[u8], out: &mut [u8], end: usize) -> Result<Done, Fault> {
     let (before, free) = out.split_at_mut_checked(end).ok_or(Fault::Element)?;
     let more = usize::from(tag >> 2);
     // A copy has its length in the tag, followed by its little-endian offset.
@@ -178,8 +178,8 @@ fn copy(before: &[u8], free: &mut [u8], offset: usize, len: usize) -> Option<()>
     window::fill(free, pattern);
     // The written bytes are the next pattern, which doubles each time.
     let mut done = pattern.len();
-    while let Some((written, behind)) = free.split_at_mut_checked(done) {
-        window::fill(behind, written);
+    while let Some((written, after)) = free.split_at_mut_checked(done) {
+        window::fill(after, written);
         done *= 2;
     }
     Some(())
