@@ -55,7 +55,8 @@ pub const PREFIX: usize = 4;
 
 /// Splits the received bytes after the first frame. Returns the content of the frame and the rest.
 ///
-/// `limit` is the largest content to accept, in bytes. Kafka's default is 100 MiB (`socket.request.max.bytes`).
+/// `limit` is the largest content to accept, in bytes. Kafka's default is 100 MiB (`socket.request.max.bytes`). If you
+/// receive into a fixed buffer, pass its size less [`PREFIX`]. With a higher limit, a frame that cannot fit stays `Incomplete`.
 ///
 /// ```
 /// use kafka_view::frame::{FrameKind, split};

@@ -43,7 +43,7 @@ impl fmt::Display for Failure {
                 IoError::Read(ReadError::WindowTooSmall { needed }) => {
                     write!(f, "the response needs a buffer of {needed} bytes: raise BUFFER_LEN")
                 }
-                _ => write!(f, "{error} (this example cannot use a port that needs TLS or SASL)"),
+                _ => write!(f, "{error} (does this port need TLS or SASL? The example supports neither)"),
             },
             Failure::Exchange(error) => error.fmt(f),
             Failure::Unsupported(api) => write!(f, "no version of {api} in common with the broker"),

@@ -21,6 +21,7 @@ use kafka_view::{ApiKey, Window};
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::process::ExitCode;
+use std::sync::Once;
 use std::time::{Duration, Instant};
 
 /// Enough for about 50,000 partitions.
@@ -40,7 +41,9 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     };
     let deadline = Instant::now() + COORDINATOR_TIMEOUT;
+    let notice = Once::new();
     let wait_to_retry = || {
+        notice.call_once(|| eprintln!("waiting up to {COORDINATOR_TIMEOUT:?} for the group's coordinator"));
         std::thread::sleep(RETRY_BACKOFF);
         Instant::now() < deadline
     };
@@ -74,6 +77,7 @@ fn run<S: Read + Write>(
         let response = connect(&coordinator).and_then(|broker| fetch_offsets(broker, group, window));
         match response.and_then(|response| print_offsets(response, out)) {
             Ok(()) => return Ok(()),
+            Err(failure @ Failure::Print(_)) => return Err(failure.to_string()),
             // After a coordinator has crashed, the cluster keeps naming it for several seconds.
             Err(failure) if (failure.is_retriable() || failure.is_unreachable()) && wait_to_retry() => {}
             Err(failure) => return Err(format!("coordinator {}: {failure}", coordinator.escape_debug())),

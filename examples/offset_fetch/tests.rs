@@ -178,8 +178,8 @@ fn names_an_unreachable_or_silent_broker() {
 #[test]
 fn hints_at_tls_and_sasl() {
     let tls_alert = [0x15, 3, 3, 0, 2, 2, 0x50];
-    assert!(output(&[("a", SendAndClose(&tls_alert))]).ends_with("needs TLS or SASL)"));
-    assert!(output(&[("a", SendAndClose(&[]))]).ends_with("needs TLS or SASL)"));
+    assert!(output(&[("a", SendAndClose(&tls_alert))]).contains("TLS or SASL"));
+    assert!(output(&[("a", SendAndClose(&[]))]).contains("TLS or SASL"));
 }
 
 #[test]

@@ -81,11 +81,12 @@ fn print_acknowledgements(topic: AcknowledgeTopic<'_>) {
             let action = match range.acknowledge_types.iter().next().map(AcknowledgeType) {
                 Some(AcknowledgeType::ACCEPT) => "accept",
                 Some(AcknowledgeType::RELEASE) => "release",
-                Some(AcknowledgeType::GAP) => "skip",
-                _ => "acknowledge",
+                Some(AcknowledgeType::REJECT) => "reject",
+                Some(AcknowledgeType::GAP) => "gap",
+                _ => "other",
             };
             let index = partition.partition_index;
-            println!("{}-{index}: {action} offsets {} to {}", topic.topic_id, range.first_offset, range.last_offset);
+            println!("{}-{index}, offsets {} to {}: {action}", topic.topic_id, range.first_offset, range.last_offset);
         }
     }
 }
