@@ -7,6 +7,7 @@
 extern crate self as kafka_view_fuzz;
 #[cfg(feature = "programs")]
 extern crate self as kafka_view_fuzz_command;
+extern crate self as kafka_view_fuzz_models;
 extern crate self as libfuzzer_sys;
 
 #[cfg(feature = "programs")]
@@ -14,6 +15,8 @@ extern crate self as libfuzzer_sys;
 mod command_shared;
 #[path = "../../fuzz/src/lib.rs"]
 mod library_shared;
+#[path = "../../fuzz/models/src/lib.rs"]
+mod models;
 
 #[path = "../../fuzz/fuzz_targets"]
 mod library {
@@ -32,13 +35,11 @@ mod library {
     mod headers;
     mod in_flight;
     mod lz4;
-    #[path = "offset_fetch/main.rs"]
     mod offset_fetch;
     mod reader;
     mod records;
     mod reencode;
     mod rewrite;
-    #[path = "share_fetch/main.rs"]
     mod share_fetch;
     mod snappy;
     mod storage;
@@ -75,6 +76,7 @@ mod gateway;
 #[cfg(feature = "programs")]
 use command_shared::*;
 use library_shared::*;
+use models::*;
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
 use std::sync::LazyLock;

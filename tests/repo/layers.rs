@@ -11,7 +11,7 @@ use test_support::project;
 
 #[test]
 fn modules_do_not_import_each_other() {
-    for root in ["src", "cli/src", "client/src", "gateway/src", "tls/src"] {
+    for root in ["src", "cli/src", "client/src", "fuzz/models/src", "gateway/src", "tls/src"] {
         let imports = Sources::read(root).imports(&[]);
         assert!(imports.len() > 3, "{root}: only {} modules import anything", imports.len());
         if let Some(cycle) = cycle(&imports) {

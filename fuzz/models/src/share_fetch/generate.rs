@@ -4,7 +4,7 @@
 
 use super::generate_records::{near, records_field};
 use super::response::{Acquired, node_endpoints};
-use kafka_view_fuzz::{Body, BodyWriter, Input};
+use crate::{Body, BodyWriter, Input};
 
 pub fn response(input: Input<'_>, version: i16) -> Vec<u8> {
     let mut writer = BodyWriter::new(input, true);

@@ -1,10 +1,10 @@
 //! Checks `answer`: the model reads what the server has looked up, with each error in its version's place.
 
-use super::request::Group;
+use super::group::Group;
 use super::response::{self, Failure, Offset};
+use crate::{BodyReader, encode_checked};
 use kafka_view::messages::offset_fetch::{OffsetFetchRequestView, OffsetFetchResponsePartitions as Partition};
 use kafka_view::{Encode, EncodeErrorKind, ErrorCode, ErrorScope, Uuid};
-use kafka_view_fuzz::{BodyReader, encode_checked};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const THROTTLE_TIME_MS: i32 = 250;

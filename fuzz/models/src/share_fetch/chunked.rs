@@ -2,12 +2,12 @@
 
 use super::acks::{self, Ack};
 use super::arrivals::Arrivals;
-use super::fault::Fault;
+use super::batches;
+use super::fault::{Fault, assert_broker_error};
 use super::log::Record;
 use super::model::{Model, Outcome};
 use super::response::Acquired;
 use super::settings::{Settings, Skip};
-use super::{assert_broker_error, batches};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};

@@ -1,10 +1,10 @@
 //! Checks the decoders of a request, `requested_groups`, and the constructors.
 
+use super::answer;
+use super::group::{Group, Topic};
+use crate::{Body, BodyReader, assert_yields, decode_checked, encode_checked};
 use kafka_view::Request;
-use kafka_view::messages::offset_fetch::{
-    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopicsView, OffsetFetchRequestView, RequestedGroup,
-};
-use kafka_view_fuzz::{Body, BodyReader, assert_yields, decode_checked, encode_checked};
+use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestView};
 
 pub fn check(body: &[u8], version: i16, choice: u8) {
     let mut reader = BodyReader::new(body, version >= 6);
@@ -16,7 +16,7 @@ pub fn check(body: &[u8], version: i16, choice: u8) {
             assert_yields(|| group.topics().expect("the group lists topics"), Topic::from, topics, choice);
         }
     }
-    super::answer::check(&request, version, &groups, choice);
+    answer::check(&request, version, &groups, choice);
     check_constructors(&request, version, groups);
 }
 
@@ -79,53 +79,4 @@ fn group<'a>(body: &mut impl Body<'a>, version: i16) -> Group<'a> {
         topics.push(Topic { name, topic_id, partition_indexes, tags: body.tags() });
     }
     Group { group_id, member_id, member_epoch, topics: Some(topics) }
-}
-
-#[derive(Debug, PartialEq)]
-pub struct Group<'a> {
-    pub group_id: &'a [u8],
-    pub member_id: Option<&'a [u8]>,
-    pub member_epoch: i32,
-    pub topics: Option<Vec<Topic<'a>>>,
-}
-
-impl Group<'_> {
-    /// Whether the broker and the client can identify all topics in this version.
-    fn keeps_topics(&self, version: i16) -> bool {
-        match &self.topics {
-            Some(topics) if version >= 10 => topics.iter().all(|topic| topic.topic_id != [0; 16]),
-            Some(topics) => topics.iter().all(|topic| !topic.name.is_empty()),
-            None => version < 10,
-        }
-    }
-}
-
-impl<'a> From<RequestedGroup<'a>> for Group<'a> {
-    fn from(group: RequestedGroup<'a>) -> Self {
-        Group {
-            group_id: group.group_id.as_bytes(),
-            member_id: group.member_id.map(|id| id.as_bytes()),
-            member_epoch: group.member_epoch,
-            topics: group.topics().map(|topics| topics.map(Topic::from).collect()),
-        }
-    }
-}
-
-#[derive(Debug, PartialEq)]
-pub struct Topic<'a> {
-    pub name: &'a [u8],
-    pub topic_id: [u8; 16],
-    pub partition_indexes: Vec<i32>,
-    pub tags: Vec<(u32, &'a [u8])>,
-}
-
-impl<'a> From<OffsetFetchRequestTopicsView<'a>> for Topic<'a> {
-    fn from(topic: OffsetFetchRequestTopicsView<'a>) -> Self {
-        Topic {
-            name: topic.name.as_bytes(),
-            topic_id: topic.topic_id.0,
-            partition_indexes: topic.partition_indexes.iter().collect(),
-            tags: topic.unknown_tagged_fields().iter().map(|field| (field.tag, field.bytes)).collect(),
-        }
-    }
 }

@@ -1,6 +1,6 @@
 //! The first choices of an input: the message, and the member's resources and behavior.
 
-use kafka_view_fuzz::Input;
+use crate::Input;
 use test_support::chunks::Chunks;
 
 /// A limit for a decompressor that no generated batch reaches.

@@ -1,8 +1,8 @@
 //! Checks the decoders of a response, and `committed_offsets`.
 
+use crate::{Body, BodyReader, assert_yields, decode_checked};
 use kafka_view::messages::offset_fetch::{CommittedOffset, OffsetFetchResponseView};
 use kafka_view::{BrokerError, ErrorScope};
-use kafka_view_fuzz::{Body, BodyReader, assert_yields, decode_checked};
 
 pub fn check(body: &[u8], version: i16, choice: u8) {
     let mut reader = BodyReader::new(body, version >= 6);

@@ -2,7 +2,6 @@
 //!
 //! `generate` writes a response, `response` and `log` parse it again, and `model` predicts what a member finds in it.
 //! `batches`, `view`, `delivery` and `chunked` compare the library with that prediction. `request` covers the other direction.
-#![no_main]
 
 mod acks;
 mod arrivals;
@@ -19,24 +18,17 @@ mod response;
 mod settings;
 mod view;
 
+use crate::{BodyReader, Input, decode_checked, with_buffers};
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
-use kafka_view::{BrokerError, ErrorScope};
-use kafka_view_fuzz::{BodyReader, Input, decode_checked, mutate_choices, with_buffers};
-use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target};
+use libfuzzer_sys::Corpus;
 use model::Model;
 use response::Response;
 use settings::{AMPLE_MEMORY, Settings};
 use std::cell::Cell;
 
-fuzz_target!(|data: &[u8]| -> Corpus { share_fetch(data) });
-
-fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
-    mutate_choices(data, size, max_size, seed)
-});
-
-/// Input: the [`Settings`], then choices for the message.
-fn share_fetch(data: &[u8]) -> Corpus {
+/// Input: the `Settings`, then choices for the message.
+pub fn check(data: &[u8]) -> Corpus {
     let mut input = Input(data);
     let settings = Settings::new(&mut input);
     if settings.is_request {
@@ -85,10 +77,6 @@ fn check_response(body: &[u8], settings: &Settings) {
         delivery::check(&view, &models, decompressor, settings);
         chunked::check(body, response.error_code, &models, decompressor, settings);
     });
-}
-
-fn assert_broker_error(error: Option<BrokerError>, scope: ErrorScope, code: i16) {
-    assert_eq!(error.map(|error| (error.scope, error.code.0)), (code != 0).then_some((scope, code)));
 }
 
 /// The seeds must still generate long arrays after a change to the generator.

@@ -1,15 +1,15 @@
 //! Checks `partitions` and `AcquiredReader`.
 
 use super::acks::{self, add_checked};
-use super::fault::Fault;
+use super::batches;
+use super::fault::{Fault, assert_broker_error};
 use super::model::{Finding, Model};
 use super::settings::Settings;
-use super::{assert_broker_error, batches};
+use crate::assert_yields;
 use kafka_view::ErrorScope;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, AcquiredReader, ShareError};
-use kafka_view_fuzz::assert_yields;
 
 pub fn check(
     view: &ShareFetchResponseView<'_>,

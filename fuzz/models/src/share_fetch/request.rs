@@ -2,11 +2,11 @@
 
 use super::acks::{self, Ack, add_checked};
 use super::settings::Settings;
+use crate::{Body, BodyReader, BodyWriter, Input, decode_checked, encode_checked};
 use kafka_view::Uuid;
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements};
-use kafka_view_fuzz::{Body, BodyReader, BodyWriter, Input, decode_checked, encode_checked};
 
 /// Uses the choices twice: as the fields of a request, and as acknowledgements in any order.
 pub fn check(input: Input<'_>, settings: &Settings) {

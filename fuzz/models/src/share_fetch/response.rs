@@ -1,6 +1,6 @@
 //! Parses a response without the library.
 
-use kafka_view_fuzz::{Body, BodyReader};
+use crate::{Body, BodyReader};
 
 pub struct Response<'a> {
     pub error_code: i16,

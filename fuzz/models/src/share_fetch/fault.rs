@@ -2,7 +2,7 @@
 
 use kafka_view::compression::{DecompressError, DecompressErrorKind};
 use kafka_view::share::ShareError;
-use kafka_view::{DecodeErrorKind, ErrorScope, ReadError};
+use kafka_view::{BrokerError, DecodeErrorKind, ErrorScope, ReadError};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Fault {
@@ -61,4 +61,8 @@ impl From<DecompressError> for Fault {
             _ => Fault::Malformed,
         }
     }
+}
+
+pub fn assert_broker_error(error: Option<BrokerError>, scope: ErrorScope, code: i16) {
+    assert_eq!(error.map(|error| (error.scope, error.code.0)), (code != 0).then_some((scope, code)));
 }

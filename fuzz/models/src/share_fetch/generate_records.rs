@@ -1,8 +1,8 @@
 //! Turns choices into a records field, whose batches and records may be invalid.
 
 use super::log::{CONTROL, CRC_32, CRC_32C, DELETE_HORIZON, LOG_APPEND_TIME, TRANSACTIONAL};
+use crate::{Input, push_varint};
 use kafka_view::compression::{self, Codec};
-use kafka_view_fuzz::{Input, push_varint};
 
 /// A batch gets no more records once it has this size. It then fits into one stored block of gzip or zstd.
 const FULL_BATCH: usize = 20_000;
@@ -273,16 +273,20 @@ fn compressed_payload(input: &mut Input<'_>, codec: u8, mut plain: Vec<u8>) -> V
     payload
 }
 
-/// gzip and zstd get a stored block, because starting their compressors takes longer than the rest of an execution.
+/// Most gzip and zstd frames get a stored block, because starting their compressors takes longer than the rest of an execution.
+/// One length in 32 gets the real compressor, whose matches test the decoder's history.
 fn frame(codec: Codec, plain: &[u8]) -> Vec<u8> {
     let len = plain.len() as u32;
+    let is_stored = len % 32 != 31;
     match codec {
-        Codec::Gzip => {
+        Codec::Gzip if is_stored => {
             let header = b"\x1f\x8b\x08\0\0\0\0\0\0\xff\x01";
             let lengths = (len | !len << 16).to_le_bytes();
             [&header[..], &lengths, plain, &CRC_32.checksum(plain).to_le_bytes(), &len.to_le_bytes()].concat()
         }
-        Codec::Zstd => [b"\x28\xb5\x2f\xfd\0\x30", &(len << 3 | 1).to_le_bytes()[..3], plain].concat(),
+        Codec::Zstd if is_stored => {
+            [b"\x28\xb5\x2f\xfd\0\x30", &(len << 3 | 1).to_le_bytes()[..3], plain].concat()
+        }
         _ => {
             let mut frame = vec![0; plain.len() + 200];
             let len = compression::compress(codec, plain, &mut frame).expect("the buffer is large enough");

@@ -1,27 +1,23 @@
 //! Fuzzes OffsetFetch in every version: the decoders, `committed_offsets`, `requested_groups` and `answer` agree with a naive model.
 //!
 //! The model writes a message field by field, sometimes damages it, and reads it again, all without the library.
-#![no_main]
 
 mod answer;
+mod group;
 mod request;
 mod response;
 
-use kafka_view_fuzz::{BodyWriter, Input, mutate_choices};
-use libfuzzer_sys::{fuzz_mutator, fuzz_target};
+use crate::{BodyWriter, Input};
 
-fuzz_target!(|data: &[u8]| {
+/// Input: choices for a request or a response.
+pub fn check(data: &[u8]) {
     let Message { is_request, version, choice, body } = Message::new(Input(data));
     if is_request {
         request::check(&body, version, choice);
     } else {
         response::check(&body, version, choice);
     }
-});
-
-fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
-    mutate_choices(data, size, max_size, seed)
-});
+}
 
 /// What an input chooses, in this order.
 struct Message {
@@ -53,7 +49,7 @@ fn seeds_have_more_than_255_partitions_with_classic_and_compact_lengths() {
     let mut versions = Vec::new();
     for seed in test_support::seeds::samples("offset_fetch") {
         let Message { is_request: false, version, body, .. } = Message::new(Input(&seed)) else { continue };
-        let mut reader = kafka_view_fuzz::BodyReader::new(&body, version >= 6);
+        let mut reader = crate::BodyReader::new(&body, version >= 6);
         if response::fields(&mut reader, version).items.len() > 255 && reader.finish().is_ok() {
             versions.push(version);
         }
