@@ -1,6 +1,6 @@
 //! Makes up for the way in which Kafka divides the byte limit of a ShareFetch.
 //!
-//! Each partition of the session gets an equal share of the limit, even if it has no records. Apart from the response's first batch,
+//! Each partition of the session gets an equal share of the limit, even if it has no records. Apart from one or two batches per response,
 //! a batch that exceeds its partition's share is left out. With many partitions, a response would thus stay far below the limit.
 //!
 //! So a request asks for enough bytes to give the busiest partition a larger share, and its record limit bounds the response instead.

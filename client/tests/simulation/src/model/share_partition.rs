@@ -14,6 +14,8 @@ pub struct SharePartition {
     /// By offset, with the delivery count.
     states: Vec<(State, i16)>,
     pub(super) deadline: u64,
+    /// The offset at which the latest ShareFetch started to read.
+    pub(super) latest_fetch_offset: Option<i64>,
     /// Every offset that a simulated member acquired, with its delivery count.
     pub acquired: Vec<(i64, i16)>,
     /// Every acknowledgement of a simulated member that succeeded.
@@ -44,6 +46,7 @@ impl Default for SharePartition {
         SharePartition {
             states: Vec::new(),
             deadline: u64::MAX,
+            latest_fetch_offset: None,
             acquired: Vec::new(),
             acknowledged: Vec::new(),
             expired_locks: 0,

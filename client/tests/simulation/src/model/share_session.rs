@@ -35,6 +35,7 @@ struct Room {
     records: i32,
     /// Kafka divides `max_bytes` equally among the session's partitions, whether or not they have records.
     partition_bytes: usize,
+    /// Whether the current pass over the partitions has read a batch.
     has_batch: bool,
 }
 
@@ -90,7 +91,10 @@ impl Cluster {
                 partition_bytes: (view.max_bytes as usize / wanted.len().max(1)).max(1),
                 has_batch: false,
             };
-            reads.extend(wanted.iter().filter_map(|at| Some((*at, self.acquire(request, &view, *at, &mut room)?))));
+            for pass in self.read_passes(&wanted) {
+                room.has_batch = false;
+                reads.extend(pass.iter().filter_map(|at| Some((*at, self.acquire(request, &view, *at, &mut room)?))));
+            }
             let deadline = request.started_at + view.max_wait_ms as u64;
             // Available records end the wait, even if the request may acquire none.
             let has_records = |at: &usize| {
@@ -139,6 +143,23 @@ impl Cluster {
             responses: (&topics).into(),
             ..Default::default()
         })
+    }
+
+    /// `DelayedShareFetch` reads the partitions whose fetch offset has moved separately, and acquires their records last.
+    fn read_passes(&mut self, wanted: &BTreeSet<usize>) -> [Vec<usize>; 2] {
+        let mut unmoved = Vec::new();
+        let mut moved = Vec::new();
+        for &at in wanted {
+            let share = &mut self.partitions[at].share;
+            let fetch_offset = Some(share.first_available());
+            if share.latest_fetch_offset == fetch_offset {
+                unmoved.push(at);
+            } else {
+                moved.push(at);
+            }
+            share.latest_fetch_offset = fetch_offset;
+        }
+        [unmoved, moved]
     }
 
     fn update_session(
@@ -278,7 +299,7 @@ impl Cluster {
             if room.records <= 0 || bytes == 0 {
                 break;
             }
-            // Only the first batch of a response may exceed the limit. A later one is cut, and not acquired.
+            // Only the first batch of a pass may exceed the limit. A later one is cut, and not acquired.
             if batch.bytes.len() > bytes && room.has_batch {
                 cut = &batch.bytes[..bytes];
                 break;
