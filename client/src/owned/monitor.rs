@@ -135,9 +135,103 @@ impl Drop for MonitorFeed {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::adapters::{Blocking, Network};
+    use crate::address::Address;
+    use crate::error::NetworkError;
     use crate::group::{GroupConfig, GroupConsumer, Memory};
     use crate::machine::Machine;
+    use crate::owned::{self, runtime::HostNetwork};
+    use crate::share::ShareConfig;
     use crate::time::Time;
+    use std::cell::OnceCell;
+    use std::rc::Rc;
+
+    /// A network on a simulated clock, on which nothing happens. It checks the monitor whenever the member waits.
+    #[derive(Default)]
+    struct IdleNetwork {
+        monitor: Rc<OnceCell<Monitor>>,
+        session_timeout_ms: u32,
+        now: u64,
+        updated_at: u64,
+    }
+
+    impl Network for IdleNetwork {
+        fn now(&mut self) -> Time {
+            Time::new(self.now, None)
+        }
+
+        fn entropy(&mut self) -> [u8; 32] {
+            [0; 32]
+        }
+
+        async fn connect(&mut self, _: usize, _: Address<'_>, _: u64) -> Result<(), NetworkError> {
+            Ok(())
+        }
+
+        async fn write(&mut self, _: usize, _: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
+            Ok(0)
+        }
+
+        async fn read(&mut self, _: usize, _: &mut [u8]) -> Result<usize, NetworkError> {
+            Ok(0)
+        }
+
+        fn close(&mut self, _: usize) {}
+
+        async fn wait(&mut self, deadline_ms: u64) {
+            let monitor = self.monitor.get().unwrap();
+            // Each update sets an expiry on the real clock. The shortest lifetime of a snapshot replaces that expiry here.
+            if monitor.0.lock().unwrap().expires_at.take().is_some() {
+                self.updated_at = self.now;
+            }
+            let expires_at = self.updated_at + u64::from(self.session_timeout_ms) * 2 / 3;
+            self.now = self.now.max(deadline_ms);
+            assert!(self.now < expires_at, "no update from {} to {} ms", self.updated_at, self.now);
+            let failure = monitor.last_failure();
+            assert!(failure.is_none(), "{failure:?}");
+        }
+    }
+
+    impl Blocking for IdleNetwork {}
+
+    impl HostNetwork for IdleNetwork {
+        const IS_BLOCKING: bool = true;
+
+        fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+            NetworkDiagnostics::without_socket_errors(false)
+        }
+    }
+
+    const IDLE_TIME: Duration = Duration::from_secs(100);
+    /// No timeout wakes the member while it is idle.
+    const TIMEOUT_MS: u32 = 3_600_000;
+
+    #[test]
+    fn a_monitor_does_not_report_an_idle_member() {
+        for session_timeout_ms in [3000, 45_000] {
+            let mut config = GroupConfig::new("bootstrap", "group", &["t"]);
+            config.session_timeout_ms = session_timeout_ms;
+            config.consumer.client.connect_timeout_ms = TIMEOUT_MS;
+            config.consumer.client.request_timeout_ms = TIMEOUT_MS;
+            let network = IdleNetwork { session_timeout_ms, ..IdleNetwork::default() };
+            let monitor = Rc::clone(&network.monitor);
+            let mut member = owned::GroupConsumer::new(network, &config, 4 << 20).unwrap();
+            monitor.set(member.monitor()).unwrap();
+            assert!(member.recv_timeout(IDLE_TIME).unwrap().is_none());
+        }
+    }
+
+    #[test]
+    fn a_monitor_does_not_report_an_idle_share_worker() {
+        let mut config = ShareConfig::new("bootstrap", "group", &["t"]);
+        config.client.connect_timeout_ms = TIMEOUT_MS;
+        config.client.request_timeout_ms = TIMEOUT_MS;
+        let network = IdleNetwork { session_timeout_ms: 45_000, ..IdleNetwork::default() };
+        let monitor = Rc::clone(&network.monitor);
+        let mut worker = owned::ShareConsumer::new(network, &config, 4 << 20).unwrap();
+        monitor.set(worker.monitor()).unwrap();
+        assert!(worker.recv_timeout(IDLE_TIME).unwrap().is_none());
+    }
 
     #[test]
     fn a_snapshot_outlasts_the_next_update_however_old_the_heartbeat_is() {
