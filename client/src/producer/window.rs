@@ -32,11 +32,15 @@ const MIN_TARGET_MS: u32 = 1000;
 /// A request whose response takes this many times as long as the fastest response has waited in a queue.
 const QUEUEING_FACTOR: u32 = 3;
 
+const KIB: u32 = 1 << 10;
+
 /// The adaptive limit for the size of a request. Sizes count the bytes of batches before compression.
 pub(super) struct SendWindow {
     len: u32,
     /// The bytes that have been answered since the latest loss. It wraps.
     answered_len: u32,
+    /// The sum of size times response time over all answered batches, in KiB times milliseconds. It wraps.
+    answered_kib_ms: u32,
     max_target_ms: u32,
     latest_loss: Option<RequestLoss>,
     /// The number of losses. It wraps.
@@ -61,6 +65,7 @@ pub(super) struct SendWindowSnapshot {
     /// The low bits of the uptime.
     at: u32,
     answered_len: u32,
+    answered_kib_ms: u32,
     loss_count: u8,
 }
 
@@ -69,6 +74,7 @@ impl SendWindow {
         SendWindow {
             len: INITIAL_LEN,
             answered_len: 0,
+            answered_kib_ms: 0,
             max_target_ms: request_timeout_ms / TARGETS_PER_TIMEOUT,
             latest_loss: None,
             loss_count: 0,
@@ -114,26 +120,39 @@ impl SendWindow {
     }
 
     pub fn snapshot(&self, now: u64) -> SendWindowSnapshot {
-        SendWindowSnapshot { at: low_bits(now), answered_len: self.answered_len, loss_count: self.loss_count }
+        SendWindowSnapshot {
+            at: low_bits(now),
+            answered_len: self.answered_len,
+            answered_kib_ms: self.answered_kib_ms,
+            loss_count: self.loss_count,
+        }
     }
 
     /// Adapts the window to the response for a batch of `len` bytes, unless the batch was sent before the latest loss.
     pub fn on_response(&mut self, snapshot: SendWindowSnapshot, len: usize, now: u64) {
-        self.answered_len = self.answered_len.wrapping_add(saturate_to_u32(len as u64));
+        let len = saturate_to_u32(len as u64);
+        let response_ms = snapshot.age_ms(now);
+        let kib_ms = saturate_to_u32(u64::from(len) * u64::from(response_ms) / u64::from(KIB));
+        self.answered_len = self.answered_len.wrapping_add(len);
+        self.answered_kib_ms = self.answered_kib_ms.wrapping_add(kib_ms);
         if snapshot.loss_count != self.loss_count {
             return;
         }
-        let response_ms = snapshot.age_ms(now);
         self.latest_response_ms = response_ms;
         self.fastest_response_ms = self.fastest_response_ms.min(response_ms);
 
-        // Everything that was answered in the meantime has crossed the link too.
+        // Everything that was answered in the meantime has crossed the link too. Bytes for another broker may have been on their
+        // way since long before this request, so the bytes count with their mean response time if that is longer.
         let carried_len = self.answered_len.wrapping_sub(snapshot.answered_len);
+        let carried_kib_ms = self.answered_kib_ms.wrapping_sub(snapshot.answered_kib_ms);
+        let mean_response_ms = carried_kib_ms.checked_div(carried_len.div_ceil(KIB)).unwrap_or(0);
+        let carried_ms = response_ms.max(mean_response_ms);
+
         let target_ms = self.target_transfer_ms(now);
         let growth = if self.latest_loss.is_some() { MAX_GROWTH_FACTOR_AFTER_LOSS } else { MAX_GROWTH_FACTOR };
-        let estimate = scale_by_ratio(carried_len, target_ms, response_ms).min(carried_len.saturating_mul(growth));
+        let estimate = scale_by_ratio(carried_len, target_ms, carried_ms).min(carried_len.saturating_mul(growth));
         let was_alone = carried_len <= self.len.max(saturate_to_u32(MIN_WINDOW_LEN as u64));
-        let is_near_fastest = response_ms - self.fastest_response_ms <= response_ms / 4;
+        let is_near_fastest = carried_ms - self.fastest_response_ms <= carried_ms / 4;
         if was_alone && is_near_fastest {
             // No smaller request has been much faster, so the broker and not the link may account for the response time. Grow the
             // window by half, so that a larger request shows which of them it is.
@@ -145,7 +164,7 @@ impl SendWindow {
             }
         }
         self.len = self.len.max(estimate);
-        self.measured_len = scale_by_ratio(carried_len, self.max_target_ms, response_ms.max(1));
+        self.measured_len = scale_by_ratio(carried_len, self.max_target_ms, carried_ms.max(1));
     }
 
     /// Shrinks the window because a batch's response is lost. Batches that were in flight together count as one loss.
@@ -236,6 +255,62 @@ mod tests {
             now = send(&mut window, now, 15, |_| response_ms);
             assert!(window.len() > 1_000_000 && !window.are_requests_queueing(), "{response_ms} ms");
         }
+    }
+
+    /// The link carries 16 kB/s. Two large requests take 15 s, and are answered while a small one is in flight.
+    #[test]
+    fn a_quick_response_gets_no_credit_for_bytes_that_took_long_to_reach_other_brokers() {
+        for counters in [0, u32::MAX - 1000] {
+            let mut window = SendWindow::new(30_000);
+            window.answered_len = counters;
+            window.answered_kib_ms = counters;
+            let large = window.snapshot(0);
+            let small = window.snapshot(14_500);
+            window.on_response(large, 120_000, 14_800);
+            window.on_response(large, 120_000, 15_000);
+            window.on_response(small, 1000, 15_100);
+            assert!((110_000..130_000).contains(&window.len()), "{}", window.len());
+            let queue_len = window.carried_len_in(30_000);
+            assert!((440_000..520_000).contains(&queue_len), "{queue_len}");
+        }
+    }
+
+    #[test]
+    fn a_quick_response_beside_a_slow_one_does_not_grow_the_window_by_half() {
+        let mut window = SendWindow::new(30_000);
+        let now = send(&mut window, 0, 1, |len| len / 16);
+        let large = window.snapshot(now);
+        let small = window.snapshot(now + 6800);
+        window.on_response(large, 110_000, now + 7000);
+        window.on_response(small, 1000, now + 7100);
+        assert!(window.len() < 130_000, "{}", window.len());
+    }
+
+    /// Four requests are in flight, and 100 kB are answered every 10 ms.
+    #[test]
+    fn overlapping_requests_measure_the_full_rate() {
+        let mut window = SendWindow::new(30_000);
+        let mut in_flight = [0, 10, 20, 30].map(|now| window.snapshot(now));
+        for now in (40..200).step_by(10) {
+            window.on_response(in_flight[0], 100_000, now);
+            in_flight[0] = window.snapshot(now);
+            in_flight.rotate_left(1);
+        }
+        assert_eq!(window.carried_len_in(7500), 75_000_000);
+    }
+
+    #[test]
+    fn a_slow_broker_does_not_hold_back_the_others() {
+        let mut window = SendWindow::new(30_000);
+        let slow = window.snapshot(0);
+        let now = send(&mut window, 0, 100, |_| 50);
+        let queue_len = window.carried_len_in(7500);
+        let quick = window.snapshot(now);
+        window.on_response(slow, 1_000_000, now + 10);
+        window.on_response(quick, 1_000_000, now + 50);
+        assert!(window.len() >= 64_000_000);
+        send(&mut window, now + 50, 1, |_| 50);
+        assert_eq!(window.carried_len_in(7500), queue_len);
     }
 
     #[test]

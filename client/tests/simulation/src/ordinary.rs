@@ -12,7 +12,7 @@ mod property;
 mod shape;
 mod trial;
 
-pub use clients::{GROUP, MEMORY_LEN, MEMORY_LIMIT, run};
+pub use clients::{GROUP, MEMORY_LEN, MEMORY_LIMIT, run, run_long_backlog};
 pub use host::Host;
 pub use property::{Property, Verdict};
 pub use shape::Role;

@@ -3,8 +3,8 @@
 use super::event::Event;
 use super::host::Host;
 use super::property::Verdict;
-use super::shape::Role;
-use super::trial::TOPIC;
+use super::shape::{Role, Shape};
+use super::trial::{TOPIC, Trial};
 use crate::storage::Drive;
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer, block_on};
@@ -35,6 +35,13 @@ pub fn run(role: Role, seed: u64) -> Verdict {
         Role::Group => block_on(run_group_consumer(host)),
         Role::Share => block_on(run_share_consumer(host)),
     }
+    host.verdict()
+}
+
+/// Runs a producer whose records expire unless `send` waits for the link.
+pub fn run_long_backlog(seed: u64) -> Verdict {
+    let host = &Host::of_trial(Trial::new(seed, Shape::draw_long_backlog));
+    block_on(run_producer(host));
     host.verdict()
 }
 

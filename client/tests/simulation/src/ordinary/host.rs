@@ -1,7 +1,7 @@
 //! What an application sees of a trial: a network for the client's adapters, and a place to report to.
 
 use super::property::Verdict;
-use super::shape::Role;
+use super::shape::{Role, Shape};
 use super::trial::Trial;
 use crate::writer;
 use kafka_view::records::Record;
@@ -32,7 +32,11 @@ enum BlockedIo {
 
 impl Host {
     pub fn new(role: Role, seed: u64) -> Self {
-        Host { trial: RefCell::new(Trial::new(role, seed)), has_exited: Cell::new(false) }
+        Host::of_trial(Trial::new(seed, |rng| Shape::draw(role, rng)))
+    }
+
+    pub(super) fn of_trial(trial: Trial) -> Self {
+        Host { trial: RefCell::new(trial), has_exited: Cell::new(false) }
     }
 
     pub fn bootstrap(&self) -> &'static str {

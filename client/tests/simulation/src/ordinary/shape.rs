@@ -126,6 +126,23 @@ impl Shape {
         }
     }
 
+    /// A producer's backlog for three brokers, which takes a narrow link three delivery timeouts. Nothing fails.
+    pub fn draw_long_backlog(rng: &mut Rng) -> Self {
+        let link = Bottleneck::new(rng.choose(&[8000, 16_000]), rng.choose(&[40, 200, 600]));
+        let backlog_len = (3 * DELIVERY_TIMEOUT_MS / 1000 * link.bytes_per_second) as usize;
+        let record_len = rng.choose(&[1000, 2000]);
+        Shape {
+            brokers: 3,
+            partitions: rng.choose(&[3, 6]),
+            link,
+            backlog_count: backlog_len / record_len,
+            record_len,
+            outlier: None,
+            event: None,
+            ..Shape::draw(Role::Producer, rng)
+        }
+    }
+
     /// Whether a producer may accept more than the link carries in time, because `send` does not wait during a partition's outage.
     pub fn can_outage_overfill(&self, partition: usize) -> bool {
         let downtime_ms = self.event.map_or(0, |event| event.downtime_ms(partition, (partition % self.brokers) as i32));

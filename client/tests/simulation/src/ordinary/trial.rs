@@ -2,7 +2,7 @@
 
 use super::event::{Event, OUTAGE_MS};
 use super::ledger::Ledger;
-use super::shape::{Role, Shape};
+use super::shape::Shape;
 use crate::model::{Entry, Topic};
 use crate::world::World;
 use crate::writer;
@@ -39,9 +39,9 @@ enum Phase {
 }
 
 impl Trial {
-    pub fn new(role: Role, seed: u64) -> Self {
+    pub fn new(seed: u64, draw_shape: impl FnOnce(&mut Rng) -> Shape) -> Self {
         let rng = &mut Rng::new(seed);
-        let shape = Shape::draw(role, rng);
+        let shape = draw_shape(rng);
         let items = shape.workload(rng);
         let mut world = World::new(seed, shape.brokers);
         trace!("{shape:?}");

@@ -49,6 +49,11 @@ fn producer() {
 }
 
 #[test]
+fn producer_with_a_long_backlog_for_three_brokers() {
+    check(ordinary::run_long_backlog, &[19, 26]);
+}
+
+#[test]
 fn outbox() {
     check(|seed| ordinary::run(Role::Outbox, seed), &[11, 20, 43, 49, 997]);
 }
