@@ -146,7 +146,8 @@ mod tests {
     use std::cell::OnceCell;
     use std::rc::Rc;
 
-    /// A network on a simulated clock, on which nothing happens. It checks the monitor whenever the member waits.
+    /// A network on a simulated clock, which checks the monitor whenever the member waits. No broker answers, so the member
+    /// never joins, and no heartbeat or fetch wakes it.
     #[derive(Default)]
     struct IdleNetwork {
         monitor: Rc<OnceCell<Monitor>>,
@@ -180,10 +181,11 @@ mod tests {
 
         async fn wait(&mut self, deadline_ms: u64) {
             let monitor = self.monitor.get().unwrap();
-            // Each update sets an expiry on the real clock. The shortest lifetime of a snapshot replaces that expiry here.
+            // Remove the expiry, which uses the real clock, and note the simulated time of the update.
             if monitor.0.lock().unwrap().expires_at.take().is_some() {
                 self.updated_at = self.now;
             }
+            // A snapshot lasts at least two thirds of a session.
             let expires_at = self.updated_at + u64::from(self.session_timeout_ms) * 2 / 3;
             self.now = self.now.max(deadline_ms);
             assert!(self.now < expires_at, "no update from {} to {} ms", self.updated_at, self.now);
@@ -226,6 +228,7 @@ mod tests {
         let mut config = ShareConfig::new("bootstrap", "group", &["t"]);
         config.client.connect_timeout_ms = TIMEOUT_MS;
         config.client.request_timeout_ms = TIMEOUT_MS;
+        // Kafka's default for `share.session.timeout.ms`.
         let network = IdleNetwork { session_timeout_ms: 45_000, ..IdleNetwork::default() };
         let monitor = Rc::clone(&network.monitor);
         let mut worker = owned::ShareConsumer::new(network, &config, 4 << 20).unwrap();

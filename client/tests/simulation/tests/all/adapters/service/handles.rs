@@ -88,6 +88,24 @@ fn a_monitor_reports_a_member_that_is_not_called_until_it_runs_again() {
     }
 }
 
+/// The member spends more than a session in one call. The monitor's unit test shows that the updates leave no gap.
+#[test]
+fn a_joined_member_updates_its_monitor_during_a_long_call() {
+    const SESSION_MS: u32 = 3000;
+    let broker = TcpBroker::start();
+    let client = broker.client().configure_group(|config| config.session_timeout_ms = SESSION_MS);
+    let mut member = client.group_consumer("billing", &[TOPIC]).unwrap();
+    let monitor = member.monitor();
+    let receiver = std::thread::spawn(move || member.recv().unwrap().offset);
+    std::thread::sleep(Duration::from_millis((SESSION_MS + 500).into()));
+    wait_until(|| monitor.last_failure().is_none());
+
+    let mut producer = client.producer().unwrap();
+    producer.send(TOPIC, None, b"").unwrap();
+    producer.flush().unwrap();
+    assert_eq!(receiver.join().unwrap(), 0);
+}
+
 #[tokio::test]
 async fn a_monitor_shows_a_partition_without_a_leader_until_it_has_one() {
     let broker = TcpBroker::start();
