@@ -141,8 +141,9 @@ impl SendWindow {
         self.latest_response_ms = response_ms;
         self.fastest_response_ms = self.fastest_response_ms.min(response_ms);
 
-        // Everything that was answered in the meantime has crossed the link too. Bytes for another broker may have been on their
-        // way since long before this request, so the bytes count with their mean response time if that is longer.
+        // Everything that was answered in the meantime has crossed the link too. Bytes for another broker may have been sent long
+        // before this request. So use the mean response time, weighted by size, if it exceeds this request's. If the difference of
+        // the sums overflows, the mean is too low, and this request's time still applies.
         let carried_len = self.answered_len.wrapping_sub(snapshot.answered_len);
         let carried_kib_ms = self.answered_kib_ms.wrapping_sub(snapshot.answered_kib_ms);
         let mean_response_ms = carried_kib_ms.checked_div(carried_len.div_ceil(KIB)).unwrap_or(0);
@@ -300,17 +301,17 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_broker_does_not_hold_back_the_others() {
-        let mut window = SendWindow::new(30_000);
-        let slow = window.snapshot(0);
-        let now = send(&mut window, 0, 100, |_| 50);
-        let queue_len = window.carried_len_in(7500);
-        let quick = window.snapshot(now);
-        window.on_response(slow, 1_000_000, now + 10);
-        window.on_response(quick, 1_000_000, now + 50);
-        assert!(window.len() >= 64_000_000);
-        send(&mut window, now + 50, 1, |_| 50);
-        assert_eq!(window.carried_len_in(7500), queue_len);
+    fn a_slow_broker_leaves_the_others_full_requests_and_a_queue_that_fills_the_default_memory() {
+        for slow_ms in [5000, 20_000] {
+            let mut window = SendWindow::new(30_000);
+            let slow = window.snapshot(0);
+            let now = send(&mut window, 0, slow_ms / 50, |_| 50);
+            let quick = window.snapshot(now);
+            window.on_response(slow, 1_000_000, now + 10);
+            window.on_response(quick, 1_000_000, now + 50);
+            assert!(window.max_request_len(2) > 1_000_000, "{slow_ms} ms");
+            assert!(window.carried_len_in(30_000) > 4 << 20, "{slow_ms} ms");
+        }
     }
 
     #[test]
