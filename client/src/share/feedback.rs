@@ -50,7 +50,7 @@ pub(super) fn on_share_fetch_response(
             brokers.admit_broker_warning(socket, THROTTLED),
             "{}: jobs are at risk: a quota has emptied a ShareFetch response, which costs its records a delivery; \
              raise consumer_byte_rate or request_percentage, or produce smaller batches: \
-             the quota's window needs room for one batch per worker, or about four with several partitions",
+             the quota's window needs room for about four batches per worker, or one per worker with a single partition",
             brokers.peer_name(socket)
         );
         sessions.flow_mut(socket).pacer.on_throttled(supply.throttle_ms, now);
