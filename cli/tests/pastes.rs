@@ -46,6 +46,69 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![vec(any::<u8>(), 0..80), vec(select(b"ab01 \0"), 0..80), vec(select(b"0a |:*#/\\'\"[]&;-\0"), 0..80)]
 }
 
+/// Prints the rows of Zephyr's `LOG_HEXDUMP_INF`. Both columns are padded, and have a gap after eight bytes.
+fn zephyr_rows(prefix: &str, width: usize, bytes: &[u8]) -> String {
+    let character = |&byte: &u8| if matches!(byte, b' '..=b'~') { char::from(byte) } else { '.' };
+    let mut rows = String::new();
+    for row in bytes.chunks(width) {
+        let mut cells = String::new();
+        let mut column = String::new();
+        for index in 0..width {
+            if index == 8 {
+                cells.push(' ');
+                column.push(' ');
+            }
+            cells += &row.get(index).map_or("   ".to_owned(), |byte| format!("{byte:02x} "));
+            column.push(row.get(index).map_or(' ', character));
+        }
+        rows += &format!("{prefix}{cells}|{column}\r\n");
+    }
+    rows
+}
+
+/// The heading, the prefix of a row, and the bytes per row. The minimal logger has eight.
+const ZEPHYR_LAYOUTS: [(&str, &str, usize); 8] = [
+    ("[00:00:01.250,000] <inf> kafka: rx", "                                ", 16),
+    ("[00001250] \x1b[1;31m<err> kafka: broker 00", "                        ", 16),
+    ("00> [00:00:01.250,000] <inf> kafka: rx", "00>                                 ", 16),
+    ("", "", 16),
+    ("<dbg> kafka: frame 12", "             ", 8),
+    ("I: rx", "I: ", 8),
+    ("D: 16 bytes", "D: ", 8),
+    ("E: bad frame", "E: ", 8),
+];
+
+#[test]
+fn words_in_a_text_column_name_no_direction() {
+    let field = b"....sent....reply...write...read....[1 2 3 4] \\x00 # &lt;";
+    for (heading, prefix, width) in ZEPHYR_LAYOUTS {
+        let text = format!("{heading}\n{}", zephyr_rows(prefix, width, &body(field)));
+        assert_eq!(read(text.as_bytes()).0.as_deref(), Some(&field[..]), "{text}");
+    }
+    let [sent, received] = [&field[..], b"another message"].map(|field| zephyr_rows("D: ", 8, &body(field)));
+    let (found, notes) = read(format!("D: rx\n{received}D: tx\n{sent}").as_bytes());
+    assert!(found.as_deref() == Some(field) && notes.contains("both directions"), "{notes}");
+}
+
+#[test]
+fn an_edited_row_without_an_offset_is_read_and_reported() {
+    let rows = zephyr_rows("    ", 16, &body(&[1; 40])).replacen("01", "41", 1);
+    let (found, notes) = read(format!("<inf> kafka: tx\n{rows}").as_bytes());
+    assert_eq!(found, Some([&b"A"[..], &[1; 39]].concat()));
+    assert!(notes.contains("the text column in line 2 does not match"), "{notes}");
+}
+
+#[test]
+fn a_bar_can_also_precede_bytes_or_a_comment() {
+    for (text, field) in [
+        ("00 00 00 03\n61 62 |ab", &b"ab\xab"[..]),
+        ("00 00 00 04 | length\n64 65 6d 6f | demo", b"demo"),
+        ("00 00 00 04 | length\n00 02 69 64 | ..id", b"\0\x02id"),
+    ] {
+        assert_eq!(read(text.as_bytes()).0.as_deref(), Some(field), "{text}");
+    }
+}
+
 fn config() -> ProptestConfig {
     ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() }
 }
@@ -56,6 +119,18 @@ proptest! {
     #[test]
     fn printed_bytes_are_read_back(bytes in bytes()) {
         (0..NOTATIONS).for_each(|notation| check(0, notation, &bytes));
+    }
+
+    #[test]
+    fn dumps_without_offsets_are_read_back(field in bytes()) {
+        for (heading, prefix, width) in ZEPHYR_LAYOUTS {
+            let text = format!("{heading}\r\n{}", zephyr_rows(prefix, width, &body(&field)));
+            let collapsed = text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+            for text in [text, collapsed] {
+                let (found, notes) = read(text.as_bytes());
+                prop_assert!(found.as_ref() == Some(&field) && !notes.contains("after the body"), "{text}\n{notes}");
+            }
+        }
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod runs;
 mod sides;
 mod stray;
 mod strings;
+mod text_column;
 mod unquoted;
 mod whole;
 mod wireshark;
@@ -27,7 +28,7 @@ mod words;
 use super::reading::{Form, Reading};
 use super::unicode;
 use crate::value::count;
-use candidate::Candidate;
+use candidate::{Candidate, column_differs};
 use pieces::Piece;
 use sides::Side;
 
@@ -103,7 +104,7 @@ fn connection(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
     if let Some(sides) = wireshark::sides(text)? {
         return sides::choose(sides.map(|side| whole::read(&side, Reading { form: None, ..reading })), reading);
     }
-    let Some(log) = escaped_dump::unfold(text) else { return labeled_direction(text, reading) };
+    let Some(log) = escaped_dump::unfold(text) else { return without_text_column(text, reading) };
     match labeled_direction(&log.without_dumps, reading) {
         // The dumps were only a detail beside the message.
         Ok(found) if found.is_message(reading) => Ok(found.remark("ignored the dumps in JSON strings")),
@@ -111,6 +112,17 @@ fn connection(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
             .map(|found| found.remark("read only the dumps, after splitting JSON strings into lines"))
             .map_err(|error| format!("after splitting JSON strings into lines: {error}")),
     }
+}
+
+/// Reads one direction of a log that may have dumps without offsets. The words in their text column are not labels.
+fn without_text_column(text: &str, reading: Reading<'_>) -> Result<Candidate, String> {
+    let stripped = text_column::strip(text).filter(|_| reading.forced() != Some(Form::Dump));
+    let Some(stripped) = stripped else { return labeled_direction(text, reading) };
+    let found = labeled_direction(&stripped.text, reading)?.remark("ignored the text column");
+    Ok(match stripped.differing_line {
+        Some(line) => found.remark(column_differs(line)),
+        None => found,
+    })
 }
 
 /// Reads one direction of a log whose labels may name both.

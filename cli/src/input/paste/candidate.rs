@@ -16,6 +16,11 @@ pub(super) fn could_also_be(form: Form) -> String {
     format!("the text could also be {}", form.describe())
 }
 
+/// The remark for a row of a dump that is damaged or edited.
+pub(super) fn column_differs(line: usize) -> String {
+    format!("the text column in line {line} does not match the bytes")
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub(super) form: Form,

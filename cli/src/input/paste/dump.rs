@@ -6,7 +6,7 @@ mod line;
 mod prefix;
 mod row;
 
-use super::candidate::{Candidate, Parsed, could_also_be};
+use super::candidate::{Candidate, Parsed, column_differs, could_also_be};
 use crate::input::reading::Form;
 use crate::value::count;
 use line::{Line, lines};
@@ -288,7 +288,7 @@ impl Assembly {
     fn into_candidate(self) -> Candidate {
         let mut result = self.result;
         if let Some(line) = self.differing.first() {
-            result = result.remark(format!("the text column in line {line} does not match the bytes"));
+            result = result.remark(column_differs(*line));
         }
         if let Some((line, lines)) = self.excerpts {
             let others = if lines > 1 { format!(" and {} more", lines - 1) } else { String::new() };

@@ -3,6 +3,7 @@
 use super::runs::{self, HeadingNumber, Run};
 use super::{labels, whole};
 use crate::input::reading::Reading;
+use kafka_view::frame;
 
 /// Extends a run by the number in its heading, if that number is data. If both readings are possible, a remark names
 /// the choice.
@@ -10,6 +11,10 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
     let Some(number) = run.heading else { return (run, None) };
     let Ok(extended) = whole::read(number.with_run, reading) else { return (run, None) };
     let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
+    let extended_run = Run { before: number.before, text: number.with_run, ..run };
+    if is_length_field(number, &rest, &extended.bytes, reading) {
+        return (extended_run, None);
+    }
     if runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len()) {
         return (run, None);
     }
@@ -18,11 +23,17 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
         label => format!("the number after \"{label}\""),
     };
     if is_data(number, run, &rest, &extended.bytes, reading) {
-        let run = Run { before: number.before, text: number.with_run, ..run };
-        (run, Some(format!("included {subject} in the bytes; delete it if it belongs to the heading")))
+        (extended_run, Some(format!("included {subject} in the bytes; delete it if it belongs to the heading")))
     } else {
         (run, Some(format!("ignored {subject}: if it is data, delete the words before it")))
     }
+}
+
+/// Whether a length with leading zeros is the first field of the message. If neither reading is valid, it has to be as
+/// wide as a frame's length prefix.
+fn is_length_field(number: HeadingNumber<'_>, rest: &[u8], extended: &[u8], reading: Reading<'_>) -> bool {
+    let is_prefix = || extended.len() == frame::PREFIX + rest.len() && !(reading.fits)(rest);
+    runs::is_padded_length(number.before, number.text) && ((reading.fits)(extended) || is_prefix())
 }
 
 /// Weighs the label, the number's value and the expected message. `rest` is the bytes of the run, and `extended` also

@@ -33,7 +33,7 @@ pub(super) fn read(text: &str, reading: Reading<'_>) -> Result<Option<Candidate>
 }
 
 /// Whether a line has a word that is not a number in hex or base64.
-fn has_word(line: &str) -> bool {
+pub(super) fn has_word(line: &str) -> bool {
     line.split(|c: char| !c.is_alphanumeric() && c != '\\').any(is_word)
 }
 

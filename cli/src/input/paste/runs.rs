@@ -86,6 +86,12 @@ pub(super) fn is_length(before: &str, number: &str) -> bool {
     ends_with_length_label(before) && quantity(number).is_some()
 }
 
+/// Whether a number and the text before it state a length in hex with leading zeros, as in `size=0x06`. A zero before
+/// more bytes is not their length.
+pub(super) fn is_padded_length(before: &str, number: &str) -> bool {
+    number.starts_with("0x0") && is_length(before, number) && quantity(number) != Some(0)
+}
+
 /// Whether a text ends with the label of a length, such as `len=` or `"frameSize": `.
 fn ends_with_length_label(text: &str) -> bool {
     let label = text.trim_end_matches([' ', '\t', '=', ':']).trim_end_matches(['"', '\'']).as_bytes();
@@ -182,8 +188,9 @@ impl<'a> Token<'a> {
     /// Whether it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
     fn may_end_heading(&self, before: &str, next: &Token<'_>) -> bool {
         let digits = self.text.strip_prefix("0x").unwrap_or(self.text);
-        // A number with a leading zero is data even after `size:`, because a length prefix looks like that.
-        let is_plain_number = self.is_number() && !digits.starts_with('0') && self.text.len() < 2 * LONG;
+        // Other numbers with a leading zero are data even after `size:`, because a length prefix looks like that.
+        let may_be_quantity = !digits.starts_with('0') || is_padded_length(before, self.text);
+        let is_plain_number = self.is_number() && may_be_quantity && self.text.len() < 2 * LONG;
         let is_set_apart = !self.begins_line && (next.begins_line || is_length(before, self.text));
         is_plain_number && is_set_apart && next.continues(self) && !next.precedes_unit()
     }

@@ -199,6 +199,31 @@ fn a_length_that_counts_the_bytes_needs_no_note() {
 }
 
 #[test]
+fn a_length_in_hex_may_have_leading_zeros() {
+    let body = "00000000001b";
+    for heading in ["size=0x06\n", "size=0x06 ", "rx len: 0x0006\n", "length 0x006\n", "size=0x0c\n"] {
+        for bytes in [body, "00 00 00 00 00 1b", "0x00, 0x00, 0x00, 0x00, 0x00, 0x1b"] {
+            for valid in [body, "another message"] {
+                assert_eq!(read_expecting(&[heading, bytes].concat(), valid).0, body, "{heading}{bytes}");
+            }
+        }
+    }
+    let frame = "0000000600000000001b";
+    for (heading, valid, expected) in [
+        ("size=0x00000006", body, body),
+        ("size=0x00000006", frame, frame),
+        ("size=0x00000006", "neither", frame),
+        ("size: 0x00 0x00 0x00 0x06", body, frame),
+        ("len: 0x0006", "000600000000001b", "000600000000001b"),
+        ("data: 0x06", body, "0600000000001b"),
+        ("broker 00", body, "0000000000001b"),
+    ] {
+        let text = format!("{heading}\n00 00 00 00 00 1b");
+        assert_eq!(read_expecting(&text, valid).0, expected, "{heading}, expecting {valid}");
+    }
+}
+
+#[test]
 fn bytes_after_the_label_of_a_length_are_kept() {
     let frame = "00000006001200000001";
     for (start, kept) in [
