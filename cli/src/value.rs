@@ -2,6 +2,7 @@
 
 use kafka_view::{ApiKey, ErrorCode, Uuid, schema::FieldType};
 use std::borrow::Cow;
+use std::fmt::{self, Display, Write};
 
 /// Maximum number of characters to show of a string. In hex, half as many bytes are shown.
 const SHOWN: usize = 40;
@@ -13,9 +14,26 @@ pub fn safe(text: &str) -> String {
     safe_cow(text).into_owned()
 }
 
+/// Displays a value like [`safe`], without holding its whole text in memory.
+pub(crate) struct Safe<T>(pub(crate) T);
+
+impl<T: Display> Display for Safe<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(SafeWriter(f), "{}", self.0)
+    }
+}
+
+struct SafeWriter<W>(W);
+
+impl<W: Write> Write for SafeWriter<W> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.0.write_str(&safe_cow(text))
+    }
+}
+
 /// Like [`safe`], without copying printable ASCII.
 pub(crate) fn safe_cow(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n')) {
         return text.into();
     }
     let mut safe = String::with_capacity(text.len());
@@ -173,6 +191,12 @@ pub fn first_sentence(about: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn json_is_escaped_while_it_is_written() {
+        let json = serde_json::json!(["é\n\u{7f}\u{9b}\u{202e}"]);
+        assert_eq!(Safe(format_args!("{json:#}")).to_string(), "[\n  \"é\\n\\u007f\\u009b\\u202e\"\n]");
+    }
 
     #[test]
     fn strings_are_safe_and_short() {

@@ -8,6 +8,9 @@ use crate::input::{self, json::encode_with_dropped};
 use crate::output::text::Text;
 use std::io::{BufRead, Write};
 
+/// The bytes to convert to hex at once, so that the whole text is never in memory.
+const HEX_CHUNK_LEN: usize = 4096;
+
 /// Runs the command.
 pub(crate) fn run(
     args: &Coding,
@@ -23,7 +26,10 @@ pub(crate) fn run(
         writeln!(notes, "kafka-view: note: {field}")?;
     }
     if args.hex {
-        writeln!(text.out, "{}", hex::encode(bytes))?;
+        for chunk in bytes.chunks(HEX_CHUNK_LEN) {
+            write!(text.out, "{}", hex::encode(chunk))?;
+        }
+        writeln!(text.out)?;
     } else {
         text.out.write_all(&bytes)?;
     }

@@ -14,7 +14,7 @@ use crate::input::{self, Reading};
 use crate::inspect::{prefix::Layout, prefix::Prefix, secrets::Mask, shape};
 use crate::output::json::{decode_start, decode_with_path};
 use crate::output::text::Text;
-use crate::value::{count, safe};
+use crate::value::{Safe, count};
 use kafka_view::schema::MessageKind;
 use std::io::{self, BufRead, Write};
 
@@ -39,7 +39,8 @@ pub(crate) fn run(
     if let Some(note) = layout.note(&bytes, args.version) {
         writeln!(notes, "kafka-view: note: {note}")?;
     }
-    if let Some(hint) = shape::body_hint(&bytes, message, version) {
+    let hint = shape::body_hint(&bytes, message, version);
+    if let Some(hint) = hint.or_else(|| shape::body_version_hint(&bytes, message, version)) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     let mask = Mask::new(shared.secrets, true);
@@ -50,7 +51,7 @@ pub(crate) fn run(
         note_start(&bytes, layout, args.version.is_some(), &Mask::new(shared.secrets, false), notes)?;
     }
     let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
-    writeln!(text.out, "{}", safe(&format!("{:#}", decoded.json)))?;
+    writeln!(text.out, "{}", Safe(format_args!("{:#}", decoded.json)))?;
     mask.report(notes)?;
     for Unknown { path, tag, bytes } in &decoded.unknown {
         let path = if path.is_empty() { message.name() } else { path };
@@ -70,7 +71,9 @@ fn note_start(bytes: &[u8], layout: Layout, has_version: bool, mask: &Mask, note
     let bytes = mask.body(bytes, layout.start(), message, version);
     let fields = decode_start(message, version, bytes.get(layout.start()..).unwrap_or_default());
     if fields.as_object().is_some_and(|fields| !fields.is_empty()) {
-        writeln!(notes, "kafka-view: note: the fields before the cut: {}", safe(&fields.to_string()))?;
+        // Standard error has no buffer, so it gets the text in one piece.
+        let fields = Safe(fields).to_string();
+        writeln!(notes, "kafka-view: note: the fields before the cut: {fields}")?;
         mask.report(notes)?;
     } else if !has_version {
         writeln!(notes, "kafka-view: hint: if the input does not begin with a version or type, add --version")?;

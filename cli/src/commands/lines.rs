@@ -14,7 +14,7 @@ use crate::inspect::{StartsWith, What};
 use crate::names;
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::json::{Decoded, Unknown, decode_with_path};
-use crate::value::safe_cow;
+use crate::value::Safe;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::{InFlight, Sent};
 use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::RequestHeaderView};
@@ -78,7 +78,7 @@ fn answer_all(
         let is_too_long = line.len() == MAX_LINE && !line.ends_with(b"\n");
         let answer = if is_too_long { failure(&limits::line_too_long()) } else { answer(line.trim_ascii_end())? };
         drop(line);
-        writeln!(out, "{}", safe_cow(&answer.to_string()))?;
+        writeln!(out, "{}", Safe(&answer))?;
         // A program may wait for this answer before it writes the next line.
         out.flush()?;
         if is_too_long {

@@ -3,10 +3,14 @@
 use super::cut::CutBatch;
 use super::message::{Explained, StartsWith, What, explain};
 use super::prefix::Layout;
+use kafka_view::ApiKey;
 use kafka_view::frame::{self, FrameKind};
-use kafka_view::messages::{Message, header::RequestHeaderView};
+use kafka_view::messages::Message;
+use kafka_view::messages::api_versions::ApiVersionsResponseView;
+use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::records::Batches;
 use kafka_view::schema::{MessageKind, Walk};
+use std::iter::successors;
 
 const BATCH_ADVICE: &str = "a record batch, not a message: use `kafka-view records`";
 
@@ -70,7 +74,7 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
     if begins_with_batch(bytes) && has_faults(bytes, what, starts_with) {
         return Some(Advice::Refusal(format!("the input begins with {BATCH_ADVICE}")));
     }
-    match (what, starts_with) {
+    let advice = match (what, starts_with) {
         (What::Known { kind, api, version }, StartsWith::Body) => {
             body_hint(bytes, Message::of(api, kind)?, version).map(Advice::Hint)
         }
@@ -81,6 +85,66 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
         }
         (_, StartsWith::Frame) if has_faults(bytes, what, starts_with) => frame_advice(bytes, what),
         _ => None,
+    };
+    advice.or_else(|| version_hint(bytes, what, starts_with).map(Advice::Hint))
+}
+
+/// Returns a hint if the input fits only other versions. Only a request's header states the version, so users guess.
+fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
+    let What::Known { kind, api, version } = what else { return None };
+    let message = Message::of(api, kind)?;
+    match (kind, starts_with) {
+        (MessageKind::Response, _) => {
+            name_fitting_versions(message, version, |version| is_response(bytes, api, version, starts_with))
+        }
+        (_, StartsWith::Body) => body_version_hint(bytes, message, version),
+        _ => None,
+    }
+}
+
+/// Returns a hint if the body of a request or a response fits only other versions.
+pub(crate) fn body_version_hint(bytes: &[u8], message: Message, version: i16) -> Option<String> {
+    if !matches!(message.schema().kind, MessageKind::Request | MessageKind::Response) {
+        return None;
+    }
+    name_fitting_versions(message, version, |version| is_body(bytes, message, version))
+}
+
+fn name_fitting_versions(message: Message, given: i16, fits: impl Fn(i16) -> bool) -> Option<String> {
+    if fits(given) {
+        return None;
+    }
+    let fitting = message.schema().versions().filter(|&version| fits(version));
+    let fitting: Vec<_> = fitting.map(|version| version.to_string()).collect();
+    let (newest, older) = fitting.split_last()?;
+    let versions = match older {
+        [] => format!("version {newest}"),
+        _ => format!("versions {} and {newest}", older.join(", ")),
+    };
+    Some(format!("the input fits {versions} exactly, but not version {given}: try --version {newest}"))
+}
+
+/// Whether the bytes are exactly one response, or each of their complete frames is.
+///
+/// Unlike [`is_message`], this skips the records. They say nothing about the version, and may take long to decompress.
+fn is_response(bytes: &[u8], api: ApiKey, version: i16, starts_with: StartsWith) -> bool {
+    let body_fits = |body: &[u8]| {
+        let version = match api {
+            ApiKey::API_VERSIONS => ApiVersionsResponseView::answered_version(body, version),
+            _ => version,
+        };
+        Message::of(api, MessageKind::Response).is_some_and(|message| is_body(body, message, version))
+    };
+    let content_fits =
+        |content| ResponseHeaderView::split(content, api, version).is_ok_and(|(_, body)| body_fits(body));
+    match starts_with {
+        StartsWith::Body => body_fits(bytes),
+        StartsWith::Header => content_fits(bytes),
+        StartsWith::Frame => {
+            let split = |bytes| frame::split(bytes, FrameKind::Response, usize::MAX).ok();
+            let mut frames = successors(split(bytes), |&(_, rest)| split(rest));
+            frames.all(|(content, _)| content_fits(content))
+        }
     }
 }
 

@@ -110,8 +110,7 @@ impl Page {
                 kbd { "/" }
             }
         };
-        let main = html! {
-            @for section in &self.sections { (section) }
+        let schemas = html! {
             @for message in &self.schemas {
                 (notes::to_html(*message))
                 details.schema data-name=(message.name()) open {
@@ -120,7 +119,14 @@ impl Page {
                 }
             }
         };
-        Ok(out.write_all(document(title, assets, &bar, &main).0.as_bytes())?)
+        // The sections can be large, so they go straight to the output instead of being copied into the document.
+        let page = document(title, assets, &bar, &schemas).into_string();
+        let (before, after) = page.split_once("<main>").unwrap_or((&page, ""));
+        write!(out, "{before}<main>")?;
+        for section in &self.sections {
+            out.write_all(section.0.as_bytes())?;
+        }
+        Ok(out.write_all(after.as_bytes())?)
     }
 }
 

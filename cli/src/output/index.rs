@@ -2,7 +2,7 @@
 
 use super::text::Text;
 use crate::inspect::index::Index;
-use crate::value::{count, safe, time};
+use crate::value::{Safe, count, time};
 use serde_json::{Map, json};
 use std::io::{self, Write};
 
@@ -35,7 +35,7 @@ pub(crate) fn json(index: &Index, file: &str, out: &mut dyn Write) -> io::Result
     for entry in index.entries() {
         let entry: Map<_, _> = index.columns().iter().zip(entry).map(|(&name, &it)| (name.into(), it.into())).collect();
         let line = json!({ "batches": [], "trailing_bytes": 0, "file": file, &key: entry });
-        writeln!(out, "{}", safe(&line.to_string()))?;
+        writeln!(out, "{}", Safe(&line))?;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use super::text::Text;
 use crate::error::{Error, Faults};
 use crate::input::outbox::{Found, Image, Location};
 use crate::input::progress_bar;
-use crate::value::{count, quoted, safe, time};
+use crate::value::{Safe, count, quoted, safe, time};
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Medium, OutboxError, Status, StoredRecord};
 use serde_json::{Value, json};
@@ -193,7 +193,7 @@ impl Printer<'_, '_> {
             fields.insert(key.to_owned(), value);
             fields.extend(self.source.file.map(|file| ("file".to_owned(), file.into())));
         }
-        writeln!(self.text.out, "{}", safe(&json.to_string()))
+        writeln!(self.text.out, "{}", Safe(&json))
     }
 }
 

@@ -12,7 +12,7 @@ use crate::inspect::budget::Budget;
 use crate::inspect::control;
 use crate::inspect::payload::each_record;
 use crate::inspect::secrets::{Mask, Secrets};
-use crate::value::{count, safe};
+use crate::value::{Safe, count, safe};
 use entries::{Entries, Entry};
 use kafka_view::records::{Record, RecordBatch};
 use kafka_view::storage::Topic;
@@ -254,7 +254,7 @@ impl Printer<'_> {
         if let (Some(file), Value::Object(fields)) = (self.source.file, &mut json) {
             fields.insert("file".to_owned(), file.into());
         }
-        Ok(writeln!(text.out, "{}", safe(&json.to_string()))?)
+        Ok(writeln!(text.out, "{}", Safe(&json))?)
     }
 
     /// Reports the bytes after the last whole batch.
@@ -354,7 +354,7 @@ impl Row<'_> {
             if let (Some(stored), Value::Object(fields)) = (stored, &mut json) {
                 stored.replace(fields);
             }
-            return write!(text.out, "{}{}", if is_first { "" } else { "," }, safe(&json.to_string()));
+            return write!(text.out, "{}{}", if is_first { "" } else { "," }, Safe(&json));
         }
         if self.options.records {
             let is_verified = self.batch.crc() == self.crc;

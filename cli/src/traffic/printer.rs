@@ -17,7 +17,7 @@ use crate::inspect::budget::Budget;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::names;
 use crate::output::text::Text;
-use crate::value::{count, safe};
+use crate::value::{Safe, count};
 use jiff::SignedDuration;
 use kafka_view::{ApiKey, Uuid};
 use serde_json::{Value, json};
@@ -124,7 +124,7 @@ impl Traffic {
             return Ok(());
         }
         if self.detail.json {
-            return writeln!(text.out, "{}", safe(&json(peers, entry, &contents, latency, &self.mask).to_string()));
+            return writeln!(text.out, "{}", Safe(&json(peers, entry, &contents, latency, &self.mask)));
         }
         let ((name, id), notes) = (&name_and_id(entry, &contents), &notes(entry, &contents));
         let (time, size) = (entry.time.unwrap_or(0), Some(entry.size()));
@@ -159,7 +159,7 @@ impl Traffic {
                 "note": failure.to_string(), "failure": failure.json(),
                 "client": peers.client.to_string(), "broker": peers.broker.to_string(),
             });
-            return writeln!(text.out, "{}", safe(&line.to_string()));
+            return writeln!(text.out, "{}", Safe(&line));
         }
         let dir = failure.dir();
         let id = &failure.requests().next().map_or_else(String::new, |request| format!("#{}", request.correlation_id));

@@ -13,7 +13,7 @@ use crate::inspect::{self, Explained, StartsWith, explain_within};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode};
 use crate::output::text::Text;
-use crate::value::{count, error_name, quoted, safe, safe_cow};
+use crate::value::{Safe, count, error_name, quoted, safe_cow};
 use anstyle::{AnsiColor, Style};
 use kafka_view::Str;
 use kafka_view::messages::header::RequestPreamble;
@@ -44,7 +44,7 @@ pub(crate) fn json_masked(
     let mut topics = Topics::default();
     for entry in conversation {
         let contents = Contents::new(&entry, &budget, &mut topics);
-        writeln!(out, "{}", safe(&entry_json(&entry, &contents, mask).to_string()))?;
+        writeln!(out, "{}", Safe(&entry_json(&entry, &contents, mask)))?;
         add_faults(&mut faults, &entry, &contents);
         done = done.saturating_add(entry.span.len());
         progress(done);

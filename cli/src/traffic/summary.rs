@@ -8,7 +8,7 @@ use super::report::{BAD, DIM};
 use super::stream::Dir;
 use crate::names::api_name;
 use crate::output::text::Text;
-use crate::value::{count, error_name, quoted, safe};
+use crate::value::{Safe, count, error_name, quoted, safe};
 use comfy_table::{CellAlignment, Table, presets};
 use hdrhistogram::Histogram;
 use kafka_view::{ApiKey, ErrorCode};
@@ -198,7 +198,7 @@ impl Summary {
             "lost": lost, "skipped": skipped, "decoded": decoded, "other": other, "payload": self.payload,
             "failures": failures.collect::<Value>(),
         });
-        writeln!(out, "{}", safe(&line.to_string()))
+        writeln!(out, "{}", Safe(&line))
     }
 
     /// Prints the summary as tables, with a chart of the latencies.

@@ -12,7 +12,7 @@ use crate::names::{self, camel_case};
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::change::line;
 use crate::output::text::Line;
-use crate::value::{count, number, safe};
+use crate::value::{Safe, count, number};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::Records;
 use kafka_view::messages::Message;
@@ -86,7 +86,7 @@ fn compare(place: ComparedField<'_>, values: [Option<&Value>; 2], lines: &mut Ve
         _ => {
             let text = |value: &Value| match (value.as_i64(), place.field_type) {
                 (Some(value), Some(field_type)) => number(value, field_type),
-                _ => safe(&value.to_string()),
+                _ => Safe(value).to_string(),
             };
             let texts = values.map(|value| value.map_or_else(String::new, text));
             lines.push(place.line(Change::between(&values), excerpts(&texts)));
@@ -153,7 +153,7 @@ fn key_of<'v>(item: &'v Value, keys: &[String]) -> Vec<Option<&'v Value>> {
 
 /// The key of an element, or its index.
 fn label(item: &Value, keys: &[String], at: usize) -> String {
-    let values: Vec<_> = keys.iter().filter_map(|key| item.get(key)).map(|value| safe(&value.to_string())).collect();
+    let values: Vec<_> = keys.iter().filter_map(|key| item.get(key)).map(|value| Safe(value).to_string()).collect();
     if values.is_empty() { at.to_string() } else { values.join(", ") }
 }
 
