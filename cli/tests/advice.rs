@@ -1,6 +1,6 @@
 //! Input that is not what the command line says.
 
-use crate::common::{Temporary, kafka_view, span};
+use crate::common::{Temporary, framed, kafka_view, share_fetch_response, span};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use serde_json::json;
@@ -79,10 +79,61 @@ fn a_secret_stays_masked_in_a_cut_request_without_its_length() {
 
 #[test]
 fn a_damaged_frame_gets_no_advice() {
-    let produce = unframed_produce();
-    let frame = [&u32::try_from(produce.len()).unwrap().to_be_bytes()[..], &produce].concat();
+    let frame = framed(&unframed_produce());
     for len in [3, 12, 20, frame.len() - 1] {
         let output = kafka_view(&["explain", "-"], &frame[..len]);
         assert!(output.status == 1 && !output.stderr.contains("unframed"), "{len}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn a_wrong_version_gets_the_versions_that_fit() {
+    let topics = json!([{ "name": "orders", "partitions": [{ "committedOffset": 4242 }] }]);
+    let json = json!({ "groups": [{ "groupId": "billing", "topics": topics }] });
+    let body = kafka_view_cli::json::encode(Message::from_name("OffsetFetchResponse").unwrap(), 9, &json, &[]).unwrap();
+    let content = [&b"\0\0\0\x07\0"[..], &body].concat();
+    let frame = framed(&content);
+    let stream = [&frame, &frame, &frame[..9]].concat();
+    for (command, bytes) in [
+        ("explain --response OffsetFetch", &frame),
+        ("explain --response OffsetFetch", &stream),
+        ("explain --response OffsetFetch --unframed", &content),
+        ("explain --response OffsetFetch --body", &body),
+        ("json OffsetFetchResponse", &body),
+    ] {
+        for version in 1..=10 {
+            let line = format!("{command} --version {version} -");
+            let output = kafka_view(&line.split(' ').collect::<Vec<_>>(), bytes);
+            let hint = output.stderr.lines().find_map(|line| line.strip_prefix("kafka-view: hint: "));
+            let expected =
+                format!("the input fits versions 8 and 9 exactly, but not version {version}: try --version 9");
+            assert_eq!(hint, (!matches!(version, 8 | 9)).then_some(expected.as_str()), "{line}");
+        }
+    }
+    let output = kafka_view(&["explain", "--response", "OffsetFetch", "--version", "2", "-"], &frame);
+    assert!(output.status == 0 && output.text().contains("OffsetFetchResponse"), "{}", output.stderr);
+}
+
+#[test]
+fn the_body_of_a_request_gets_its_version_too() {
+    let args = ["explain", "--request", "Heartbeat", "--version", "0", "--body", "-"];
+    let output = kafka_view(&args, b"\0\x01g\0\0\0\x07\0\x01m\xff\xff");
+    assert!(output.stderr.contains("fits version 3 exactly"), "{}", output.stderr);
+}
+
+#[test]
+fn the_right_version_gets_no_hint() {
+    let mut damaged_records = share_fetch_response();
+    let middle = damaged_records.len() / 2;
+    damaged_records[middle] ^= 1;
+    for (api, version, bytes, status) in [
+        ("ShareFetch", "2", damaged_records, 1),
+        // A broker refuses an unknown version in the layout of version 0.
+        ("ApiVersions", "3", framed(b"\0\0\0\x07\0\x23\0\0\0\0"), 0),
+        // The part before the cut would fit version 0.
+        ("Heartbeat", "1", b"\0\0\0\x0a\0\0\0\x07\0\0".to_vec(), 1),
+    ] {
+        let output = kafka_view(&["explain", "--response", api, "--version", version, "-"], &bytes);
+        assert!(output.status == status && !output.stderr.contains("try --version"), "{api}: {}", output.stderr);
     }
 }

@@ -1,11 +1,13 @@
 //! Small inputs that expand to large outputs. The command must limit memory, time and lines.
 
 use crate::common::cases::one_of;
-use crate::common::{Output, Temporary, kafka_view, span, with_work_limit};
+use crate::common::{Output, Temporary, framed, kafka_view, span, under_ulimit, with_work_limit};
+use kafka_view::messages::Message;
 use kafka_view::records::{crc32, crc32c};
 use kafka_view_cli::explain::rows::Row;
 use kafka_view_cli::explain::{StartsWith, What, explain};
-use serde_json::Value;
+use kafka_view_cli::json::encode;
+use serde_json::{Value, json};
 
 /// The smallest record: no key, no value, no headers.
 const RECORD: [u8; 7] = [12, 0, 0, 0, 1, 1, 0];
@@ -70,21 +72,23 @@ fn most_blocks() -> u32 {
 
 #[test]
 fn millions_of_records_are_few_rows() {
-    let blocks = most_blocks();
-    let records = bomb(blocks);
-    assert!(records.len() < 10_000, "{}", records.len());
-    let request = produce(&records);
-    let explained = with_work_limit(|| explain(&request, 0, What::Requests, StartsWith::Frame));
-    assert!(explained.faults.is_empty(), "{:?}", explained.faults);
-    assert!(explained.rows.len() < 10_000, "{}", explained.rows.len());
-    assert_eq!(named(&explained.rows, "Record[").len(), 1000);
-    let more = named(&explained.rows, "and ");
-    assert_eq!(more.len(), 1);
-    assert_eq!(more[0].name, format!("and {} more", blocks * IN_BLOCK - 1000));
-    assert_eq!(
-        (more[0].offset, more[0].offset + more[0].size),
-        (7000, 7 * usize::try_from(blocks * IN_BLOCK).unwrap())
-    );
+    with_work_limit(|| {
+        let blocks = most_blocks();
+        let records = bomb(blocks);
+        assert!(records.len() < 10_000, "{}", records.len());
+        let request = produce(&records);
+        let explained = explain(&request, 0, What::Requests, StartsWith::Frame);
+        assert!(explained.faults.is_empty(), "{:?}", explained.faults);
+        assert!(explained.rows.len() < 10_000, "{}", explained.rows.len());
+        assert_eq!(named(&explained.rows, "Record[").len(), 1000);
+        let more = named(&explained.rows, "and ");
+        assert_eq!(more.len(), 1);
+        assert_eq!(more[0].name, format!("and {} more", blocks * IN_BLOCK - 1000));
+        assert_eq!(
+            (more[0].offset, more[0].offset + more[0].size),
+            (7000, 7 * usize::try_from(blocks * IN_BLOCK).unwrap())
+        );
+    });
 }
 
 #[test]
@@ -124,20 +128,22 @@ fn many_messages_are_few_rows() {
 /// All messages of an input share a limit on decompressed bytes.
 #[test]
 fn many_messages_are_few_bytes() {
-    // Each block of 4 bytes repeats a byte 128 Ki times. That is 12 MB for 100 blocks, and 160 MB in all.
-    let blocks: Vec<u8> = (1..=100).flat_map(|i| [2 | u8::from(i == 100), 0, 1 << 4, 0]).collect();
-    let bomb = batch(1, &[&[0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3], &blocks[..]].concat());
-    let messages = produce(&bomb).repeat(12);
-    for output in [
-        with_work_limit(|| kafka_view(&["explain", "-"], &messages)),
-        with_work_limit(|| conversation(&messages)),
-        with_work_limit(|| kafka_view(&["records", "--verify", "-"], &bomb.repeat(12))),
-    ] {
-        assert_eq!(output.status, 1);
-        // The first batches are within the limit, but invalid, as these bytes are not records.
-        assert!(!output.stderr.lines().next().unwrap().contains("above the limit"), "{}", output.stderr);
-        assert!(output.stderr.contains("decompressed data above the limit"), "{}", output.stderr);
-    }
+    with_work_limit(|| {
+        // Each block of 4 bytes repeats a byte 128 Ki times. That is 12 MB for 100 blocks, and 160 MB in all.
+        let blocks: Vec<u8> = (1..=100).flat_map(|i| [2 | u8::from(i == 100), 0, 1 << 4, 0]).collect();
+        let bomb = batch(1, &[&[0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3], &blocks[..]].concat());
+        let messages = produce(&bomb).repeat(12);
+        for output in [
+            kafka_view(&["explain", "-"], &messages),
+            conversation(&messages),
+            kafka_view(&["records", "--verify", "-"], &bomb.repeat(12)),
+        ] {
+            assert_eq!(output.status, 1);
+            // The first batches are within the limit, but invalid, as these bytes are not records.
+            assert!(!output.stderr.lines().next().unwrap().contains("above the limit"), "{}", output.stderr);
+            assert!(output.stderr.contains("decompressed data above the limit"), "{}", output.stderr);
+        }
+    });
 }
 
 /// A `DeleteTopicsRequest` of version 5 with empty names and empty unknown tagged fields.
@@ -229,39 +235,57 @@ fn many_headers_are_few_rows() {
 }
 
 /// Runs commands without enough memory for all rows or lines at once.
-#[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
 fn little_memory_is_enough() {
-    use std::process::Command;
-
-    let blocks = 16 / one_of(8);
-    let files = [bomb(blocks), produce(&bomb(blocks)), delete_topics(1_000_000 / one_of(4), 0), vec![]]
-        .map(|bytes| Temporary::new(&bytes));
-    let [records, request, names, none] = files.each_ref().map(Temporary::path);
-    let all = usize::try_from(blocks * IN_BLOCK).unwrap();
-    for (args, lines) in [
-        (vec!["records", "--records", "--verify", records], 2 + all + 1),
-        (vec!["records", "--json", records], 1),
-        (vec!["explain", "--json", request], 8100),
-        (vec!["conversation", "-v", request, none], 8100),
-        (vec!["explain", "--json", names], 1000),
-        (vec!["conversation", "-v", names, none], 1000),
-    ] {
-        let output = with_work_limit(|| {
-            Command::new("sh")
-                .args(["-c", "ulimit -v 131072; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
-                .args(&args)
-                .output()
-                .unwrap()
-        });
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code().is_some_and(|code| code < 2), "{args:?} {:?} {errors}", output.status);
-        let shown = output.stdout.iter().filter(|&&byte| byte == b'\n').count();
-        assert!((lines..lines + 2000).contains(&shown), "{args:?} {shown} {errors}");
-        if args.contains(&"--json") && args[0] == "records" {
-            let json: Value = serde_json::from_slice(&output.stdout).unwrap();
-            assert_eq!(json["batches"][0]["records"].as_array().unwrap().len(), all);
+    with_work_limit(|| {
+        let blocks = 16 / one_of(8);
+        let files = [bomb(blocks), produce(&bomb(blocks)), delete_topics(1_000_000 / one_of(4), 0), vec![]]
+            .map(|bytes| Temporary::new(&bytes));
+        let [records, request, names, none] = files.each_ref().map(Temporary::path);
+        let all = usize::try_from(blocks * IN_BLOCK).unwrap();
+        for (args, lines) in [
+            (vec!["records", "--records", "--verify", records], 2 + all + 1),
+            (vec!["records", "--json", records], 1),
+            (vec!["explain", "--json", request], 8100),
+            (vec!["conversation", "-v", request, none], 8100),
+            (vec!["explain", "--json", names], 1000),
+            (vec!["conversation", "-v", names, none], 1000),
+        ] {
+            let output = under_ulimit("-v 131072", env!("CARGO_BIN_EXE_kafka-view")).args(&args).output().unwrap();
+            let errors = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.code().is_some_and(|code| code < 2), "{args:?} {:?} {errors}", output.status);
+            let shown = output.stdout.iter().filter(|&&byte| byte == b'\n').count();
+            assert!((lines..lines + 2000).contains(&shown), "{args:?} {shown} {errors}");
+            if args.contains(&"--json") && args[0] == "records" {
+                let json: Value = serde_json::from_slice(&output.stdout).unwrap();
+                assert_eq!(json["batches"][0]["records"].as_array().unwrap().len(), all);
+            }
         }
+    });
+}
+
+/// Each limit has room for the input and its tree of values, but not for copies of the output.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn large_output_is_not_copied() {
+    // The last field of a PushTelemetryRequest holds bytes.
+    let json = |len: usize| json!({ "metrics": "AAAA".repeat(len / 3) });
+    let body = |len| encode(Message::from_name("PushTelemetryRequest").unwrap(), 0, &json(len), &[]).unwrap();
+    let request = |body: &[u8]| framed(&[&[0, 72, 0, 0, 0, 0, 0, 7, 0, 1, b'c', 0], body].concat());
+    let large = body(6 << 20);
+    for (command, input, limit_mib) in [
+        ("json PushTelemetryRequest --version 0 FILE", large.clone(), 24),
+        ("conversation --json FILE /dev/null", request(&large), 24),
+        ("encode PushTelemetryRequest --version 0 --hex FILE", json(6 << 20).to_string().into_bytes(), 30),
+        ("explain --html FILE", request(&body(16 << 10)).repeat(64), 24),
+    ] {
+        let file = Temporary::new(&input);
+        let args = command.split(' ').map(|arg| if arg == "FILE" { file.path() } else { arg });
+        let limit = format!("-d {}", limit_mib << 10);
+        let output = under_ulimit(&limit, env!("CARGO_BIN_EXE_kafka-view")).args(args).output().unwrap();
+        assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.stdout.len() > input.len(), "{command}");
     }
 }
 

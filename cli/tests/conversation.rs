@@ -501,38 +501,40 @@ fn messages_within_messages(front: &[u8], size: usize) -> Vec<u8> {
 
 #[test]
 fn a_search_has_limits() {
-    let size = (4 << 20) / one_of(4);
-    // MetadataRequest 1 with topics.
-    let requests = messages_within_messages(&[0, 3, 0, 1, 0, 0, 0, 7, 0xff, 0xff], size);
-    let found = with_work_limit(|| json_of(&requests, b""));
-    assert_eq!(found.iter().map(|line| line["skipped"].as_u64().unwrap_or(0)).sum::<u64>(), requests.len() as u64);
+    with_work_limit(|| {
+        let size = (4 << 20) / one_of(4);
+        // MetadataRequest 1 with topics.
+        let requests = messages_within_messages(&[0, 3, 0, 1, 0, 0, 0, 7, 0xff, 0xff], size);
+        let found = json_of(&requests, b"");
+        assert_eq!(found.iter().map(|line| line["skipped"].as_u64().unwrap_or(0)).sum::<u64>(), requests.len() as u64);
 
-    // ListGroupsResponse 0: a group has two strings.
-    let responses = messages_within_messages(&[0, 0, 0, 7, 0, 0], size);
-    let found = with_work_limit(|| json_of(&request(16, 0, 7, &[]), &responses));
-    assert!(found.iter().any(|line| line["skipped"].as_u64().unwrap_or(0) > size as u64 / 4), "{found:?}");
+        // ListGroupsResponse 0: a group has two strings.
+        let responses = messages_within_messages(&[0, 0, 0, 7, 0, 0], size);
+        let found = json_of(&request(16, 0, 7, &[]), &responses);
+        assert!(found.iter().any(|line| line["skipped"].as_u64().unwrap_or(0) > size as u64 / 4), "{found:?}");
 
-    // Random bytes are searched to their end.
-    let mut stream: Vec<u8> = Rng::new(1).bytes(size).into_iter().map(|byte| byte | 0x80).collect();
-    stream.extend(heartbeat(8)[0].repeat(3));
-    let found = with_work_limit(|| json_of(&stream, b""));
-    assert_eq!(found[0]["skipped"], size);
-    assert_eq!(found.len(), 4);
+        // Random bytes are searched to their end.
+        let mut stream: Vec<u8> = Rng::new(1).bytes(size).into_iter().map(|byte| byte | 0x80).collect();
+        stream.extend(heartbeat(8)[0].repeat(3));
+        let found = json_of(&stream, b"");
+        assert_eq!(found[0]["skipped"], size);
+        assert_eq!(found.len(), 4);
+    });
 }
 
 /// Many different requests with the same correlation id: unknown APIs, and all versions of one API.
 #[test]
 fn one_id_for_all_requests() {
-    let mut requests = Vec::new();
-    for i in 0..200_000_u32 / one_of(10) {
-        let [a, b, c, d] = i.to_be_bytes();
-        requests.extend(request(i16::from_be_bytes([a | 0x10, b]), i16::from_be_bytes([c, d]), 7, &[0xff, 0xff]));
-    }
-    for version in (0..i16::MAX).step_by(one_of(4)) {
-        requests.extend(request(18, version, 7, &[0xff, 0xff, 0]));
-    }
-    let responses = response(7, &[0, 0, 0]).repeat(20_000 / one_of(10));
     with_work_limit(|| {
+        let mut requests = Vec::new();
+        for i in 0..200_000_u32 / one_of(10) {
+            let [a, b, c, d] = i.to_be_bytes();
+            requests.extend(request(i16::from_be_bytes([a | 0x10, b]), i16::from_be_bytes([c, d]), 7, &[0xff, 0xff]));
+        }
+        for version in (0..i16::MAX).step_by(one_of(4)) {
+            requests.extend(request(18, version, 7, &[0xff, 0xff, 0]));
+        }
+        let responses = response(7, &[0, 0, 0]).repeat(20_000 / one_of(10));
         let conversation = Conversation::new(&requests, &responses, None).unwrap();
         assert!(conversation.stream(Dir::S2c).len() > 200_000 / one_of(10));
         assert_eq!(conversation.take(10_000).count(), 10_000);

@@ -3,6 +3,7 @@
 use kafka_view_cli::explain::rows::Row;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -41,23 +42,35 @@ pub fn kafka_view(args: &[&str], stdin: &[u8]) -> Output {
     let output = child.wait_with_output().unwrap();
     writer.join().unwrap();
     Output {
-        status: output.status.code().unwrap(),
+        status: output.status.code().expect("a signal has ended the command"),
         stdout: output.stdout,
         stderr: String::from_utf8(output.stderr).unwrap(),
     }
 }
 
-/// Runs `work`, and fails if it takes far too long.
+/// Runs the whole body of a test in a child process, and fails if that process or a command in it takes too much CPU time.
 ///
-/// The clock is a loop that runs beside the work, so a slow or busy machine delays both alike.
-pub fn with_work_limit<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    /// About a minute in an unoptimized build on an idle machine.
-    const MAX_TURNS: u64 = 3_000_000_000;
-    std::thread::scope(|scope| {
-        let worker = scope.spawn(work);
-        assert!((0..MAX_TURNS).any(|_| worker.is_finished()), "the input causes too much work");
-        worker.join().unwrap()
-    })
+/// A busy machine adds no CPU time. The limit is at least ten times what any of these tests needs in an unoptimized build.
+pub fn with_work_limit(test: impl FnOnce()) {
+    const IS_CHILD: &str = "KAFKA_VIEW_TEST_HAS_WORK_LIMIT";
+    if cfg!(not(unix)) || std::env::var_os(IS_CHILD).is_some() {
+        return test();
+    }
+    let seconds = if cases::is_thorough() { 600 } else { 60 };
+    // The harness names each thread after its test.
+    let thread = std::thread::current();
+    let mut child = under_ulimit(&format!("-t {seconds}"), std::env::current_exe().unwrap());
+    let output = child.args(["--exact", thread.name().unwrap()]).env(IS_CHILD, "1").output().unwrap();
+    let report = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success(), "{}, with a limit of {seconds} s of CPU time\n{report}", output.status);
+    assert!(report.contains(" 1 passed"), "the child has not run the test\n{report}");
+}
+
+/// Prepares to run a program under a limit, such as `-t 60`.
+pub fn under_ulimit(limit: &str, program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new("sh");
+    command.arg("-c").arg(format!("ulimit {limit} && exec \"$0\" \"$@\"")).arg(program);
+    command
 }
 
 /// Compares a text with a file, or writes the file if `UPDATE_GOLDEN` is set.
@@ -81,6 +94,11 @@ pub fn project(path: &str) -> PathBuf {
 /// A captured ShareFetch response of version 2, with its frame. It has eight records in one batch.
 pub fn share_fetch_response() -> Vec<u8> {
     std::fs::read(project("examples/data/share-fetch-response.bin")).unwrap()
+}
+
+/// Adds the length prefix.
+pub fn framed(content: &[u8]) -> Vec<u8> {
+    [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], content].concat()
 }
 
 /// The lines of JSON in an output.
