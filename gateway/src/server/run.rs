@@ -105,3 +105,63 @@ async fn health(check: Check, upstream: Option<Upstream>, spools: Arc<Spools>) -
         .filter(|_| check == Check::Upstream)
         .map_or(Ok(()), |outage| Err(Unhealthy::Forwarding(outage)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::listener::Listener;
+    use std::io::{self, Write};
+    use std::net::{SocketAddr, TcpStream};
+    use test_support::ports::PortBlock;
+    use tokio::sync::mpsc;
+    use tokio::task::JoinError;
+
+    /// Less than the five seconds after which the gateway closes an HTTP connection.
+    const MAX_CHECK_TIME: Duration = Duration::from_secs(4);
+    const STEP: Duration = Duration::from_millis(100);
+
+    fn page(address: SocketAddr, path: &str) -> String {
+        let mut stream = TcpStream::connect(address).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(240))).unwrap();
+        stream.write_all(format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n").as_bytes()).unwrap();
+        io::read_to_string(stream).unwrap()
+    }
+
+    /// Discovery does not run, so no probe ever ends. The checks find no evidence, recent evidence and old evidence.
+    #[tokio::test(start_paused = true)]
+    async fn every_health_check_is_answered_while_the_cluster_is_silent() -> Result<(), JoinError> {
+        let config = "[upstream]\nbootstrap = ['127.0.0.1:1']\n[[listener]]\nlisten = '127.0.0.1:9'";
+        let shared = Listener::detached(&Config::parse(config).unwrap()).shared.clone();
+        let (started, mut checks) = mpsc::unbounded_channel();
+        let observed_health = move |check| {
+            let task = tokio::spawn(health(check, Some(shared.upstream.clone()), shared.process.spools.clone()));
+            started.send(task.abort_handle()).unwrap();
+            async { task.await.unwrap() }
+        };
+        let ports = PortBlock::reserve();
+        let address = SocketAddr::from(([127, 0, 0, 1], ports.first));
+        monitor::serve(address, Arc::default(), observed_health).await.unwrap();
+        // A panic outside a task would drop the vital server, which aborts all tests.
+        let requests = tokio::spawn(async move {
+            for pause in [0, 1, 2, 3, 60].repeat(10) {
+                for path in ["/health", "/health/upstream"] {
+                    // During a blocking task, only `advance` moves the simulated clock.
+                    let client = tokio::task::spawn_blocking(move || page(address, path));
+                    let check = timeout(MAX_CHECK_TIME, checks.recv()).await.unwrap().unwrap();
+                    let start = tokio::time::Instant::now();
+                    while !check.is_finished() {
+                        assert!(start.elapsed() < MAX_CHECK_TIME, "{path} hangs");
+                        tokio::time::advance(STEP).await;
+                    }
+                    let response = client.await.unwrap();
+                    assert!(
+                        response.starts_with("HTTP/1.1 503") && response.contains("cannot be reached"),
+                        "{response}"
+                    );
+                    sleep(Duration::from_secs(pause)).await;
+                }
+            }
+        });
+        requests.await
+    }
+}

@@ -16,6 +16,9 @@ pub const PASSWORD: &str = "changeit";
 /// The time after which the gateway closes an HTTP connection.
 const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A stalled machine can make a request time out. More attempts would hide a page that often hangs.
+const HTTP_ATTEMPTS: usize = 3;
+
 /// The gateway under test. The variable `GATEWAY` selects another build.
 pub fn program() -> std::ffi::OsString {
     std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into())
@@ -102,18 +105,19 @@ impl Gateway {
     /// The status and the body of a page of the gateway, such as `/metrics`.
     pub fn page(&self, path: &str) -> (u16, String) {
         let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n");
-        poll(PATIENCE, || {
+        for _ in 0..HTTP_ATTEMPTS {
             let timeout = FixedTimer::start(HTTP_TIMEOUT);
             let mut stream = Client::connect(self.port + 9).stream;
             let mut answer = String::new();
             let result = stream.write_all(request.as_bytes()).and_then(|()| stream.read_to_string(&mut answer));
             if answer.is_empty() && timeout.may_have_expired() {
-                return Err("the request times out");
+                continue;
             }
             result.unwrap();
             let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-            Ok((head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned()))
-        })
+            return (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned());
+        }
+        panic!("{HTTP_ATTEMPTS} requests for {path} have timed out");
     }
 
     /// Maximum memory that the process has used so far, in KB.
