@@ -1,7 +1,7 @@
 //! Messages with very many small elements take no more memory than the pool gives them.
 
 use crate::guards::{READ_ONLY, SMALL_POOL, TENANT};
-use crate::support::{Broker, FixedTimer, Gateway, content_of, framed};
+use crate::support::{Broker, FixedTimer, Gateway, PATIENCE, content_of, framed, poll};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
@@ -16,13 +16,14 @@ use std::time::Duration;
 const COMPRESSION_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Checks the peak memory for an exchange of about 2 MB: at most four times its size.
-fn assert_bounded(broker: &Broker, settings: &str, exchange: impl FnOnce(&Gateway)) {
+fn assert_bounded<T>(broker: &Broker, settings: &str, exchange: impl FnOnce(&Gateway) -> T) -> T {
     let gateway = Gateway::start(&broker.address, settings);
     gateway.wait_for("the node has a new address");
     let before = gateway.peak_data_memory();
-    exchange(&gateway);
+    let result = exchange(&gateway);
     let growth = gateway.peak_data_memory().saturating_sub(before);
     assert!(growth < 8000, "{growth} KB");
+    result
 }
 
 /// Sends a Produce request of version 9, and waits for its response. Returns whether a pause may have prevented its compression.
@@ -36,6 +37,13 @@ fn produce(gateway: &Gateway, request: &ProduceRequest<'_>) -> bool {
     may_have_paused
 }
 
+/// Panics unless a request is compressed or a pause explains why not. Such a run proves nothing, so it returns an error for [`poll`].
+#[track_caller]
+fn require_compression(is_compressed: bool, may_have_paused: bool) -> Result<(), &'static str> {
+    assert!(is_compressed || may_have_paused, "nothing is compressed");
+    is_compressed.then_some(()).ok_or("nothing is compressed, and the client may have paused in every run")
+}
+
 /// A batch with one value of `len` equal bytes.
 pub fn batch(len: usize) -> Vec<u8> {
     let mut memory = vec![0; len + 100];
@@ -47,15 +55,16 @@ pub fn batch(len: usize) -> Vec<u8> {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn compressing_many_topics() {
-    let (broker, batch) = (Broker::start(), batch(500));
+    let batch = batch(500);
     let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
     let mut topics = vec![TopicProduceData::default(); 690_000];
     topics[0].partition_data = (&partitions).into();
     let request = ProduceRequest { acks: 1, topic_data: topics.as_slice().into(), ..Default::default() };
-    assert_bounded(&broker, "compress = \"lz4\"", |gateway| {
-        let may_have_paused = produce(gateway, &request);
+    poll(PATIENCE, || {
+        let broker = Broker::start();
+        let may_have_paused = assert_bounded(&broker, "compress = \"lz4\"", |gateway| produce(gateway, &request));
         let saved_len = content_of(&request, 9).len() - broker.requests_to(ApiKey::PRODUCE)[0].len();
-        assert!(saved_len > 400 || may_have_paused);
+        require_compression(saved_len > 400, may_have_paused)
     });
 }
 
@@ -121,27 +130,30 @@ fn a_short_refusal_does_not_wait_for_the_pool() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn compressing_with_zstd_for_many_clients() {
     const CLIENTS: usize = 24;
-    let (broker, batch) = (Broker::start(), batch(2_000_000));
-    let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
-    gateway.wait_for("the node has a new address");
-    let before = gateway.peak_data_memory();
-    let send = || {
-        let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
-        let topics =
-            [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
-        let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
-        produce(&gateway, &request)
-    };
-    let may_have_paused = std::thread::scope(|scope| {
-        let clients = [(); CLIENTS].map(|()| scope.spawn(send));
-        clients.map(|client| client.join().unwrap()).contains(&true)
+    let batch = batch(2_000_000);
+    poll(PATIENCE, || {
+        let broker = Broker::start();
+        let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
+        gateway.wait_for("the node has a new address");
+        let before = gateway.peak_data_memory();
+        let send = || {
+            let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
+            let topics =
+                [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
+            let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
+            produce(&gateway, &request)
+        };
+        let may_have_paused = std::thread::scope(|scope| {
+            let clients = [(); CLIENTS].map(|()| scope.spawn(send));
+            clients.map(|client| client.join().unwrap()).contains(&true)
+        });
+        // The default of `limits.memory`.
+        let growth = gateway.peak_data_memory().saturating_sub(before);
+        assert!(growth < 24 << 10, "{growth} KB");
+        // The pool has room for two at once. The others do not wait for it.
+        let is_any_compressed = broker.requests_to(ApiKey::PRODUCE).iter().any(|request| request.len() < 1000);
+        require_compression(is_any_compressed, may_have_paused)
     });
-    let compressed = broker.requests_to(ApiKey::PRODUCE).iter().filter(|request| request.len() < 1000).count();
-    // The pool has room for two at once. The others do not wait for it.
-    assert!(compressed > 0 || may_have_paused);
-    // The default of `limits.memory`.
-    let growth = gateway.peak_data_memory().saturating_sub(before);
-    assert!(growth < 24 << 10, "{growth} KB");
 }
 
 #[test]
@@ -151,6 +163,9 @@ fn a_full_pool_still_compresses_what_shrinks_well() {
     let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
     let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
     let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
-    let may_have_paused = produce(&gateway, &request);
-    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < 1000 || may_have_paused);
+    poll(PATIENCE, || {
+        let may_have_paused = produce(&gateway, &request);
+        let forwarded = broker.requests_to(ApiKey::PRODUCE).pop().unwrap();
+        require_compression(forwarded.len() < 1000, may_have_paused)
+    });
 }

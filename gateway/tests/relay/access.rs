@@ -1,7 +1,7 @@
 //! Which certificates a listener admits, and when their access ends.
 
 use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
-use crate::support::{self, Broker, Client, FixedTimer, Gateway, Scratch, Wire, eventually};
+use crate::support::{self, Broker, Client, FixedTimer, Gateway, PATIENCE, Scratch, Wire, eventually, poll};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -134,22 +134,26 @@ fn expiry_ends_connections_and_their_sessions() {
     let short_issuer = || site.ca.issue(authority("short", SHORT_LIFETIME)).issue(subject("long", DAY));
 
     // Each client gets a new certificate, so only its own handshakes count against the lifetime. This one expires first.
-    let lifetime = FixedTimer::start(SHORT_LIFETIME);
-    let renewable = Arc::new(Renewable(short_leaf().certified_key().into()));
-    let mut renewing = site.ca.client(&TLS13, None);
-    Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
-    assert!(connect(gateway.port, &renewing).is_some() || lifetime.may_have_expired());
+    let (renewable, renewing) = poll(PATIENCE, || {
+        let lifetime = FixedTimer::start(SHORT_LIFETIME);
+        let renewable = Arc::new(Renewable(short_leaf().certified_key().into()));
+        let mut renewing = site.ca.client(&TLS13, None);
+        Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
+        let is_admitted = connect(gateway.port, &renewing).is_some();
+        lifetime.require(is_admitted, "the client is refused").map(|()| (renewable, renewing))
+    });
 
     let mut clients = Vec::new();
     for has_short_issuer in [false, true] {
         for version in [&TLS12, &TLS13] {
-            let lifetime = FixedTimer::start(SHORT_LIFETIME);
-            let identity = if has_short_issuer { short_issuer() } else { short_leaf() };
-            let client = site.ca.client(version, Some(&identity));
-            let open: Vec<_> = (0..2).filter_map(|_| connect(gateway.port, &client)).collect();
-            let resumed: Vec<_> = open.iter().map(is_resumed).collect();
-            assert!(resumed == [false, true] || lifetime.may_have_expired(), "{resumed:?}");
-            clients.push((client, open));
+            clients.push(poll(PATIENCE, || {
+                let lifetime = FixedTimer::start(SHORT_LIFETIME);
+                let identity = if has_short_issuer { short_issuer() } else { short_leaf() };
+                let client = site.ca.client(version, Some(&identity));
+                let open: Vec<_> = (0..2).filter_map(|_| connect(gateway.port, &client)).collect();
+                let resumes = open.iter().map(is_resumed).eq([false, true]);
+                lifetime.require(resumes, "the session is not resumed").map(|()| (client, open))
+            }));
         }
     }
 
@@ -169,14 +173,18 @@ fn expiry_ends_connections_and_their_sessions() {
 
 #[test]
 fn a_broker_does_not_outlast_its_certificate_by_resumption() {
-    let (site, node) = (Site::new(), Broker::minimal());
-    node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());
-    let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
-    // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
-    gateway.wait_for("the node has a new address");
-    let lifetime = FixedTimer::start(SHORT_LIFETIME);
-    node.state().tls = Some(site.ca.issue(subject("broker", SHORT_LIFETIME)).server());
-    assert!(is_served(&mut gateway.client().stream) || lifetime.may_have_expired());
+    let site = Site::new();
+    let (node, gateway) = poll(PATIENCE, || {
+        let node = Broker::minimal();
+        node.state().tls = Some(site.ca.issue(subject("broker", DAY)).server());
+        let gateway = Gateway::start(&node.address, &install_ca(&site.ca, &site.files)[1]);
+        // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
+        gateway.wait_for("the node has a new address");
+        let lifetime = FixedTimer::start(SHORT_LIFETIME);
+        node.state().tls = Some(site.ca.issue(subject("broker", SHORT_LIFETIME)).server());
+        let has_session = is_served(&mut gateway.client().stream);
+        lifetime.require(has_session, "the broker is refused").map(|()| (node, gateway))
+    });
     // A certificate is valid through its last second.
     std::thread::sleep(SHORT_LIFETIME + Duration::from_secs(1));
     assert!(!is_served(&mut gateway.client().stream));

@@ -64,4 +64,11 @@ impl FixedTimer {
     pub fn may_have_expired(&self) -> bool {
         Instant::now() >= self.earliest_expiry
     }
+
+    /// Asserts a condition that holds until the timer expires. If the timer may explain a failure, returns an error for [`poll`].
+    #[track_caller]
+    pub fn require(&self, is_true: bool, failure: &'static str) -> Result<(), &'static str> {
+        assert!(is_true || self.may_have_expired(), "{failure}");
+        is_true.then_some(()).ok_or(failure)
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::records::{PLAIN, Record, in_file, large, record, records, varied, words};
 use super::site::{BOTH, GAP, READINGS, RETRY_TIMEOUT, Site};
-use crate::support::{FixedTimer, NONE, eventually};
+use crate::support::{FixedTimer, NONE, PATIENCE, eventually, poll};
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 use std::fs;
@@ -220,29 +220,31 @@ fn the_log_names_a_cluster_that_replaces_the_first_while_the_gateway_runs() {
 fn old_facts_are_refreshed_before_a_producer_relies_on_them() {
     /// A producer gets the old facts once the cluster has been silent for this long.
     const DESCRIPTION_WAIT: Duration = Duration::from_secs(2);
-    let mut site = Site::online(READINGS, &[("max.message.bytes", "1000")]);
-    let broker = site.cluster.broker.clone();
-    site.gateway.kill();
-    site.cluster.state().partitions = 6;
-    site.cluster.state().configs.clear();
+    poll(PATIENCE, || {
+        let mut site = Site::online(READINGS, &[("max.message.bytes", "1000")]);
+        let broker = site.cluster.broker.clone();
+        site.gateway.kill();
+        site.cluster.state().partitions = 6;
+        site.cluster.state().configs.clear();
 
-    let descriptions = broker.count(ApiKey::DESCRIBE_CONFIGS);
-    broker.withhold(ApiKey::DESCRIBE_CONFIGS);
-    site.gateway.restart();
-    site.expect("readings", &[("taking_records", 1)]);
-    eventually(|| broker.count(ApiKey::DESCRIBE_CONFIGS) > descriptions);
+        let descriptions = broker.count(ApiKey::DESCRIBE_CONFIGS);
+        broker.withhold(ApiKey::DESCRIBE_CONFIGS);
+        site.gateway.restart();
+        site.expect("readings", &[("taking_records", 1)]);
+        eventually(|| broker.count(ApiKey::DESCRIBE_CONFIGS) > descriptions);
 
-    let has_new_partitions = || site.partitions("readings") == 6;
-    let has_new_limit = || site.send("readings", PLAIN, &[large("a", 2000)]) == NONE;
-    let wait = FixedTimer::start(DESCRIPTION_WAIT);
-    thread::scope(|scope| {
-        scope.spawn(|| assert!(has_new_partitions() || wait.may_have_expired()));
-        scope.spawn(|| assert!(has_new_limit() || wait.may_have_expired()));
-        // A gateway that does not wait answers with the old facts meanwhile.
-        thread::sleep(DESCRIPTION_WAIT / 4);
-        broker.release();
+        let has_new_partitions = || site.partitions("readings") == 6;
+        let has_new_limit = || site.send("readings", PLAIN, &[large("a", 2000)]) == NONE;
+        let wait = FixedTimer::start(DESCRIPTION_WAIT);
+        thread::scope(|scope| {
+            let partitions = scope.spawn(|| wait.require(has_new_partitions(), "the partition count is old"));
+            let limit = scope.spawn(|| wait.require(has_new_limit(), "the limit is old"));
+            // A gateway that does not wait answers with the old facts meanwhile.
+            thread::sleep(DESCRIPTION_WAIT / 4);
+            broker.release();
+            partitions.join().unwrap().and(limit.join().unwrap())
+        })
     });
-    eventually(|| has_new_partitions() && has_new_limit());
 }
 
 #[test]
