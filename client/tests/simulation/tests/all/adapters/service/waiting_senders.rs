@@ -49,28 +49,37 @@ fn fill(producer: &SharedProducer, record: &Record<'_>) {
 #[tokio::test]
 async fn a_large_record_is_not_starved_by_small_ones() {
     for partition in [0, 1] {
-        let producer = producer(1).await;
-        let small = record(&SMALL).partition(0);
-        let large = record(b"").partition(partition).key(&LARGE);
-        fill(&producer, &small);
-        let flood = async {
-            let mut accepted_at = Instant::now();
-            for _ in 0..5 * LEN / SMALL.len() {
-                producer.send_record(&small).await.unwrap();
-                let now = Instant::now();
-                // To the producer, a stalled machine is a silent broker, so small records may overtake from here on.
-                if now - accepted_at >= STALL {
-                    tokio::time::sleep(PATIENCE).await;
-                }
-                accepted_at = now;
-            }
-        };
-        tokio::select! {
-            biased;
-            () = flood => panic!("the large record is starved"),
-            queued = producer.send_record(&large) => queued.unwrap().await.unwrap(),
-        };
+        let start = Instant::now();
+        while let Err(longest_pause) = send_large_record_in_a_flood(partition).await {
+            // To the producer, a stalled machine is a silent broker, so small records may overtake. Such a run proves nothing.
+            assert!(longest_pause >= STALL && start.elapsed() < 4 * PATIENCE, "the large record is starved");
+        }
     }
+}
+
+/// If the flood of small records ends before the large record is accepted, returns the longest pause in the flood.
+async fn send_large_record_in_a_flood(partition: i32) -> Result<(), Duration> {
+    let producer = producer(1).await;
+    let small = record(&SMALL).partition(0);
+    let large = record(b"").partition(partition).key(&LARGE);
+    let mut accepted_at = Instant::now();
+    fill(&producer, &small);
+    let flood = async {
+        let mut longest_pause = Duration::ZERO;
+        for _ in 0..5 * LEN / SMALL.len() {
+            producer.send_record(&small).await.unwrap();
+            let now = Instant::now();
+            longest_pause = longest_pause.max(now - accepted_at);
+            accepted_at = now;
+        }
+        longest_pause
+    };
+    tokio::select! {
+        biased;
+        longest_pause = flood => return Err(longest_pause),
+        queued = producer.send_record(&large) => queued.unwrap().await.unwrap(),
+    };
+    Ok(())
 }
 
 #[tokio::test]
