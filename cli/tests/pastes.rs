@@ -102,10 +102,14 @@ fn an_edited_row_without_an_offset_is_read_and_reported() {
 fn a_bar_can_also_precede_bytes_or_a_comment() {
     for (text, field) in [
         ("00 00 00 03\n61 62 |ab", &b"ab\xab"[..]),
+        ("# 00 01 |..\n00 00 00 01 61", b"a"),
+        ("//1 00 01 |..\n00 00 00 01 61 |....a", b"a"),
+        ("-> 00 00 00 04 00 01 02 03 |........\n< 00 00 |..", &[0, 1, 2, 3]),
         ("00 00 00 04 | length\n64 65 6d 6f | demo", b"demo"),
         ("00 00 00 04 | length\n00 02 69 64 | ..id", b"\0\x02id"),
     ] {
-        assert_eq!(read(text.as_bytes()).0.as_deref(), Some(field), "{text}");
+        let (found, notes) = read(text.as_bytes());
+        assert!(found.as_deref() == Some(field) && !notes.contains("after the body"), "{text}\n{notes}");
     }
 }
 
@@ -122,14 +126,12 @@ proptest! {
     }
 
     #[test]
-    fn dumps_without_offsets_are_read_back(field in bytes()) {
-        for (heading, prefix, width) in ZEPHYR_LAYOUTS {
-            let text = format!("{heading}\r\n{}", zephyr_rows(prefix, width, &body(&field)));
-            let collapsed = text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
-            for text in [text, collapsed] {
-                let (found, notes) = read(text.as_bytes());
-                prop_assert!(found.as_ref() == Some(&field) && !notes.contains("after the body"), "{text}\n{notes}");
-            }
+    fn dumps_without_offsets_are_read_back(field in bytes(), (heading, prefix, width) in select(&ZEPHYR_LAYOUTS[..])) {
+        let text = format!("{heading}\r\n{}", zephyr_rows(prefix, width, &body(&field)));
+        let collapsed = text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
+        for text in [text, collapsed] {
+            let (found, notes) = read(text.as_bytes());
+            prop_assert!(found.as_ref() == Some(&field) && !notes.contains("after the body"), "{text}\n{notes}");
         }
     }
 

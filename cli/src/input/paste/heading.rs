@@ -12,28 +12,33 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
     let Ok(extended) = whole::read(number.with_run, reading) else { return (run, None) };
     let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
     let extended_run = Run { before: number.before, text: number.with_run, ..run };
-    if is_length_field(number, &rest, &extended.bytes, reading) {
-        return (extended_run, None);
-    }
+    let is_field = is_length_field(number, &rest, &extended.bytes, reading);
     if runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len()) {
-        return (run, None);
+        return (if is_field { extended_run } else { run }, None);
     }
     let subject = match labels::label(number.before).as_str() {
         "" => "the number at the end of a heading".to_owned(),
         label => format!("the number after \"{label}\""),
     };
-    if is_data(number, run, &rest, &extended.bytes, reading) {
+    if is_field || begins_list(number) || is_data(number, run, &rest, &extended.bytes, reading) {
         (extended_run, Some(format!("included {subject} in the bytes; delete it if it belongs to the heading")))
     } else {
         (run, Some(format!("ignored {subject}: if it is data, delete the words before it")))
     }
 }
 
-/// Whether a length with leading zeros is the first field of the message. If neither reading is valid, it has to be as
-/// wide as a frame's length prefix.
+/// Whether a length with leading zeros is the first field of the message. If neither reading is valid, the number has
+/// to be as wide as a frame's length prefix.
 fn is_length_field(number: HeadingNumber<'_>, rest: &[u8], extended: &[u8], reading: Reading<'_>) -> bool {
     let is_prefix = || extended.len() == frame::PREFIX + rest.len() && !(reading.fits)(rest);
     runs::is_padded_length(number.before, number.text) && ((reading.fits)(extended) || is_prefix())
+}
+
+/// Whether a length with leading zeros is spelled like the next number on its line, as in `len: 0x01 0x00`.
+fn begins_list(number: HeadingNumber<'_>) -> bool {
+    let line = number.with_run.lines().next().unwrap_or_default();
+    let next = line.split([' ', '\t', ',']).filter(|word| !word.is_empty()).nth(1).unwrap_or_default();
+    runs::is_padded_length(number.before, number.text) && next.starts_with("0x") && next.len() == number.text.len()
 }
 
 /// Weighs the label, the number's value and the expected message. `rest` is the bytes of the run, and `extended` also

@@ -86,8 +86,8 @@ pub(super) fn is_length(before: &str, number: &str) -> bool {
     ends_with_length_label(before) && quantity(number).is_some()
 }
 
-/// Whether a number and the text before it state a length in hex with leading zeros, as in `size=0x06`. A zero before
-/// more bytes is not their length.
+/// Whether a number and the text before it state a length in hex with leading zeros, as in `size=0x06`. Zero is
+/// excluded, because it is usually the first byte of a length prefix.
 pub(super) fn is_padded_length(before: &str, number: &str) -> bool {
     number.starts_with("0x0") && is_length(before, number) && quantity(number) != Some(0)
 }

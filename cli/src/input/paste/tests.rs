@@ -215,12 +215,16 @@ fn a_length_in_hex_may_have_leading_zeros() {
         ("size=0x00000006", "neither", frame),
         ("size: 0x00 0x00 0x00 0x06", body, frame),
         ("len: 0x0006", "000600000000001b", "000600000000001b"),
+        ("len: 0x01 0x00", "neither", "010000000000001b"),
         ("data: 0x06", body, "0600000000001b"),
         ("broker 00", body, "0000000000001b"),
     ] {
         let text = format!("{heading}\n00 00 00 00 00 1b");
         assert_eq!(read_expecting(&text, valid).0, expected, "{heading}, expecting {valid}");
     }
+    // A byte is lost, and the length happens to complete the message.
+    let (_, notes) = read_expecting("size=0x06\n00 00 00 00 1b", "06000000001b");
+    assert!(notes.contains("included the number after"), "{notes}");
 }
 
 #[test]

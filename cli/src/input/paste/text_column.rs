@@ -16,7 +16,7 @@ pub(super) struct Stripped {
 /// Returns `None` unless the text clearly has a text column, and no offsets.
 pub(super) fn strip(text: &str) -> Option<Stripped> {
     let lines = || text.lines().map(without_level);
-    // A bar can also precede a comment or more bytes, but neither has a dot for each byte that is not printable.
+    // A bar can also precede a comment or more bytes. Only a text column shows unprintable bytes as dots.
     let has_column = lines().filter_map(Row::parse).any(|row| row.is_shown() && row.has_unprintable_byte());
     if !has_column || dump::is_dump(&lines().flat_map(|line| [line, "\n"]).collect::<String>()) {
         return None;
@@ -60,6 +60,9 @@ struct Row<'a> {
 
 impl<'a> Row<'a> {
     fn parse(line: &'a str) -> Option<Self> {
+        if ["#", "//", "/*", ";", "%", "--"].iter().any(|comment| line.trim_start().starts_with(comment)) {
+            return None;
+        }
         let mut rows = line.match_indices('|').take(MAX_BARS).filter_map(|(bar, _)| Row::split(line, bar));
         rows.clone().find(Row::is_shown).or_else(|| rows.find(Row::may_be_edited))
     }
@@ -95,8 +98,9 @@ impl<'a> Row<'a> {
         !self.needs_prefix() && !precedes_bytes
     }
 
-    /// Whether the prefix may have a label or more bytes, rather than only a time or a terminal's number.
+    /// Whether the prefix may have a label, an arrow or more bytes, rather than only a time or a terminal's number.
     fn needs_prefix(&self) -> bool {
-        log::has_word(self.prefix) || self.prefix.split_whitespace().any(is_hex)
+        let is_time_or_terminal = |word: &str| word.contains(|c: char| c.is_ascii_digit()) && !is_hex(word);
+        log::has_word(self.prefix) || !self.prefix.split_whitespace().all(is_time_or_terminal)
     }
 }
