@@ -137,3 +137,15 @@ fn the_right_version_gets_no_hint() {
         assert!(output.status == status && !output.stderr.contains("try --version"), "{api}: {}", output.stderr);
     }
 }
+
+/// Version 3 only adds four bytes at the start, which could also be a header or a length prefix.
+#[test]
+fn a_wrong_version_gets_its_hint_beside_one_about_framing() {
+    for (line, bytes, versions) in [
+        ("explain --response OffsetFetch --version 3 -", framed(&[0; 10]), "fits version 2 "),
+        ("json OffsetFetchResponse --version 2", vec![0; 10], "fits versions 3, 4 and 5 "),
+    ] {
+        let notes = kafka_view(&line.split(' ').collect::<Vec<_>>(), &bytes).stderr;
+        assert!(notes.contains(versions) && notes.contains("--unframed"), "{line}: {notes}");
+    }
+}

@@ -143,10 +143,13 @@ pub(super) fn read(
     let is_stream = starts_with == StartsWith::Frame;
     let reading = Reading { is_response, is_stream, fits: &fits, ..shared.reading(args.hex) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
-    match shape::advice(&bytes, what, starts_with) {
+    let shape_hint = match shape::advice(&bytes, what, starts_with) {
         Some(Advice::Refusal(reason)) => return Err(Error::input(reason)),
-        Some(Advice::Hint(hint)) => writeln!(notes, "kafka-view: hint: {hint}")?,
-        None => {}
+        Some(Advice::Hint(hint)) => Some(hint),
+        None => None,
+    };
+    for hint in shape::version_hint(&bytes, what, starts_with).into_iter().chain(shape_hint) {
+        writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     Ok(bytes)
 }

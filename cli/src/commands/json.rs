@@ -39,8 +39,8 @@ pub(crate) fn run(
     if let Some(note) = layout.note(&bytes, args.version) {
         writeln!(notes, "kafka-view: note: {note}")?;
     }
-    let hint = shape::body_hint(&bytes, message, version);
-    if let Some(hint) = hint.or_else(|| shape::body_version_hint(&bytes, message, version)) {
+    let shape_hint = shape::body_hint(&bytes, message, version);
+    for hint in shape::body_version_hint(&bytes, message, version).into_iter().chain(shape_hint) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     let mask = Mask::new(shared.secrets, true);

@@ -74,7 +74,7 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
     if begins_with_batch(bytes) && has_faults(bytes, what, starts_with) {
         return Some(Advice::Refusal(format!("the input begins with {BATCH_ADVICE}")));
     }
-    let advice = match (what, starts_with) {
+    match (what, starts_with) {
         (What::Known { kind, api, version }, StartsWith::Body) => {
             body_hint(bytes, Message::of(api, kind)?, version).map(Advice::Hint)
         }
@@ -85,12 +85,11 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
         }
         (_, StartsWith::Frame) if has_faults(bytes, what, starts_with) => frame_advice(bytes, what),
         _ => None,
-    };
-    advice.or_else(|| version_hint(bytes, what, starts_with).map(Advice::Hint))
+    }
 }
 
 /// Returns a hint if the input fits only other versions. Only a request's header states the version, so users guess.
-fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
+pub(crate) fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
     let What::Known { kind, api, version } = what else { return None };
     let message = Message::of(api, kind)?;
     match (kind, starts_with) {
@@ -124,7 +123,8 @@ fn name_fitting_versions(message: Message, given: i16, fits: impl Fn(i16) -> boo
     Some(format!("the input fits {versions} exactly, but not version {given}: try --version {newest}"))
 }
 
-/// Whether the bytes are exactly one response, or each of their complete frames is.
+/// Whether the bytes are exactly one response, or each of their complete frames is. A stream without a complete frame fits
+/// every version, and so gets no hint.
 ///
 /// Unlike [`is_message`], this skips the records. They say nothing about the version, and may take long to decompress.
 fn is_response(bytes: &[u8], api: ApiKey, version: i16, starts_with: StartsWith) -> bool {
