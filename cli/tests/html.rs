@@ -137,3 +137,11 @@ fn a_site_has_every_version_and_its_links_work() {
         }
     }
 }
+
+#[test]
+fn the_messages_and_then_their_schemas_are_in_the_main_element() {
+    let output = kafka_view(&["sample", "Heartbeat", "--html"], b"");
+    let tags = ["</header><main>", "<section class=\"message\"", "<details class=\"schema\"", "</main>", "</html>"];
+    let places = tags.map(|tag| output.text().find(tag).expect(tag));
+    assert!(places.is_sorted(), "{places:?}");
+}

@@ -51,6 +51,7 @@ pub fn kafka_view(args: &[&str], stdin: &[u8]) -> Output {
 /// Runs the whole body of a test in a child process, and fails if that process or a command in it takes too much CPU time.
 ///
 /// A busy machine adds no CPU time. The limit is at least ten times what any of these tests needs in an unoptimized build.
+/// The child starts the test again from its first line. A blocked test uses no CPU time, so the limit does not end it.
 pub fn with_work_limit(test: impl FnOnce()) {
     const IS_CHILD: &str = "KAFKA_VIEW_TEST_HAS_WORK_LIMIT";
     if cfg!(not(unix)) || std::env::var_os(IS_CHILD).is_some() {

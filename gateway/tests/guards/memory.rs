@@ -37,7 +37,7 @@ fn produce(gateway: &Gateway, request: &ProduceRequest<'_>) -> bool {
     may_have_paused
 }
 
-/// Panics unless a request is compressed or a pause explains why not. Such a run proves nothing, so it returns an error for [`poll`].
+/// Asserts that a request is compressed. Returns an error for [`poll`] instead if a pause may have prevented that.
 #[track_caller]
 fn require_compression(is_compressed: bool, may_have_paused: bool) -> Result<(), &'static str> {
     assert!(is_compressed || may_have_paused, "nothing is compressed");
