@@ -146,6 +146,7 @@ impl Cluster {
     }
 
     /// `DelayedShareFetch` reads the partitions whose fetch offset has moved separately, and acquires their records last.
+    /// Unlike Kafka, the model does not rotate the partitions, so it cannot show whether they get fair turns.
     fn read_passes(&mut self, wanted: &BTreeSet<usize>) -> [Vec<usize>; 2] {
         let mut unmoved = Vec::new();
         let mut moved = Vec::new();
