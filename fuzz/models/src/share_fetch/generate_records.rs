@@ -284,9 +284,7 @@ fn frame(codec: Codec, plain: &[u8]) -> Vec<u8> {
             let lengths = (len | !len << 16).to_le_bytes();
             [&header[..], &lengths, plain, &CRC_32.checksum(plain).to_le_bytes(), &len.to_le_bytes()].concat()
         }
-        Codec::Zstd if is_stored => {
-            [b"\x28\xb5\x2f\xfd\0\x30", &(len << 3 | 1).to_le_bytes()[..3], plain].concat()
-        }
+        Codec::Zstd if is_stored => [b"\x28\xb5\x2f\xfd\0\x30", &(len << 3 | 1).to_le_bytes()[..3], plain].concat(),
         _ => {
             let mut frame = vec![0; plain.len() + 200];
             let len = compression::compress(codec, plain, &mut frame).expect("the buffer is large enough");
