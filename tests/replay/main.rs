@@ -75,8 +75,8 @@ mod gateway;
 
 #[cfg(feature = "programs")]
 use command_shared::*;
-use library_shared::*;
-use models::*;
+pub use library_shared::*;
+pub use models::*;
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
 use std::sync::LazyLock;
@@ -86,7 +86,7 @@ use test_support::seeds::{self, SAMPLED, UNSEEDED};
 
 /// Whether a target could use its input.
 #[derive(PartialEq)]
-enum Corpus {
+pub enum Corpus {
     Keep,
     Reject,
 }
