@@ -13,6 +13,7 @@ extern crate self as libfuzzer_sys;
 #[cfg(feature = "programs")]
 #[path = "../../fuzz/command/src/lib.rs"]
 mod command_shared;
+#[allow(unused_imports, reason = "what it re-exports from `models` is already in this crate")]
 #[path = "../../fuzz/src/lib.rs"]
 mod library_shared;
 #[path = "../../fuzz/models/src/lib.rs"]
