@@ -41,7 +41,7 @@ public class Telemetry {
             sent(Arrays.copyOfRange(args, 2, args.length));
         } else if (args[1].equals("produce")) {
             prepare(common);
-            // Each partition has records that are read in pieces. docs/firmware.md explains the marked ones.
+            // Each partition has records that are read in pieces. firmware/README.md explains the marked ones.
             List<String> plain = new ArrayList<>(values(300, 150));
             plain.set(20, "long ".repeat(4000));
             plain.set(100, "larger than RAM ".repeat(4200));

@@ -1,4 +1,4 @@
-# Every job calls the project's own scripts, so that a contributor can repeat it. docs/testing.md describes them.
+# Every job calls the project's own scripts, so that a contributor can repeat it. docs/contributing/testing.md describes them.
 name: CI
 
 on:

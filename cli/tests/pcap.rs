@@ -415,7 +415,7 @@ fn texts() {
 /// Programs rely on the JSON lines, so the manual describes every key.
 #[test]
 fn keys_are_documented() {
-    let page = include_str!("../../docs/json.md");
+    let page = include_str!("../../docs/command/json.md");
     let section = page.split_once("## Traffic").unwrap().1.split("\n## ").next().unwrap();
     let always = ["dir", "offset", "t_us", "client", "broker"];
     for capture in CAPTURES {

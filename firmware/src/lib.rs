@@ -1,4 +1,4 @@
-//! What the programs in `bin/` share. docs/firmware.md explains them.
+//! What the programs in `bin/` share. firmware/README.md explains them.
 #![no_std]
 
 pub mod clock;

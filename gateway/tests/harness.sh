@@ -69,7 +69,7 @@ start_gateway() {
   wait_for "$name" grep -q "clients connect to" "$out/$name.log"
 }
 
-# publish MARKER FILE: puts a file between the markers of this name in docs/performance.md.
+# publish MARKER FILE: puts a file between the markers of this name in docs/performance/gateway.md.
 publish() {
-  sed -i -e "/<!-- $1 -->/,/<!-- \/$1 -->/{/<!--/!d}" -e "/<!-- $1 -->/r $2" "$root/docs/performance.md"
+  sed -i -e "/<!-- $1 -->/,/<!-- \/$1 -->/{/<!--/!d}" -e "/<!-- $1 -->/r $2" "$root/docs/performance/gateway.md"
 }

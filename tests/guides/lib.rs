@@ -1,4 +1,4 @@
-//! Runs the Rust blocks of the README and of every page in `docs/` as doctests.
+//! Runs the Rust blocks of the READMEs and of every page in `docs/` as doctests.
 //!
 //! `tests/repo/docs.rs` fails if a page is missing here.
 
@@ -10,38 +10,74 @@ mod readme {}
 #[doc = include_str!("../../client/README.md")]
 mod client_readme {}
 
-#[doc = include_str!("../../docs/architecture.md")]
-mod architecture {}
+#[doc = include_str!("../../firmware/README.md")]
+mod firmware_readme {}
 
-#[doc = include_str!("../../docs/brokers.md")]
-mod brokers {}
+#[doc = include_str!("../../firmware/sensor/README.md")]
+mod firmware_sensor_readme {}
 
-#[doc = include_str!("../../docs/captures.md")]
-mod captures {}
+#[doc = include_str!("../../docs/client/brokers.md")]
+mod client_brokers {}
 
-#[doc = include_str!("../../docs/client.md")]
-mod client {}
+#[doc = include_str!("../../docs/client/consuming.md")]
+mod client_consuming {}
 
-#[doc = include_str!("../../docs/command.md")]
-mod command {}
+#[doc = include_str!("../../docs/client/device-tls.md")]
+mod client_device_tls {}
+
+#[doc = include_str!("../../docs/client/embassy-net.md")]
+mod client_embassy_net {}
+
+#[doc = include_str!("../../docs/client/groups.md")]
+mod client_groups {}
+
+#[doc = include_str!("../../docs/client/links.md")]
+mod client_links {}
+
+#[doc = include_str!("../../docs/client/outbox-format.md")]
+mod client_outbox_format {}
+
+#[doc = include_str!("../../docs/client/outbox.md")]
+mod client_outbox {}
+
+#[doc = include_str!("../../docs/client/producing.md")]
+mod client_producing {}
+
+#[doc = include_str!("../../docs/client/services.md")]
+mod client_services {}
+
+#[doc = include_str!("../../docs/client/tls.md")]
+mod client_tls {}
+
+#[doc = include_str!("../../docs/client/without-a-heap.md")]
+mod client_without_a_heap {}
+
+#[doc = include_str!("../../docs/command/captures.md")]
+mod command_captures {}
+
+#[doc = include_str!("../../docs/command/json.md")]
+mod command_json {}
+
+#[doc = include_str!("../../docs/command/overview.md")]
+mod command_overview {}
 
 #[doc = include_str!("../../docs/compatibility.md")]
 mod compatibility {}
 
-#[doc = include_str!("../../docs/consuming.md")]
-mod consuming {}
+#[doc = include_str!("../../docs/contributing/architecture.md")]
+mod contributing_architecture {}
 
-#[doc = include_str!("../../docs/device-tls.md")]
-mod device_tls {}
+#[doc = include_str!("../../docs/contributing/releasing.md")]
+mod contributing_releasing {}
+
+#[doc = include_str!("../../docs/contributing/testing.md")]
+mod contributing_testing {}
 
 #[doc = include_str!("../../docs/embedded.md")]
 mod embedded {}
 
 #[doc = include_str!("../../docs/features.md")]
 mod features {}
-
-#[doc = include_str!("../../docs/firmware.md")]
-mod firmware {}
 
 #[doc = include_str!("../../docs/fuzzing.md")]
 mod fuzzing {}
@@ -61,32 +97,26 @@ mod gateway_operations {}
 #[doc = include_str!("../../docs/gateway/overview.md")]
 mod gateway_overview {}
 
-#[doc = include_str!("../../docs/gateway/spool.md")]
-mod gateway_spool {}
+#[doc = include_str!("../../docs/gateway/spool-format.md")]
+mod gateway_spool_format {}
 
 #[doc = include_str!("../../docs/gateway/spool-operations.md")]
 mod gateway_spool_operations {}
 
-#[doc = include_str!("../../docs/json.md")]
-mod json {}
-
-#[doc = include_str!("../../docs/links.md")]
-mod links {}
-
-#[doc = include_str!("../../docs/outbox.md")]
-mod outbox {}
-
-#[doc = include_str!("../../docs/outbox-format.md")]
-mod outbox_format {}
+#[doc = include_str!("../../docs/gateway/spool.md")]
+mod gateway_spool {}
 
 #[doc = include_str!("../../docs/performance.md")]
 mod performance {}
 
+#[doc = include_str!("../../docs/performance/client-sizes.md")]
+mod performance_client_sizes {}
+
 #[doc = include_str!("../../docs/performance/client.md")]
 mod performance_client {}
 
-#[doc = include_str!("../../docs/performance/client-sizes.md")]
-mod performance_client_sizes {}
+#[doc = include_str!("../../docs/performance/gateway.md")]
+mod performance_gateway {}
 
 #[doc = include_str!("../../docs/performance/links.md")]
 mod performance_links {}
@@ -109,29 +139,8 @@ mod proxies {}
 #[doc = include_str!("../../docs/reading.md")]
 mod reading {}
 
-#[doc = include_str!("../../docs/releasing.md")]
-mod releasing {}
-
-#[doc = include_str!("../../docs/groups.md")]
-mod groups {}
-
-#[doc = include_str!("../../docs/services.md")]
-mod services {}
-
-#[doc = include_str!("../../docs/spool-format.md")]
-mod spool_format {}
-
-#[doc = include_str!("../../docs/testing.md")]
-mod testing {}
-
-#[doc = include_str!("../../docs/tls.md")]
-mod tls {}
-
 #[doc = include_str!("../../docs/wire-format.md")]
 mod wire_format {}
-
-#[doc = include_str!("../../docs/without-a-heap.md")]
-mod without_a_heap {}
 
 #[doc = include_str!("../../docs/writing.md")]
 mod writing {}

@@ -82,7 +82,7 @@ fn dead_links_are_found() {
     for link in ["#views", "../README.md#manual", "../examples", "https://example.com/gone.md"] {
         assert!(resolves(from, link), "{link}");
     }
-    for link in ["#gone", "../README.md#views", "README.md", "gone.webp", "../examples#views", "/"] {
+    for link in ["#gone", "../README.md#views", "CHANGELOG.md", "gone.webp", "../examples#views", "/"] {
         assert!(!resolves(from, link), "{link}");
     }
 }

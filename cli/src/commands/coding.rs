@@ -22,7 +22,7 @@ pub struct Coding {
     pub hex: bool,
     /// Answer each line of standard input with a line of JSON
     ///
-    /// `json` takes {"message", "version", "hex"}, `encode` takes {"message", "version", "json"}. docs/json.md describes
+    /// `json` takes {"message", "version", "hex"}, `encode` takes {"message", "version", "json"}. docs/command/json.md describes
     /// the format.
     #[arg(long, action = ArgAction::SetTrue, conflicts_with_all = ["message", "version", "input", "hex"])]
     pub lines: bool,

@@ -24,7 +24,7 @@ pub fn causes(file: &[u8]) -> Vec<String> {
     let counts = summary["failures"].as_array().unwrap().iter().map(|failure| failure["connections"].as_u64().unwrap());
     assert_eq!(counts.sum::<u64>(), causes.len() as u64);
     for cause in &causes {
-        assert!(include_str!("../../../docs/captures.md").contains(&format!("`{cause}`")), "{cause}");
+        assert!(include_str!("../../../docs/command/captures.md").contains(&format!("`{cause}`")), "{cause}");
     }
     causes
 }

@@ -1,5 +1,5 @@
 //! The progress of forwarding, and its encoding as a list of varints. Each sector starts with a checkpoint, and the latest
-//! one counts. docs/outbox-format.md specifies the fields.
+//! one counts. docs/client/outbox-format.md specifies the fields.
 
 use super::entry::FRAME_LEN;
 use super::round::{ForwardingRound, PartitionLane, RoundAttempt, RoundLimits, RoundStage, RoundTopicLayout};

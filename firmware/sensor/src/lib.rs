@@ -1,4 +1,4 @@
-//! A battery sensor that keeps its readings on flash, and forwards them to Kafka over TLS. docs/embedded.md explains it.
+//! A battery sensor that keeps its readings on flash, and forwards them to Kafka over TLS. ../README.md explains it.
 //!
 //! [`run`] is the sensor. Each board's `main` gives it a network stack, flash, a random seed and a [`Board`].
 #![no_std]

@@ -1,4 +1,4 @@
-//! Consumes a topic in a share group, in 64 KiB of RAM and without a heap. docs/firmware.md explains it.
+//! Consumes a topic in a share group, in 64 KiB of RAM and without a heap. firmware/README.md explains it.
 //!
 //! Arguments: the broker's port on the computer that runs QEMU, and how many milliseconds to wait for another record.
 #![no_std]

@@ -1,4 +1,4 @@
-//! Sends the readings of four sensors to a topic, in 64 KiB of RAM and without a heap. docs/firmware.md explains it.
+//! Sends the readings of four sensors to a topic, in 64 KiB of RAM and without a heap. firmware/README.md explains it.
 //!
 //! Arguments: a broker's port on the computer that runs QEMU, the number of readings, the milliseconds between two of them,
 //! and the time in seconds since 1970.

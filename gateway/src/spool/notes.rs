@@ -1,5 +1,5 @@
 //! The state that a topic keeps in its outbox's notes, and their encoding. A note is a log entry that is stored among the
-//! records, but never forwarded. docs/spool-format.md specifies the format.
+//! records, but never forwarded. docs/gateway/spool-format.md specifies the format.
 
 use super::refused::RefusedRecordsFile;
 use super::sequences::{BatchSequence, ProducerStateEntry, ProducerStates};

@@ -17,7 +17,7 @@ pub const SEQUENCE_GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_
 pub const FENCED: Refusal = Refusal::new(ErrorCode::INVALID_PRODUCER_EPOCH, "The producer has used a later epoch.");
 
 /// The producer, partition and sequence numbers of a client's batch. They are stored in a note before the batch's records.
-/// docs/spool-format.md calls this layout a *stamp*.
+/// docs/gateway/spool-format.md calls this layout a *stamp*.
 #[derive(Clone, Copy, Debug, PartialEq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub struct BatchSequence {
@@ -29,7 +29,7 @@ pub struct BatchSequence {
 }
 
 /// The latest batches of one producer in one partition. These entries are stored in the summary note that starts each sector.
-/// docs/spool-format.md calls this layout a *row*.
+/// docs/gateway/spool-format.md calls this layout a *row*.
 #[derive(Clone, Copy, Debug, PartialEq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub struct ProducerStateEntry {

@@ -1,4 +1,4 @@
-//! Writes an outbox as `docs/outbox-format.md` says. It shares no code with the client, and so also checks that page.
+//! Writes an outbox as `docs/client/outbox-format.md` says. It shares no code with the client, and so also checks that page.
 
 use kafka_view::records::crc32c;
 use kafka_view_client::outbox::{Geometry, Medium, StoredRecord};

@@ -9,7 +9,7 @@ use kafka_view_client::Error;
 use kafka_view_client::producer::{Compression, Memory, Producer, ProducerConfig};
 use test_support::cases::one_of;
 
-/// The bytes for batches in the memory of `docs/embedded.md`.
+/// The bytes for batches in the memory of `docs/client/embassy-net.md`.
 const QUEUE_LEN: usize = 3072;
 
 /// The bytes that a reading takes in a batch with its ID, at least, and those of its key.
