@@ -16,6 +16,9 @@ mod firmware_readme {}
 #[doc = include_str!("../../firmware/sensor/README.md")]
 mod firmware_sensor_readme {}
 
+#[doc = include_str!("../../docs/README.md")]
+mod index {}
+
 #[doc = include_str!("../../docs/client/brokers.md")]
 mod client_brokers {}
 
@@ -66,6 +69,9 @@ mod compatibility {}
 
 #[doc = include_str!("../../docs/contributing/architecture.md")]
 mod contributing_architecture {}
+
+#[doc = include_str!("../../docs/contributing/internals.md")]
+mod contributing_internals {}
 
 #[doc = include_str!("../../docs/contributing/releasing.md")]
 mod contributing_releasing {}

@@ -25,9 +25,10 @@ fn links_resolve() {
 
 #[test]
 fn every_page_is_in_the_readme() {
-    let listed = Page::read("README.md".as_ref()).manual;
+    let index = Path::new("docs/README.md");
+    let listed: Vec<_> = Page::read(index).links.iter().map(|link| index.with_file_name(link)).collect();
     for page in pages("docs") {
-        assert!(listed.contains(&page), "{page:?} is missing from the table under \"Manual\" in README.md");
+        assert!(page == index || listed.contains(&page), "{page:?} is missing from {index:?}");
     }
 }
 
@@ -92,7 +93,6 @@ fn pages_are_parsed() {
     let page = Page::parse("# A, `b_c`\n# A, `b_c`\n![](a) [x][y] `[no](no)`\n## Manual\n[b](b)\n\n|[c](c)|\n|-|\n");
     assert_eq!(Vec::from_iter(page.anchors), ["a-b_c", "a-b_c-1", "manual"]);
     assert_eq!(page.links, ["a", "b", "c"]);
-    assert_eq!(page.manual, [Path::new("c")]);
     assert!(page.undefined.contains(&"[y]".to_owned()));
 }
 
@@ -110,8 +110,6 @@ struct Page {
     links: Vec<String>,
     /// Reference links without a definition.
     undefined: Vec<String>,
-    /// The destinations in the table under the heading "Manual".
-    manual: Vec<PathBuf>,
 }
 
 impl Page {
@@ -125,7 +123,7 @@ impl Page {
             undefined.push(format!("[{}]", link.reference));
             None
         };
-        let (mut heading, mut in_heading, mut in_table) = (String::new(), false, false);
+        let (mut heading, mut in_heading) = (String::new(), false);
         for event in Parser::new_with_broken_link_callback(text, Options::ENABLE_TABLES, Some(on_undefined)) {
             match event {
                 Event::Start(Tag::Heading { .. }) => (heading, in_heading) = (String::new(), true),
@@ -134,12 +132,7 @@ impl Page {
                     in_heading = false;
                     page.add_anchor(&heading);
                 }
-                Event::Start(Tag::Table(_)) => in_table = true,
-                Event::End(TagEnd::Table) => in_table = false,
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
-                    if in_table && heading == "Manual" {
-                        page.manual.push(PathBuf::from(&*dest_url));
-                    }
                     page.links.push(dest_url.into_string());
                 }
                 _ => {}
