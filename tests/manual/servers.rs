@@ -9,30 +9,8 @@ fn offsets(response: &[u8], version: i16) -> Vec<Result<Option<i64>, ErrorCode>>
     response.committed_offsets().map(|committed| committed.unwrap().offset.map_err(|error| error.code)).collect()
 }
 
-mod answer {
-    use super::offsets;
-    use crate::support::servers::offset_fetch_request;
-    use kafka_view::messages::header::RequestHeaderView;
-    use kafka_view::{Decode, frame};
-
-    program!("answer.rs" in "docs/writing.md");
-
-    #[test]
-    fn a_new_group_has_no_offset() {
-        for version in OffsetFetchRequestView::SCHEMA.versions() {
-            let request = offset_fetch_request(version, &["new"], Some(1));
-            let (_, body) = RequestHeaderView::split(&request).unwrap();
-            let response = answer(OffsetFetchRequestView::decode(body, version).unwrap());
-            let mut out = Vec::new();
-            frame::append_response(&response, version, 7, &mut out).unwrap();
-            assert_eq!(offsets(&out, version), [Ok(None)]);
-        }
-    }
-}
-
 mod respond {
     use super::offsets;
-    use crate::manual::printed;
     use crate::support::servers::{offset_fetch_request, share_fetch_request};
 
     program!("respond.rs" in "docs/writing.md");
@@ -41,12 +19,6 @@ mod respond {
         let mut out = [0; 256];
         let len = respond(request, &mut out).unwrap();
         out[..len].to_vec()
-    }
-
-    #[test]
-    fn main_prints_the_offset() {
-        main().unwrap();
-        assert!(printed()[0].contains("Ok(Some(42))"));
     }
 
     #[test]

@@ -64,17 +64,3 @@ fn respond(request: &[u8], out: &mut [u8]) -> Result<usize> {
         _ => Err("another API".into()),
     }
 }
-
-fn main() -> Result<()> {
-    let mut request = [0; 128];
-    let groups = [OffsetFetchRequestGroup::all_topics("billing")];
-    let len = frame::encode_request(&OffsetFetchRequest::new(&groups), 9, 1, None, &mut request)?;
-
-    let mut response = [0; 128];
-    let len = respond(&request[frame::PREFIX..len], &mut response)?;
-    let (_, response) = frame::decode_response::<OffsetFetchRequest>(&response[frame::PREFIX..len], 9)?;
-    for committed in response.committed_offsets() {
-        println!("{committed:?}");
-    }
-    Ok(())
-}
