@@ -139,6 +139,7 @@ mod example;
 #[cfg(feature = "readme")]
 fn readme() {
     use kafka_view::compression::Decompressor;
+    use kafka_view::messages::share_acknowledge::AcknowledgeTopic;
     use kafka_view::share::{AcknowledgeType, AcquiredRecord};
     let process = |record: &AcquiredRecord<'_>| {
         output(record);
@@ -149,7 +150,34 @@ fn readme() {
     // The optimizer could drop a codec if it saw that the memory is empty.
     #[cfg(feature = "readme-codecs")]
     core::hint::black_box(&mut decompressor);
-    output(example::work(input(), 1, &mut decompressor, process, report, |topic| output(topic)));
+    #[cfg(not(feature = "readme-acknowledge"))]
+    let send = |topic: AcknowledgeTopic<'_>| output(topic);
+    #[cfg(feature = "readme-acknowledge")]
+    let send = |topic: AcknowledgeTopic<'_>| output(acknowledge(topic));
+    output(example::work(input(), 1, &mut decompressor, process, report, send));
+}
+
+/// Encodes a ShareAcknowledge request as a frame, and reads the error codes in the frame of its response.
+#[cfg(feature = "readme-acknowledge")]
+fn acknowledge(topic: kafka_view::messages::share_acknowledge::AcknowledgeTopic<'_>) -> Option<()> {
+    use core::hint::black_box;
+    use kafka_view::frame::{self, FrameKind};
+    use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
+    let topics = [topic];
+    let request = ShareAcknowledgeRequest::new(black_box("workers"), black_box("member"), black_box(1), &topics);
+    let mut buf = [0; 64];
+    let len = frame::encode_request(&request, 1, black_box(1), black_box(None), black_box(&mut buf[..])).ok()?;
+    output(buf.get(..len));
+
+    let (content, _) = frame::split(input(), FrameKind::Response, 1 << 20).ok()?;
+    let (correlation_id, response) = frame::decode_response::<ShareAcknowledgeRequest>(content, 1).ok()?;
+    output((correlation_id, response.error_code));
+    for topic in response.responses {
+        for partition in topic.partitions {
+            output((topic.topic_id, partition.partition_index, partition.error_code));
+        }
+    }
+    Some(())
 }
 
 /// The same records through an `AcquiredReader`, up to the first error.

@@ -133,11 +133,9 @@ fn main() -> ! {
         let events = Events::<ShareFetchResponseView<'_>>::new(body, 1).into_iter().flatten();
         events.filter(|event| black_box(event).is_ok()).count() / 6
     });
-    region("a record: the README's loop, with checksum", RECORDS, || readme::accept_all(response, decompressor));
+    region("a record: ShareDelivery, with checksum", RECORDS, || readme::accept_all(response, decompressor));
     region("a record: acquired and accept, with checksum", RECORDS, || accept_records(body, decompressor).unwrap_or(0));
-    region("a record: the README's loop on a broker's response of 8 records", 8, || {
-        readme::read_recording(decompressor)
-    });
+    region("a record: ShareDelivery on a broker's response of 8 records", 8, || readme::read_recording(decompressor));
     region("a record: the same on 170 zstd records, with a checksum of each value", 170, || {
         readme::read_zstd_recording(decompressor)
     });
