@@ -122,6 +122,16 @@ fn the_body_of_a_request_gets_its_version_too() {
 }
 
 #[test]
+fn diff_names_the_file_whose_version_is_wrong() {
+    let version_2 = Temporary::new(&framed(&[0; 10]));
+    let version_3 = Temporary::new(&framed(&[0; 14]));
+    let args = ["diff", "--response", "OffsetFetch", "--version", "3", version_3.path(), version_2.path()];
+    let notes = kafka_view(&args, b"").stderr;
+    assert!(notes.contains(&format!("hint: {} fits version 2 exactly", version_2.path())), "{notes}");
+    assert!(!notes.contains(version_3.path()), "{notes}");
+}
+
+#[test]
 fn the_right_version_gets_no_hint() {
     let mut damaged_records = share_fetch_response();
     let middle = damaged_records.len() / 2;

@@ -72,7 +72,7 @@ pub(crate) fn run(
     let (bytes, layout) = match &shared.stored {
         Some(name) => read_stored(args, names::message(name)?, shared, stdin, notes)?,
         None => {
-            let bytes = read(args, shared, stdin, notes)?;
+            let bytes = read(args, "the input", shared, stdin, notes)?;
             let has_no_options = (what, starts_with) == (What::Requests, StartsWith::Frame);
             let layout = if has_no_options { guess(&bytes, notes)? } else { None };
             (bytes, layout)
@@ -130,9 +130,11 @@ pub(crate) fn run(
     faults.into_result()
 }
 
-/// Reads the input, and gives advice if it does not start with what the command line says.
+/// Reads the input, and gives advice if it does not start with what the command line says. A hint about the version calls the
+/// input `subject`.
 pub(super) fn read(
     args: &Explain,
+    subject: &str,
     shared: &Shared,
     stdin: &mut dyn BufRead,
     notes: &mut dyn Write,
@@ -148,7 +150,10 @@ pub(super) fn read(
         Some(Advice::Hint(hint)) => Some(hint),
         None => None,
     };
-    for hint in shape::version_hint(&bytes, what, starts_with).into_iter().chain(shape_hint) {
+    if let Some(hint) = shape::version_hint(&bytes, what, starts_with) {
+        writeln!(notes, "kafka-view: hint: {subject} {hint}")?;
+    }
+    if let Some(hint) = shape_hint {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     Ok(bytes)

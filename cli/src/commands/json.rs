@@ -39,8 +39,10 @@ pub(crate) fn run(
     if let Some(note) = layout.note(&bytes, args.version) {
         writeln!(notes, "kafka-view: note: {note}")?;
     }
-    let shape_hint = shape::body_hint(&bytes, message, version);
-    for hint in shape::body_version_hint(&bytes, message, version).into_iter().chain(shape_hint) {
+    if let Some(hint) = shape::body_version_hint(&bytes, message, version) {
+        writeln!(notes, "kafka-view: hint: the input {hint}")?;
+    }
+    if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     let mask = Mask::new(shared.secrets, true);

@@ -89,6 +89,8 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
 }
 
 /// Returns a hint if the input fits only other versions. Only a request's header states the version, so users guess.
+///
+/// The hint starts with its verb, so that the caller can name the input.
 pub(crate) fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
     let What::Known { kind, api, version } = what else { return None };
     let message = Message::of(api, kind)?;
@@ -101,7 +103,7 @@ pub(crate) fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) ->
     }
 }
 
-/// Returns a hint if the body of a request or a response fits only other versions.
+/// Like [`version_hint`], for the body of a request or a response.
 pub(crate) fn body_version_hint(bytes: &[u8], message: Message, version: i16) -> Option<String> {
     if !matches!(message.schema().kind, MessageKind::Request | MessageKind::Response) {
         return None;
@@ -120,7 +122,7 @@ fn name_fitting_versions(message: Message, given: i16, fits: impl Fn(i16) -> boo
         [] => format!("version {newest}"),
         _ => format!("versions {} and {newest}", older.join(", ")),
     };
-    Some(format!("the input fits {versions} exactly, but not version {given}: try --version {newest}"))
+    Some(format!("fits {versions} exactly, but not version {given}: try --version {newest}"))
 }
 
 /// Whether the bytes are exactly one response, or each of their complete frames is. A stream without a complete frame fits

@@ -50,12 +50,12 @@ impl<'a> Reader<'a> {
             html: false,
             input: input.to_owned(),
         };
-        let bytes = explain::read(&how, self.shared, stdin, notes)?;
+        let input = input::name(input);
+        let bytes = explain::read(&how, input, self.shared, stdin, notes)?;
         let (what, starts_with) = (explain::what(&how)?, explain::starts_with(&how));
         let masked = self.mask.stream(&bytes, what, starts_with);
         self.mask.report(notes)?;
         let explained = explain(&masked, 0, what, starts_with);
-        let input = input::name(input);
         let mut faults = Faults::default();
         explained.faults.iter().for_each(|fault| faults.add(|| format!("{input}: {}", fault.report(&masked))));
         faults.into_result()?;

@@ -13,7 +13,9 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
     let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
     let extended_run = Run { before: number.before, text: number.with_run, ..run };
     let is_field = is_length_field(number, &rest, &extended.bytes, reading);
-    if runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len()) {
+    let counts_rest = runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len());
+    let is_ambiguous = is_field && (reading.fits)(&rest);
+    if counts_rest && !is_ambiguous {
         return (if is_field { extended_run } else { run }, None);
     }
     let subject = match labels::label(number.before).as_str() {

@@ -228,6 +228,14 @@ fn a_length_in_hex_may_have_leading_zeros() {
 }
 
 #[test]
+fn a_length_that_is_valid_as_a_heading_and_as_data_gets_a_remark() {
+    let reading = Reading { fits: &|_| true, ..Reading::frames(None) };
+    let pasted = parse(b"size=0x0000000a\n00 00 00 06 00 00 00 00 00 1b", reading).unwrap();
+    assert_eq!(pasted.bytes.len(), 14);
+    assert!(pasted.notes.concat().contains("included the number after"), "{:?}", pasted.notes);
+}
+
+#[test]
 fn bytes_after_the_label_of_a_length_are_kept() {
     let frame = "00000006001200000001";
     for (start, kept) in [
