@@ -95,10 +95,15 @@ impl AcquisitionLimits {
     /// Kafka reads a session's partitions in up to two passes, and the first batch of each pass may exceed the byte limit. Two
     /// large batches may never fit into a quota's window, and only the record limit keeps the second one out of the response.
     fn for_whole_batches(records: u32, bytes: u32, budget: &AcquisitionBudget) -> Self {
-        let is_paced_to_one_batch = budget.is_paced_with_large_batches() && bytes / 2 < budget.batch_len;
+        let is_paced_to_one_batch = budget.is_paced_with_large_batches() && !has_room_for_two(bytes, budget.batch_len);
         let records = if is_paced_to_one_batch && budget.partitions > 1 { 1 } else { records };
         AcquisitionLimits { records, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED }
     }
+}
+
+/// Whether two batches of `batch_len` bytes fit into a byte limit.
+pub(super) fn has_room_for_two(limit: u32, batch_len: u32) -> bool {
+    batch_len <= limit / 2
 }
 
 impl AcquisitionSizer {

@@ -141,7 +141,7 @@ mod tests {
         let ports = PortBlock::reserve();
         let address = SocketAddr::from(([127, 0, 0, 1], ports.first));
         monitor::serve(address, Arc::default(), observed_health).await.unwrap();
-        // A panic outside a task would drop the vital server, which aborts all tests.
+        // The requests run in a task. A panic outside one would drop the server's `Vital` guard, which aborts the process.
         let requests = tokio::spawn(async move {
             for pause in [0, 1, 2, 3, 60].repeat(10) {
                 for path in ["/health", "/health/upstream"] {

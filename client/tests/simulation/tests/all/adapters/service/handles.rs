@@ -98,7 +98,7 @@ fn a_joined_member_updates_its_monitor_during_a_long_call() {
     let monitor = member.monitor();
     let receiver = std::thread::spawn(move || member.recv().unwrap().offset);
     std::thread::sleep(Duration::from_millis((SESSION_MS + 500).into()));
-    wait_until(|| monitor.last_failure().is_none());
+    wait_until(|| !monitor.assignment().is_empty() && monitor.last_failure().is_none());
 
     let mut producer = client.producer().unwrap();
     producer.send(TOPIC, None, b"").unwrap();
