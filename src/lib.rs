@@ -18,9 +18,10 @@
 //! use kafka_view::share::{AcknowledgeType, ShareDelivery, Step};
 //! use kafka_view::{compression::Decompressor, frame, messages::share_fetch::ShareFetchRequest};
 //!
+//! # const BUFFER_SIZE: usize = 64 << 10;
 //! # let stream = include_bytes!("../examples/data/share-fetch-response.bin");
 //! # let mut decompressor = Decompressor::new(&mut [], 0);
-//! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
+//! let (content, rest) = frame::split(stream, frame::FrameKind::Response, BUFFER_SIZE - frame::PREFIX)?;
 //! let (correlation_id, response) = frame::decode_response::<ShareFetchRequest>(content, 1)?;
 //! let mut delivery = ShareDelivery::<32>::new(&response, &mut decompressor);
 //! while let Some((topic_id, partition, step)) = delivery.next_step()? {
@@ -41,8 +42,9 @@
 //! ```
 //! use kafka_view::{frame, messages::offset_fetch::{CommittedOffset, OffsetFetchRequest}};
 //!
+//! # const BUFFER_SIZE: usize = 64 << 10;
 //! # let stream = b"\0\0\0\x29\0\0\0\x07\0\0\0\0\0\x02\x02g\x02\x02t\x02\0\0\0\x05\0\0\0\0\0\0\0\x2a\0\0\0\x01\x01\0\0\0\0\0\0\0\0";
-//! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
+//! let (content, rest) = frame::split(stream, frame::FrameKind::Response, BUFFER_SIZE - frame::PREFIX)?;
 //! let (correlation_id, response) = frame::decode_response::<OffsetFetchRequest>(content, 9)?;
 //! for committed in response.committed_offsets() {
 //!     match committed {
