@@ -70,7 +70,7 @@ fn speed(c: &mut Criterion) {
     }
     print!("{summary}");
     if IS_ZSTD_ON_HEAP {
-        println!("The README's loop on zstd is omitted, because the feature `zstd` selects the heap in this build.");
+        println!("`ShareDelivery` on zstd is omitted, because the feature `zstd` selects the heap in this build.");
     }
 }
 

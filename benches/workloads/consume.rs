@@ -85,7 +85,7 @@ fn marker(offset: i64) -> Vec<u8> {
     builder.finish().unwrap().as_bytes().to_vec()
 }
 
-/// The README's loop, for a body without a header, which is what the other ways get.
+/// Uses `ShareDelivery` on a body without a header, which is what the other ways get.
 pub fn by_delivery(bytes: &[u8], decompressor: &mut Decompressor<'_>) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
     let mut delivery = ShareDelivery::<32>::new(&response, decompressor);

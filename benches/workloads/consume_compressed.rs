@@ -1,4 +1,4 @@
-//! Runs the README's loop on compressed batches. These workloads have no floor, so only `speed` measures them.
+//! Runs `ShareDelivery` on compressed batches. These workloads have no floor, so only `speed` measures them.
 
 use super::consume::by_delivery;
 use super::share_fetch::response;

@@ -1,4 +1,4 @@
-//! The operations that the benches measure. `docs/performance.md` describes each workload.
+//! The operations that the benches measure. `benches/README.md` describes each workload.
 //!
 //! Each module covers one kind of message, read or written with this crate. [`floor`] does the same with code
 //! that is written for one workload.

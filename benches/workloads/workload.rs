@@ -7,7 +7,7 @@ use std::hint::black_box;
 pub struct Workload {
     /// What the operation does, the same for all ways.
     pub name: String,
-    /// How it is done: `docs/performance.md` lists the ways.
+    /// The name of the implementation. `benches/README.md` explains these names.
     pub way: &'static str,
     input: Vec<u8>,
     output: Vec<u8>,

@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"math"
+	"os"
 	"slices"
 	"strings"
 )
@@ -58,7 +60,7 @@ var tables = []table{
 }
 
 func report(results []result, clients []string) {
-	printTypicalRate(results)
+	printTypicalRate(os.Stdout, results)
 	for _, t := range tables {
 		shown := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !t.has(r.work) })
 		if len(shown) > 0 {
@@ -70,12 +72,14 @@ func report(results []result, clients []string) {
 // A rowRatio is our rate in one row, divided by the faster peer's.
 type rowRatio struct {
 	name  string
+	work  work
 	ratio float64
 }
 
 // printTypicalRate prints the median ratio of the workloads with small values, in which kafka-view has its default settings.
 // A workload with a tuned row counts once, with its lower ratio, so that tuning that slows the peers cannot raise the figure.
-func printTypicalRate(results []result) {
+// It also prints the medians of the producers and of the consumers, because one can hide the other.
+func printTypicalRate(out io.Writer, results []result) {
 	lowest := map[string]rowRatio{}
 	for _, r := range results {
 		ratio, ok := rateTable.ratioOf(r)
@@ -83,7 +87,7 @@ func printTypicalRate(results []result) {
 			continue
 		}
 		if other, ok := lowest[r.workload()]; !ok || ratio < other.ratio {
-			lowest[r.workload()] = rowRatio{r.name(), ratio}
+			lowest[r.workload()] = rowRatio{r.name(), r.work, ratio}
 		}
 	}
 	if len(lowest) == 0 {
@@ -91,11 +95,27 @@ func printTypicalRate(results []result) {
 	}
 	sorted := slices.SortedFunc(maps.Values(lowest), func(a, b rowRatio) int { return cmp.Compare(a.ratio, b.ratio) })
 	last := len(sorted) - 1
-	typical := (sorted[last/2].ratio + sorted[len(sorted)/2].ratio) / 2
-	fmt.Printf("\n**The typical rate is %s times the faster peer's.** That is the median of %d workloads with values of %d bytes.\n",
-		rounded(typical), len(sorted), small)
-	fmt.Printf("They range from %s (`%s`) to %s (`%s`).\n",
+	fmt.Fprintf(out, "\n**The typical rate is %s times the faster peer's.** That is the median of %d workloads with values of %d bytes.\n",
+		rounded(medianRatio(sorted)), len(sorted), small)
+	fmt.Fprintf(out, "They range from %s (`%s`) to %s (`%s`).\n",
 		rounded(sorted[0].ratio), sorted[0].name, rounded(sorted[last].ratio), sorted[last].name)
+
+	var producers, consumers []rowRatio
+	for _, r := range sorted {
+		if r.work.reads() {
+			consumers = append(consumers, r)
+		} else {
+			producers = append(producers, r)
+		}
+	}
+	if len(producers) > 0 && len(consumers) > 0 {
+		fmt.Fprintf(out, "The median is %s for the %d workloads that produce.\n", rounded(medianRatio(producers)), len(producers))
+		fmt.Fprintf(out, "The median is %s for the %d workloads that consume.\n", rounded(medianRatio(consumers)), len(consumers))
+	}
+}
+
+func medianRatio(sorted []rowRatio) float64 {
+	return (sorted[(len(sorted)-1)/2].ratio + sorted[len(sorted)/2].ratio) / 2
 }
 
 func (t table) print(results []result, clients []string) {

@@ -79,7 +79,7 @@ func (s *sweep) run(addresses []string) bool {
 	}
 	running.Wait()
 	if len(s.verdicts) == 0 {
-		log.Print("no draw has run: none matches the arguments and the clusters")
+		log.Print("no scenario has run: none matches the arguments and the clusters")
 		return false
 	}
 	fmt.Printf("\n%d ok\n", len(s.verdicts[passed]))

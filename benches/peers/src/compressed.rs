@@ -28,7 +28,7 @@ pub fn responses() -> Vec<(String, Vec<u8>)> {
     all
 }
 
-/// Consumes each response with the README's loop.
+/// Consumes each response with `ShareDelivery`.
 pub fn by_delivery(way: &'static str) -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in responses() {

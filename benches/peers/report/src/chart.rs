@@ -1,6 +1,6 @@
 //! A bar chart of the time that each library takes to consume ShareFetch and to read OffsetFetch.
 //!
-//! This crate's bars are the README's calls. Each bar is the best of the runs.
+//! This crate's bars are `ShareDelivery` and `committed_offsets`. Each bar is the best of the runs.
 
 use crate::figure::Figure;
 use crate::results::{

@@ -28,11 +28,8 @@ impl Figure {
         rounded(self.lowest())
     }
 
-    /// The lowest and the highest value, or one number if both round to it.
     pub fn range_text(self) -> String {
-        let lowest = rounded(self.lowest());
-        let highest = rounded(self.highest());
-        if lowest == highest { lowest } else { format!("{lowest} to {highest}") }
+        range_text(&self.0)
     }
 }
 
@@ -43,6 +40,13 @@ impl Div for Figure {
     fn div(self, baseline: Figure) -> Figure {
         Figure(array::from_fn(|run| self.0[run] / baseline.0[run]))
     }
+}
+
+/// The lowest and the highest value, or one number if both round to it.
+pub fn range_text(values: &[f64]) -> String {
+    let lowest = rounded(values.iter().copied().fold(f64::INFINITY, f64::min));
+    let highest = rounded(values.iter().copied().fold(0.0, f64::max));
+    if lowest == highest { lowest } else { format!("{lowest} to {highest}") }
 }
 
 /// Rounds to two significant digits. Further digits would be noise.

@@ -1,6 +1,6 @@
 //! The tables, in Markdown.
 
-use crate::figure::Figure;
+use crate::figure::{Figure, range_text};
 use crate::results::{
     CODECS, MANY_PARTITIONS, OFFSET_FETCH, ONE_PARTITION, Results, Row, SMALL_BATCHES, compressed_share_fetch,
 };
@@ -11,6 +11,8 @@ const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 /// The number of records in each compressed batch.
 const RECORD_COUNTS: [u32; 2] = [100, 2000];
 
+const LARGE_VALUES: &str = "consume ShareFetch, values of 100 kB";
+
 /// The headline workloads, each with the way that the manual teaches.
 const DOCUMENTED: [(&str, &str); 21] = [
     (ONE_PARTITION, "ShareDelivery"),
@@ -19,7 +21,7 @@ const DOCUMENTED: [(&str, &str); 21] = [
     ("consume ShareFetch, compacted", "ShareDelivery"),
     ("consume ShareFetch, small transactions", "ShareDelivery"),
     ("consume ShareFetch, a fifth redelivered", "ShareDelivery"),
-    ("consume ShareFetch, values of 100 kB", "ShareDelivery"),
+    (LARGE_VALUES, "ShareDelivery"),
     (OFFSET_FETCH, "committed_offsets"),
     ("read OffsetFetch, metadata of 200 B", "committed_offsets"),
     ("read ShareFetch, 1 partition", "acquired"),
@@ -37,8 +39,9 @@ const DOCUMENTED: [(&str, &str); 21] = [
 ];
 
 pub fn documented(results: &Results) -> Result<String> {
-    let mut table = format!("| workload | way | kafka-view | {} | × best peer |\n", PEERS.join(" | "));
+    let mut table = format!("| workload | implementation | kafka-view | {} | × best peer |\n", PEERS.join(" | "));
     table += &format!("|---|---|{}\n", "--:|".repeat(PEERS.len() + 2));
+    let mut speedups = Vec::new();
     for (workload, way) in DOCUMENTED {
         let ours = results.micros(workload, way)?;
         // The Go and Java programs only read.
@@ -51,7 +54,16 @@ pub fn documented(results: &Results) -> Result<String> {
             ours.lowest_text(),
             (ours / best).range_text()
         );
+        if matches!(way, "ShareDelivery" | "committed_offsets") && workload != LARGE_VALUES {
+            speedups.push(best.lowest() / ours.lowest());
+        }
     }
+    // The README repeats this range.
+    table += &format!(
+        "\nBy each library's best time, `ShareDelivery` and `committed_offsets` are **{} times as fast** as the fastest peer,\n\
+         except with values of 100 kB.\n",
+        range_text(&speedups)
+    );
     Ok(table)
 }
 
@@ -105,8 +117,11 @@ pub fn compressed(results: &Results) -> Result<String> {
 
 fn times(results: &Results) -> String {
     const COLUMNS: [&str; 4] = ["view", "native", "floor", "krabka"];
-    let mut table =
-        format!("| workload | {} | other ways |\n|---|{}---|\n", COLUMNS.join(" | "), "--:|".repeat(COLUMNS.len()));
+    let mut table = format!(
+        "| workload | {} | other implementations |\n|---|{}---|\n",
+        COLUMNS.join(" | "),
+        "--:|".repeat(COLUMNS.len())
+    );
     for (workload, rows) in workloads(results).filter(|(workload, _)| !is_compressed(workload)) {
         let rows = rows.iter().filter(|row| !is_in_headline(row));
         let cell = |way| rows.clone().find(|row| row.way == way).map(|row| row.micros.lowest_text());
@@ -121,7 +136,7 @@ fn times(results: &Results) -> String {
 /// The workloads in which some way allocates.
 fn counts(results: &Results) -> String {
     let allocates = |row: &Row| !matches!(row.allocations.as_str(), "" | "0");
-    let mut table = String::from("| workload | ways |\n|---|---|\n");
+    let mut table = String::from("| workload | implementations |\n|---|---|\n");
     for (workload, rows) in workloads(results).filter(|(_, rows)| rows.iter().any(allocates)) {
         // `benches/count-instructions` records our own ways of the workloads with a floor.
         let has_floor = rows.iter().any(|row| row.way == "floor");
