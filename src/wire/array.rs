@@ -87,7 +87,8 @@ impl<'a, T> Array<'a, T> {
 }
 
 impl<T: Fixed> Array<'_, T> {
-    /// The element at `index`. Only numbers and ids have this method: they have a fixed size, so it takes no walk.
+    /// Returns the element at `index` in constant time. Only arrays of numbers and IDs have this method, because their elements have a
+    /// fixed size.
     #[must_use]
     pub fn get(&self, index: usize) -> Option<T> {
         let elements = <[T::Wire]>::ref_from_bytes(self.bytes).ok()?;
