@@ -113,7 +113,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     ///
     /// - [`Broker`](ShareError::Broker) if the whole request has failed.
     /// - The first reported [configuration error](ShareError::is_configuration). Stop fetching, because each further
-    ///   delivery would fail too.
+    ///   delivery would fail too. A later [`Report`](Step::Report) may have asked for more memory than this error does.
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
         let record = loop {
