@@ -4,7 +4,9 @@ use super::cluster::Cluster;
 use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, READINGS, Site};
 use crate::relay::topics_with;
-use crate::support::{FixedTimer, NONE, Scratch, content_of, eventually, framed, numbers_after, wait_for_exit};
+use crate::support::{
+    FixedTimer, NONE, PATIENCE, Scratch, content_of, eventually, framed, numbers_after, poll, wait_for_exit,
+};
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::*;
 use kafka_view::{ErrorCode, Uuid, frame};
@@ -33,52 +35,54 @@ fn timestamps_are_judged_by_the_clusters_clock_and_not_by_the_gateways() {
 
 #[test]
 fn each_kind_of_refusal_is_logged_for_each_topic_and_repeats_are_counted() {
-    let summary_interval = FixedTimer::start(Duration::from_secs(30));
-    let mut site = Site::offline(BOTH);
-    let good = batch(&records("a"), PLAIN, Codec::None);
-    let mut damaged = good.clone();
-    *damaged.last_mut().unwrap() ^= 1;
-    for _ in 0..20 {
-        site.produce("readings", 0, &damaged);
-    }
-    site.produce("events", 0, &damaged);
-    site.produce("readings", 2, &good);
-    site.produce("readings", 0, &good.repeat(2));
-    site.produce("readings", 0, &[]);
-    site.produce("other", 0, &good);
-    site.send("readings", PLAIN, &[large("large", 1_100_000)]);
-    site.send("readings", (1, 1, 0), &records("first"));
-    site.send("readings", (1, 1, 5), &records("gap"));
-    site.send("readings", (1, 0, 1), &records("fenced"));
-    site.produce_with(ProduceRequest { acks: 2, ..Default::default() }, "readings", 0, &good);
-    let transactional = ProduceRequest { transactional_id: Some("t".into()), acks: -1, ..Default::default() };
-    site.produce_with(transactional, "readings", 0, &good);
+    poll(PATIENCE, || {
+        let summary_interval = FixedTimer::start(Duration::from_secs(30));
+        let mut site = Site::offline(BOTH);
+        let good = batch(&records("a"), PLAIN, Codec::None);
+        let mut damaged = good.clone();
+        *damaged.last_mut().unwrap() ^= 1;
+        for _ in 0..20 {
+            site.produce("readings", 0, &damaged);
+        }
+        site.produce("events", 0, &damaged);
+        site.produce("readings", 2, &good);
+        site.produce("readings", 0, &good.repeat(2));
+        site.produce("readings", 0, &[]);
+        site.produce("other", 0, &good);
+        site.send("readings", PLAIN, &[large("large", 1_100_000)]);
+        site.send("readings", (1, 1, 0), &records("first"));
+        site.send("readings", (1, 1, 5), &records("gap"));
+        site.send("readings", (1, 0, 1), &records("fenced"));
+        site.produce_with(ProduceRequest { acks: 2, ..Default::default() }, "readings", 0, &good);
+        let transactional = ProduceRequest { transactional_id: Some("t".into()), acks: -1, ..Default::default() };
+        site.produce_with(transactional, "readings", 0, &good);
 
-    // The log has its summary at the end.
-    site.gateway.signal("TERM");
-    wait_for_exit(&mut site.gateway.process);
-    let repeated = "for readings with CORRUPT_MESSAGE";
-    // A slow run also gets the periodic summaries, which split the count.
-    eventually(|| {
-        let log = site.gateway.log();
-        let lines = log.lines().filter(|line| line.contains(repeated));
-        lines.map(|line| numbers_after("repeats=", line).next().unwrap_or(1)).sum::<usize>() == 20
+        // The log has its summary at the end.
+        site.gateway.signal("TERM");
+        wait_for_exit(&mut site.gateway.process);
+        let repeated = "for readings with CORRUPT_MESSAGE";
+        // A slow run also gets the periodic summaries, which split the count.
+        eventually(|| {
+            let log = site.gateway.log();
+            let lines = log.lines().filter(|line| line.contains(repeated));
+            lines.map(|line| numbers_after("repeats=", line).next().unwrap_or(1)).sum::<usize>() == 20
+        });
+        site.gateway.wait_for("requests in flight may finish");
+        for (text, count) in [
+            ("for events with CORRUPT_MESSAGE", 1),
+            ("for readings with UNKNOWN_TOPIC_OR_PARTITION", 1),
+            ("for readings with INVALID_RECORD", 2),
+            ("topic=\"other\"", 1),
+            ("for readings with MESSAGE_TOO_LARGE", 1),
+            ("for readings with OUT_OF_ORDER_SEQUENCE_NUMBER", 1),
+            ("for readings with INVALID_PRODUCER_EPOCH", 1),
+            ("for readings with INVALID_REQUIRED_ACKS", 1),
+            ("for readings with TRANSACTIONAL_ID_AUTHORIZATION_FAILED", 1),
+        ] {
+            assert_eq!(site.gateway.count(text), count, "{text}");
+        }
+        summary_interval.require(site.gateway.count(repeated) == 6, "the repeats are not in one summary")
     });
-    site.gateway.wait_for("requests in flight may finish");
-    assert!(site.gateway.count(repeated) == 6 || summary_interval.may_have_expired());
-    for (text, count) in [
-        ("for events with CORRUPT_MESSAGE", 1),
-        ("for readings with UNKNOWN_TOPIC_OR_PARTITION", 1),
-        ("for readings with INVALID_RECORD", 2),
-        ("topic=\"other\"", 1),
-        ("for readings with MESSAGE_TOO_LARGE", 1),
-        ("for readings with OUT_OF_ORDER_SEQUENCE_NUMBER", 1),
-        ("for readings with INVALID_PRODUCER_EPOCH", 1),
-        ("for readings with INVALID_REQUIRED_ACKS", 1),
-        ("for readings with TRANSACTIONAL_ID_AUTHORIZATION_FAILED", 1),
-    ] {
-        assert_eq!(site.gateway.count(text), count, "{text}");
-    }
 }
 
 /// The requests also have bytes after their body, which Kafka ignores.
