@@ -6,12 +6,12 @@
 //! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
 //!   few of its records, so a strict limit transfers a large batch many times. Without a strict limit, the broker acquires the
 //!   rest of the batch in which it reaches the requested number. Under a quota, slower jobs also get large batches whole, if they can
-//!   finish them in time. While the pace allows only one such batch, a request to several partitions asks for one record.
+//!   finish them in time.
 
 use super::concurrent_jobs::ConcurrentJobs;
 use super::config::HOST_RECORD_LIMIT;
 use super::job_time::{JobHistory, JobTimeEstimator, TICK_US};
-use super::window::{AcquisitionWindow, LARGE_BATCH_LEN};
+use super::window::AcquisitionWindow;
 use crate::fetched::{RecordStore, saturating_i32};
 use kafka_view::messages::share_fetch::ShareAcquireMode;
 
@@ -61,19 +61,8 @@ pub(super) struct AcquisitionBudget {
     pub buffer_len: usize,
     /// The most bytes that the settings and the link allow.
     pub max_response_bytes: u32,
-    /// The size of the latest batch on the wire.
-    pub batch_len: u32,
-    /// The number of partitions in the session.
-    pub partitions: u32,
-    /// Whether a quota paces the fetches.
-    pub is_paced: bool,
-}
-
-impl AcquisitionBudget {
     /// Whether a quota paces the fetches, and batches are so large that each should be downloaded only once.
-    fn is_paced_with_large_batches(&self) -> bool {
-        self.is_paced && self.batch_len > LARGE_BATCH_LEN
-    }
+    pub is_paced_with_large_batches: bool,
 }
 
 /// What a ShareFetch asks for.
@@ -89,21 +78,6 @@ impl AcquisitionLimits {
     pub fn with_strict_record_limit(records: u32, bytes: u32) -> Self {
         AcquisitionLimits { records, bytes, mode: ShareAcquireMode::RECORD_LIMIT }
     }
-
-    /// Limits that the broker exceeds to finish a batch.
-    ///
-    /// Kafka reads a session's partitions in up to two passes, and the first batch of each pass may exceed the byte limit. Two
-    /// large batches may never fit into a quota's window, and only the record limit keeps the second one out of the response.
-    fn for_whole_batches(records: u32, bytes: u32, budget: &AcquisitionBudget) -> Self {
-        let is_paced_to_one_batch = budget.is_paced_with_large_batches() && !has_room_for_two(bytes, budget.batch_len);
-        let records = if is_paced_to_one_batch && budget.partitions > 1 { 1 } else { records };
-        AcquisitionLimits { records, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED }
-    }
-}
-
-/// Whether two batches of `batch_len` bytes fit into a byte limit.
-pub(super) fn has_room_for_two(limit: u32, batch_len: u32) -> bool {
-    batch_len <= limit / 2
 }
 
 impl AcquisitionSizer {
@@ -141,7 +115,7 @@ impl AcquisitionSizer {
         match paced_limit {
             Some(limit) => {
                 self.requested_whole_batches = true;
-                AcquisitionLimits::for_whole_batches(records.min(limit), bytes, budget)
+                AcquisitionLimits { records: records.min(limit), bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED }
             }
             None => AcquisitionLimits::with_strict_record_limit(records, bytes),
         }
@@ -172,7 +146,7 @@ impl AcquisitionSizer {
         } else {
             budget.max_response_bytes.max(1)
         };
-        Some(AcquisitionLimits::for_whole_batches(records?, bytes, budget))
+        Some(AcquisitionLimits { records: records?, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED })
     }
 }
 
@@ -235,7 +209,7 @@ fn whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &A
 ///
 /// It does not wait for a full sample of jobs, because each fetch for that sample would download a large batch.
 fn paced_whole_batch_record_limit(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
-    if !budget.is_paced_with_large_batches() {
+    if !budget.is_paced_with_large_batches {
         return None;
     }
     let job_us = history.average_job_us()?.max(u64::from(latest_job_ms) * TICK_US);
@@ -274,9 +248,7 @@ mod tests {
         free_range_rows: 2 * MAX_BATCH_RECORDS,
         buffer_len: 2 << 20,
         max_response_bytes: 50 << 20,
-        batch_len: 100_000,
-        partitions: 1,
-        is_paced: false,
+        is_paced_with_large_batches: false,
     };
 
     /// The limits of successive requests, if each response reaches its limit and each job takes `job_ms`.
@@ -323,24 +295,13 @@ mod tests {
     #[test]
     fn slower_jobs_have_time_for_a_whole_batch_if_all_sessions_finish_in_half_a_lock() {
         let records_after = |job_us, latest_job_ms, open_sessions| {
-            let budget = AcquisitionBudget { open_sessions, is_paced: true, ..BUDGET };
+            let budget = AcquisitionBudget { open_sessions, is_paced_with_large_batches: true, ..BUDGET };
             paced_whole_batch_record_limit(&JobHistory::of_equal_jobs(1000, 1024, job_us, 1), latest_job_ms, &budget)
         };
         assert_eq!(records_after(9999, 10, 1), Some(1500 - 1024));
         assert_eq!(records_after(19_999, 10, 1), None);
         assert_eq!(records_after(9999, 2000, 1), None);
         assert_eq!(records_after(9999, 10, 2), None);
-    }
-
-    #[test]
-    fn only_a_pace_of_one_large_batch_from_several_partitions_asks_for_one_record() {
-        let records = |bytes, budget| AcquisitionLimits::for_whole_batches(50, bytes, &budget).records;
-        let paced = AcquisitionBudget { partitions: 2, is_paced: true, ..BUDGET };
-        assert_eq!(records(199_999, paced), 1);
-        assert_eq!(records(200_000, paced), 50);
-        assert_eq!(records(100_000, AcquisitionBudget { partitions: 1, ..paced }), 50);
-        assert_eq!(records(100_000, AcquisitionBudget { is_paced: false, ..paced }), 50);
-        assert_eq!(records(LARGE_BATCH_LEN, AcquisitionBudget { batch_len: LARGE_BATCH_LEN, ..paced }), 50);
     }
 
     #[test]

@@ -13,6 +13,7 @@ use super::next_request;
 use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
+use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
@@ -167,6 +168,7 @@ impl ShareRequestSender<'_, '_> {
         let open_sessions = self.sessions.open_session_count();
         let round_trip_ms = self.brokers.sockets[self.socket].connection.round_trip_ms();
         let batch_len = store.latest_batch_len();
+        let is_paced = self.sessions.flow(self.socket).pacer.max_bytes().is_some();
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
             horizon_ms: self.sessions.horizon_ms(self.socket),
@@ -175,9 +177,7 @@ impl ShareRequestSender<'_, '_> {
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
-            batch_len,
-            partitions: self.sessions.partition_count(self.socket),
-            is_paced: self.sessions.flow(self.socket).pacer.max_bytes().is_some(),
+            is_paced_with_large_batches: is_paced && batch_len > LARGE_BATCH_LEN,
         };
         let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
         let flow = self.sessions.flow_mut(self.socket);
@@ -190,7 +190,8 @@ impl ShareRequestSender<'_, '_> {
         // If a strict limit has ended within a large batch, the cost per record is overstated, and would hold back the window.
         let is_growing = limits.mode == ShareAcquireMode::RECORD_LIMIT && flow.window.was_full();
         if let Some(shape) = shape.filter(|shape| !(is_growing && shape.is_one_large_batch(batch_len))) {
-            shape.widen_limits(&mut limits, batch_len, budget.partitions, self.sessions.config().max_bytes);
+            let partitions = self.sessions.partition_count(self.socket);
+            shape.widen_limits(&mut limits, batch_len, partitions, self.sessions.config().max_bytes);
         }
         limits
     }

@@ -5,7 +5,7 @@
 //!
 //! So a request asks for enough bytes to give the busiest partition a larger share, and its record limit bounds the response instead.
 
-use super::acquisition::{AcquisitionLimits, has_room_for_two};
+use super::acquisition::AcquisitionLimits;
 use super::window::LARGE_BATCH_LEN;
 
 /// A partition's share is this multiple of the most that any partition has contributed to the latest response.
@@ -45,7 +45,8 @@ impl ResponseShape {
     pub fn widen_limits(&self, limits: &mut AcquisitionLimits, batch_len: u32, partitions: u32, max_bytes: u32) {
         let share = self.max_partition_len.saturating_mul(SHARE_GROWTH_FACTOR).min(limits.bytes);
         let bytes = share.saturating_mul(partitions).min(max_bytes);
-        if bytes <= limits.bytes || !has_room_for_two(limits.bytes, batch_len) {
+        let has_room_for_second_batch = batch_len <= limits.bytes / 2;
+        if bytes <= limits.bytes || !has_room_for_second_batch {
             return;
         }
         let Some(record_len) = self.record_len() else { return };

@@ -238,25 +238,3 @@ fn a_paced_worker_acquires_the_rest_of_a_large_batch_if_its_jobs_are_quick_enoug
         });
     }
 }
-
-#[test]
-#[cfg_attr(kafka_view_small, ignore = "only a host acquires whole batches")]
-fn a_worker_with_several_partitions_keeps_going_if_the_quota_has_no_room_for_two_batches() {
-    for job_ms in [0, 5] {
-        let mut world = World::new(0, 1);
-        world.cluster.create(Topic::new("t", 6));
-        world.cluster.fetch_quota = Some(FetchQuota::new(15_000));
-        let mut writer = Writer::new(Codec::None);
-        for partition in 0..6 {
-            world.cluster.partitions[partition].share.delivery_limit = 5;
-            (0..2).for_each(|_| writer.write_sized(&mut world, partition, 10, 10_000));
-        }
-        Fleet::on_heap(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 1, 4 << 20, |fleet| {
-            fleet.job_ms = vec![job_ms];
-            // The quota admits one batch per window, so the twelve batches take at least two minutes.
-            fleet.run_for(300_000);
-            assert_eq!(fleet.jobs.len(), 120, "jobs of {job_ms} ms");
-            fleet.finish();
-        });
-    }
-}
