@@ -274,7 +274,8 @@ fn compressed_payload(input: &mut Input<'_>, codec: u8, mut plain: Vec<u8>) -> V
 }
 
 /// Most gzip and zstd frames get a stored block, because starting their compressors takes longer than the rest of an execution.
-/// One length in 32 gets the real compressor, whose matches test the decoder's history.
+/// One length in 32 gets the real compressor. Its matches test gzip's history, but not zstd's, because a zstd frame of this size
+/// has only one block.
 fn frame(codec: Codec, plain: &[u8]) -> Vec<u8> {
     let len = plain.len() as u32;
     let is_stored = len % 32 != 31;
