@@ -150,8 +150,8 @@ pub(super) fn read(
         Some(Advice::Hint(hint)) => Some(hint),
         None => None,
     };
-    if let Some(hint) = shape::version_hint(&bytes, what, starts_with) {
-        writeln!(notes, "kafka-view: hint: {subject} {hint}")?;
+    if let Some(hint) = shape::version_hint(subject, &bytes, what, starts_with) {
+        writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     if let Some(hint) = shape_hint {
         writeln!(notes, "kafka-view: hint: {hint}")?;

@@ -39,8 +39,8 @@ pub(crate) fn run(
     if let Some(note) = layout.note(&bytes, args.version) {
         writeln!(notes, "kafka-view: note: {note}")?;
     }
-    if let Some(hint) = shape::body_version_hint(&bytes, message, version) {
-        writeln!(notes, "kafka-view: hint: the input {hint}")?;
+    if let Some(hint) = shape::body_version_hint("the input", &bytes, message, version) {
+        writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;

@@ -90,28 +90,28 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
 
 /// Returns a hint if the input fits only other versions. Only a request's header states the version, so users guess.
 ///
-/// The hint starts with its verb, so that the caller can name the input.
-pub(crate) fn version_hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
+/// The hint calls the input `subject`.
+pub(crate) fn version_hint(subject: &str, bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
     let What::Known { kind, api, version } = what else { return None };
     let message = Message::of(api, kind)?;
     match (kind, starts_with) {
         (MessageKind::Response, _) => {
-            name_fitting_versions(message, version, |version| is_response(bytes, api, version, starts_with))
+            name_fitting_versions(subject, message, version, |version| is_response(bytes, api, version, starts_with))
         }
-        (_, StartsWith::Body) => body_version_hint(bytes, message, version),
+        (_, StartsWith::Body) => body_version_hint(subject, bytes, message, version),
         _ => None,
     }
 }
 
 /// Like [`version_hint`], for the body of a request or a response.
-pub(crate) fn body_version_hint(bytes: &[u8], message: Message, version: i16) -> Option<String> {
+pub(crate) fn body_version_hint(subject: &str, bytes: &[u8], message: Message, version: i16) -> Option<String> {
     if !matches!(message.schema().kind, MessageKind::Request | MessageKind::Response) {
         return None;
     }
-    name_fitting_versions(message, version, |version| is_body(bytes, message, version))
+    name_fitting_versions(subject, message, version, |version| is_body(bytes, message, version))
 }
 
-fn name_fitting_versions(message: Message, given: i16, fits: impl Fn(i16) -> bool) -> Option<String> {
+fn name_fitting_versions(subject: &str, message: Message, given: i16, fits: impl Fn(i16) -> bool) -> Option<String> {
     if fits(given) {
         return None;
     }
@@ -122,7 +122,7 @@ fn name_fitting_versions(message: Message, given: i16, fits: impl Fn(i16) -> boo
         [] => format!("version {newest}"),
         _ => format!("versions {} and {newest}", older.join(", ")),
     };
-    Some(format!("fits {versions} exactly, but not version {given}: try --version {newest}"))
+    Some(format!("{subject} fits {versions} exactly, but not version {given}: try --version {newest}"))
 }
 
 /// Whether the bytes are exactly one response, or each of their complete frames is. A stream without a complete frame fits
