@@ -4,7 +4,7 @@ use super::sample;
 use crate::error::Error;
 use crate::inspect::changes::{ABOUT_ENCODING, Change, Changes};
 use crate::names;
-use crate::output::html::{Assets, Page, SCRIPT, STYLES, document};
+use crate::output::html::{Assets, Page, SCRIPT, STYLES, write_document};
 use crate::output::notes::{CURRENT_KAFKA, is_removed};
 use crate::output::schema;
 use crate::value::{first_sentence, snake_case};
@@ -25,7 +25,9 @@ pub(crate) fn run(dir: &Path) -> Result<(), Error> {
     write("page.css", STYLES.as_bytes())?;
     write("page.js", SCRIPT.as_bytes())?;
     let apis: Vec<_> = ApiKey::ALL.iter().filter_map(|&api| Api::new(api)).collect();
-    write("index.html", index(&apis).0.as_bytes())?;
+    let mut index = Vec::new();
+    write_index(&apis, &mut index)?;
+    write("index.html", &index)?;
     for api in &apis {
         for version in api.versions() {
             let mut page = Vec::new();
@@ -140,8 +142,8 @@ const fn class(change: Change) -> &'static str {
     }
 }
 
-/// The page that lists the APIs.
-fn index(apis: &[Api]) -> Markup {
+/// Writes the page that lists the APIs.
+fn write_index(apis: &[Api], out: &mut Vec<u8>) -> Result<(), Error> {
     let bar = html! {
         label.search {
             span.hidden { "Search APIs by name, key or field" }
@@ -178,7 +180,7 @@ fn index(apis: &[Api]) -> Markup {
         }
         (headers())
     };
-    document("The Kafka protocol", Assets::Beside, &bar, &main)
+    write_document("The Kafka protocol", Assets::Beside, &bar, [&main], out)
 }
 
 /// The fields of each header version.

@@ -119,54 +119,67 @@ impl Page {
                 }
             }
         };
-        // The sections can be large, so they go straight to the output instead of being copied into the document.
-        let page = document(title, assets, &bar, &schemas).into_string();
-        let (before, after) = page.split_once("<main>").unwrap_or((&page, ""));
-        write!(out, "{before}<main>")?;
-        for section in &self.sections {
-            out.write_all(section.0.as_bytes())?;
-        }
-        Ok(out.write_all(after.as_bytes())?)
+        write_document(title, assets, &bar, self.sections.iter().chain([&schemas]), out)
     }
 }
 
-/// A whole document, from the content of the bar at its top and the content below it.
-pub(crate) fn document(title: &str, assets: Assets, bar: &Markup, main: &Markup) -> Markup {
-    let home = html! { "kafka" b { "view" } };
+/// Writes a whole document, from the content of the bar at its top and the parts of the content below it.
+///
+/// The parts can be large, so they go straight to the output. `html!` would copy them, and cannot leave an element open.
+pub(crate) fn write_document<'a>(
+    title: &str,
+    assets: Assets,
+    bar: &Markup,
+    main: impl IntoIterator<Item = &'a Markup>,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    write!(out, r#"{}<html lang="en">{}"#, DOCTYPE.0, head(title, assets).0)?;
+    write!(out, "<body>{}<main>", top_bar(assets, bar).0)?;
+    for part in main {
+        out.write_all(part.0.as_bytes())?;
+    }
+    write!(out, "</main>{}</body></html>", script(assets).0)?;
+    Ok(())
+}
+
+fn head(title: &str, assets: Assets) -> Markup {
     html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width";
-                @if assets == Assets::Inside {
-                    // The page loads nothing, whatever a message contains.
-                    meta http-equiv="Content-Security-Policy" content=(NOTHING_ELSE);
-                }
-                title { (title) " · kafka-view" }
-                link rel="icon" href=(ICON);
-                // Tells the styles that the script will draw the messages.
-                script { "document.documentElement.className = 'script'" }
-                @match assets {
-                    Assets::Inside => style { (PreEscaped(STYLES)) },
-                    Assets::Beside => link rel="stylesheet" href="page.css";,
-                }
+        head {
+            meta charset="utf-8";
+            meta name="viewport" content="width=device-width";
+            @if assets == Assets::Inside {
+                // The page loads nothing, whatever a message contains.
+                meta http-equiv="Content-Security-Policy" content=(NOTHING_ELSE);
             }
-            body {
-                header.bar {
-                    @match assets {
-                        Assets::Inside => span.home { (home) },
-                        Assets::Beside => a.home href="index.html" { (home) },
-                    }
-                    (bar)
-                }
-                main { (main) }
-                @match assets {
-                    Assets::Inside => script { (PreEscaped(SCRIPT)) },
-                    Assets::Beside => script src="page.js" {},
-                }
+            title { (title) " · kafka-view" }
+            link rel="icon" href=(ICON);
+            // Tells the styles that the script will draw the messages.
+            script { "document.documentElement.className = 'script'" }
+            @match assets {
+                Assets::Inside => style { (PreEscaped(STYLES)) },
+                Assets::Beside => link rel="stylesheet" href="page.css";,
             }
         }
+    }
+}
+
+fn top_bar(assets: Assets, content: &Markup) -> Markup {
+    let home = html! { "kafka" b { "view" } };
+    html! {
+        header.bar {
+            @match assets {
+                Assets::Inside => span.home { (home) },
+                Assets::Beside => a.home href="index.html" { (home) },
+            }
+            (content)
+        }
+    }
+}
+
+fn script(assets: Assets) -> Markup {
+    match assets {
+        Assets::Inside => html! { script { (PreEscaped(SCRIPT)) } },
+        Assets::Beside => html! { script src="page.js" {} },
     }
 }
 
