@@ -1,7 +1,7 @@
 //! Messages with very many small elements take no more memory than the pool gives them.
 
 use crate::guards::{READ_ONLY, SMALL_POOL, TENANT};
-use crate::support::{Broker, FixedTimer, Gateway, PATIENCE, content_of, framed, poll};
+use crate::support::{Broker, FixedTimer, Gateway, PATIENCE, content_of, framed, poll, require_unless_stalled};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
@@ -37,13 +37,6 @@ fn produce(gateway: &Gateway, request: &ProduceRequest<'_>) -> bool {
     may_have_paused
 }
 
-/// Asserts that a request is compressed. Returns an error for [`poll`] instead if a pause may have prevented that.
-#[track_caller]
-fn require_compression(is_compressed: bool, may_have_paused: bool) -> Result<(), &'static str> {
-    assert!(is_compressed || may_have_paused, "nothing is compressed");
-    is_compressed.then_some(()).ok_or("nothing is compressed, and the client may have paused in every run")
-}
-
 /// A batch with one value of `len` equal bytes.
 pub fn batch(len: usize) -> Vec<u8> {
     let mut memory = vec![0; len + 100];
@@ -64,7 +57,7 @@ fn compressing_many_topics() {
         let broker = Broker::start();
         let may_have_paused = assert_bounded(&broker, "compress = \"lz4\"", |gateway| produce(gateway, &request));
         let saved_len = content_of(&request, 9).len() - broker.requests_to(ApiKey::PRODUCE)[0].len();
-        require_compression(saved_len > 400, may_have_paused)
+        require_unless_stalled(saved_len > 400, may_have_paused, "nothing is compressed")
     });
 }
 
@@ -152,7 +145,7 @@ fn compressing_with_zstd_for_many_clients() {
         assert!(growth < 24 << 10, "{growth} KB");
         // The pool has room for two at once. The others do not wait for it.
         let is_any_compressed = broker.requests_to(ApiKey::PRODUCE).iter().any(|request| request.len() < 1000);
-        require_compression(is_any_compressed, may_have_paused)
+        require_unless_stalled(is_any_compressed, may_have_paused, "nothing is compressed")
     });
 }
 
@@ -166,6 +159,6 @@ fn a_full_pool_still_compresses_what_shrinks_well() {
     poll(PATIENCE, || {
         let may_have_paused = produce(&gateway, &request);
         let forwarded = broker.requests_to(ApiKey::PRODUCE).pop().unwrap();
-        require_compression(forwarded.len() < 1000, may_have_paused)
+        require_unless_stalled(forwarded.len() < 1000, may_have_paused, "nothing is compressed")
     });
 }

@@ -19,7 +19,9 @@ pub use request::{Request, TOPICS};
 pub use rows::{Row, defaults, rows};
 pub use scratch::{Scratch, as_editors_save};
 pub use test_support::ports::free_ports;
-pub use wait::{BEFORE_ROUTINE_PROBE, FixedTimer, PATIENCE, eventually, poll, retry, wait_for_exit};
+pub use wait::{
+    BEFORE_ROUTINE_PROBE, FixedTimer, PATIENCE, eventually, poll, require_unless_stalled, retry, wait_for_exit,
+};
 pub use wire::Wire;
 
 use kafka_view::{ErrorCode, Uuid};

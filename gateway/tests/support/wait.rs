@@ -68,7 +68,17 @@ impl FixedTimer {
     /// Asserts a condition that holds until the timer expires. If the timer may explain a failure, returns an error for [`poll`].
     #[track_caller]
     pub fn require(&self, is_true: bool, failure: &'static str) -> Result<(), &'static str> {
-        assert!(is_true || self.may_have_expired(), "{failure}");
-        is_true.then_some(()).ok_or(failure)
+        require_unless_stalled(is_true, self.may_have_expired(), failure)
     }
+}
+
+/// Like [`FixedTimer::require`], for a test that has to read the timer before it can check the condition.
+#[track_caller]
+pub fn require_unless_stalled(
+    is_true: bool,
+    may_have_stalled: bool,
+    failure: &'static str,
+) -> Result<(), &'static str> {
+    assert!(is_true || may_have_stalled, "{failure}");
+    is_true.then_some(()).ok_or(failure)
 }
