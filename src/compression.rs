@@ -44,16 +44,16 @@
 //!
 //! [`compress`] writes what Kafka's own clients write, except that zstd frames have a checksum:
 //!
-//! | codec | output | ratio | heap |
-//! |---|---|--:|--:|
-//! | snappy | `snappy-java` frame with chunks of 32 KiB | 2.57 (`snap` 2.57) | none |
-//! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | none |
-//! | gzip | one member | 4.27 (zlib 4.27) | 250 KB |
-//! | gzip, with `native` | one member | within 3 % of zlib here, up to a tenth worse for other records | up to 380 KB |
-//! | zstd | one frame | 3.03 (libzstd 4.28) | up to 3 MB |
-//! | zstd, with `zstd-native` | one frame at level 3, with a window of up to 512 KiB | within 3 % of libzstd | up to 2.2 MB |
+//! | codec | output | heap |
+//! |---|---|--:|
+//! | snappy | `snappy-java` frame with chunks of 32 KiB | none |
+//! | lz4 | one frame with independent blocks of 64 KiB | none |
+//! | gzip | one member | 250 KB |
+//! | gzip, with `native` | one member | up to 380 KB |
+//! | zstd | one frame | up to 3 MB |
+//! | zstd, with `zstd-native` | one frame at level 3, with a window of up to 512 KiB | up to 2.2 MB |
 //!
-//! (Ratios are for one batch of 2,000 JSON events; the ones in brackets are another library's.)
+//! `docs/performance.md` compares each codec's speed and output size with those of other libraries.
 //!
 //! The feature `zstd` compresses with `ruzstd`, which has only a fast level, so gzip compresses better. `zstd-native` replaces it with
 //! libzstd, under the same limits. For another level, compress the payload yourself and use
