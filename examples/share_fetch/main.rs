@@ -1,4 +1,4 @@
-//! Runs the README's loop, in `work.rs`, on a response that a real broker has sent, or on your own.
+//! Runs a share consumer's loop, in `work.rs`, on a response that a real broker has sent, or on your own.
 //!
 //! ```console
 //! $ cargo run -p kafka-view --example share_fetch

@@ -1,4 +1,4 @@
-//! The README's loop. It needs neither the standard library nor a heap.
+//! A share consumer's loop. It needs neither the standard library nor a heap.
 
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic};
 use kafka_view::messages::share_fetch::ShareFetchRequest;

@@ -24,7 +24,7 @@ fn links_resolve() {
 }
 
 #[test]
-fn every_page_is_in_the_readme() {
+fn every_page_is_in_the_index() {
     let index = Path::new("docs/README.md");
     let listed: Vec<_> = Page::read(index).links.iter().map(|link| index.with_file_name(link)).collect();
     for page in pages("docs") {

@@ -130,8 +130,8 @@ pub(crate) fn run(
     faults.into_result()
 }
 
-/// Reads the input, and gives advice if it does not start with what the command line says. A hint about the version calls the
-/// input `subject`.
+/// Reads the input, and gives advice if it does not start with what the command line says. `subject` names the input in a
+/// hint about the version.
 pub(super) fn read(
     args: &Explain,
     subject: &str,

@@ -90,7 +90,7 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
 
 /// Returns a hint if the input fits only other versions. Only a request's header states the version, so users guess.
 ///
-/// The hint calls the input `subject`.
+/// `subject` names the input in the hint.
 pub(crate) fn version_hint(subject: &str, bytes: &[u8], what: What, starts_with: StartsWith) -> Option<String> {
     let What::Known { kind, api, version } = what else { return None };
     let message = Message::of(api, kind)?;

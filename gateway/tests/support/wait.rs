@@ -41,7 +41,7 @@ pub fn poll<T, E: Display>(timeout: Duration, mut attempt: impl FnMut() -> Resul
     loop {
         match attempt() {
             Ok(value) => return value,
-            Err(error) => assert!(start.elapsed() < timeout, "{error}"),
+            Err(error) => assert!(start.elapsed() < timeout, "gave up after {timeout:?}: {error}"),
         }
         thread::sleep((start.elapsed() / 4).clamp(Duration::from_millis(2), MAX_PAUSE));
     }
