@@ -36,6 +36,8 @@ func runOversized(ctx context.Context, bootstrap, name string) {
 	} {
 		config := sarama.NewConfig()
 		config.Version = release.sarama
+		// Describing 3,000 topics takes seconds of CPU time, so a busy machine can exceed the default of 30 s.
+		config.Net.ReadTimeout = 3 * time.Minute
 		config.Metadata.Retry.Max = 100
 		config.Producer.MaxMessageBytes = batchLimit
 		config.Producer.Return.Successes = true
