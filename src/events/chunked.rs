@@ -343,7 +343,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// batch is lost, with the error [`Interrupted`](crate::compression::DecompressErrorKind::Interrupted).
     ///
     /// An lz4 or zstd block, a snappy chunk and a raw snappy payload must fit into the window. Kafka's producers write blocks
-    /// of up to 128 KiB for zstd, and 64 KiB for lz4. There is no such limit for gzip.
+    /// of up to 128 KiB for zstd, and 64 KiB for lz4, but franz-go's lz4 blocks have up to 4 MiB. gzip works with any window.
     ///
     /// Each record must fit into the decompressor's memory. One that does not is an error, and the rest of its batch is skipped.
     ///
