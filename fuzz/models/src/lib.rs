@@ -1,6 +1,7 @@
 //! The naive models of the targets `share_fetch` and `offset_fetch`, and the helpers that they run.
 //!
 //! Cargo sets the optimization level per package. This one is optimized, and the package with all messages is not.
+//! The library's tests run the models too, so this package must not depend on libFuzzer, which needs a C++ compiler.
 
 mod body;
 mod body_reader;

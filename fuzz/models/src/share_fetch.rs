@@ -21,39 +21,21 @@ mod view;
 use crate::{BodyReader, Input, decode_checked, with_buffers};
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
-use libfuzzer_sys::Corpus;
 use model::Model;
 use response::Response;
 use settings::{AMPLE_MEMORY, Settings};
-use std::cell::Cell;
 
-/// Input: the `Settings`, then choices for the message.
-pub fn check(data: &[u8]) -> Corpus {
+/// Input: the `Settings`, then choices for the message. Returns the length of the response's body, or `None` for a request.
+pub fn check(data: &[u8]) -> Option<usize> {
     let mut input = Input(data);
     let settings = Settings::new(&mut input);
     if settings.is_request {
         request::check(input, &settings);
-        return Corpus::Keep;
+        return None;
     }
     let body = generate::response(input, settings.version);
     check_response(&body, &settings);
-    ration_large_bodies(body.len())
-}
-
-/// Admits a large body to the corpus only while such bodies are rare among the recent executions.
-///
-/// Each one is slow and reaches new loop counts, so they would otherwise fill the corpus and take most of the time.
-fn ration_large_bodies(len: usize) -> Corpus {
-    const LARGE: usize = 2000;
-    const SMALL_PER_LARGE: i64 = 100;
-    const MAX_CREDIT: i64 = 10 * SMALL_PER_LARGE;
-    // The initial credit admits the large seeds.
-    thread_local! { static CREDIT: Cell<i64> = const { Cell::new(MAX_CREDIT) } }
-    let is_large = len >= LARGE;
-    let change = if is_large { -SMALL_PER_LARGE } else { 1 };
-    let credit = (CREDIT.get() + change).clamp(-MAX_CREDIT, MAX_CREDIT);
-    CREDIT.set(credit);
-    if is_large && credit < 0 { Corpus::Reject } else { Corpus::Keep }
+    Some(body.len())
 }
 
 fn check_response(body: &[u8], settings: &Settings) {

@@ -78,11 +78,11 @@ fn partition(writer: &mut BodyWriter<'_>, version: i16, position: i32) {
 fn ranges(input: &mut Input<'_>, mut next: i64) -> Vec<Acquired> {
     let choice = input.byte();
     let mut delivery_count = [1, 1, 255, i16::MAX][usize::from(choice / 64)];
-    if choice == 126
-        && let Some(count) = input.long_count()
-    {
-        let every_other = (next..=i64::MAX).step_by(2).take(count);
-        return every_other.map(|offset| Acquired { first: offset, last: offset, delivery_count }).collect();
+    if choice == 126 {
+        if let Some(count) = input.long_count() {
+            let every_other = (next..=i64::MAX).step_by(2).take(count);
+            return every_other.map(|offset| Acquired { first: offset, last: offset, delivery_count }).collect();
+        }
     }
     let mut ranges = Vec::new();
     for _ in 0..choice.wrapping_add(1) % 8 {

@@ -163,8 +163,10 @@ fn batch<'a>(bytes: &'a [u8], decompressor: &mut Decompressor<'_>, limit: u64) -
     let last_offset = base_offset.wrapping_add(int32(bytes, 23).into());
     let is_intact = CRC_32C.checksum(&bytes[21..]) == int32(bytes, 17) as u32;
     let mut items = Vec::new();
-    if is_intact && let Err(fault) = read_records(bytes, decompressor, limit, &mut items) {
-        items.push(Item::Invalid(fault));
+    if is_intact {
+        if let Err(fault) = read_records(bytes, decompressor, limit, &mut items) {
+            items.push(Item::Invalid(fault));
+        }
     }
     Batch { bytes, base_offset, last_offset, is_intact, is_control: bytes[22] & CONTROL != 0, items }
 }
@@ -300,8 +302,10 @@ fn legacy_entry<'a>(bytes: &'a [u8], decompressor: &mut Decompressor<'_>) -> Bat
     let offset = int64(bytes, 0);
     let is_intact = CRC_32.checksum(&bytes[16..]) == int32(bytes, 12) as u32;
     let mut items = Vec::new();
-    if is_intact && let Err(fault) = read_messages(bytes, decompressor, &mut items) {
-        items.push(Item::Invalid(fault));
+    if is_intact {
+        if let Err(fault) = read_messages(bytes, decompressor, &mut items) {
+            items.push(Item::Invalid(fault));
+        }
     }
     Batch { bytes, base_offset: offset, last_offset: offset, is_intact, is_control: false, items }
 }
