@@ -168,6 +168,8 @@ const fn size_of_bits(bits: u32) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use test_support::boundaries::numbers;
+    use test_support::varints::{unsigned_varint, varint as signed_varint};
 
     #[test]
     fn unsigned_32_bits() {
@@ -195,6 +197,33 @@ mod tests {
         assert_eq!(varlong(&longest), Err(Kind::InvalidVarint));
         assert_eq!(varlong(&[0x80; 10]), Err(Kind::InvalidVarint));
         assert_eq!(varlong(&[0x80; 9]), Err(Kind::Incomplete));
+    }
+
+    #[test]
+    fn a_cut_number_lacks_one_byte_at_its_end() {
+        let incomplete =
+            |len: usize| DecodeError { kind: Kind::Incomplete, offset: len.try_into().unwrap(), missing: 1 };
+        let too_long = DecodeError { kind: Kind::InvalidVarint, offset: 0, missing: 0 };
+        for len in 0..=10 {
+            let bytes = &[0x80; 10][..len];
+            let expected = |max_size| if len < max_size { incomplete(len) } else { too_long };
+            assert_eq!(unsigned(bytes), Err(expected(5)));
+            assert_eq!(signed(bytes), Err(expected(5)));
+            assert_eq!(signed_long(bytes), Err(expected(10)));
+        }
+    }
+
+    #[test]
+    fn a_number_is_read_if_it_fits_its_type() {
+        for value in numbers::<u64>() {
+            let bytes = unsigned_varint(value);
+            assert_eq!(unsigned(&bytes).ok(), u32::try_from(value).ok().zip(Some(bytes.len())));
+        }
+        for value in numbers::<i64>() {
+            let bytes = signed_varint(value);
+            assert_eq!(signed(&bytes).ok(), i32::try_from(value).ok().zip(Some(bytes.len())));
+            assert_eq!(signed_long(&bytes), Ok((value, bytes.len())));
+        }
     }
 
     #[test]

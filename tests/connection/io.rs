@@ -1,5 +1,6 @@
 //! Writes and reads frames: in slices, and through blocking and asynchronous sockets. Futures are dropped at any time.
 
+use super::frames::TAGGED_RESPONSE;
 use embedded_io_adapters::std::FromStd;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::frame::{self, FrameKind};
@@ -291,6 +292,67 @@ fn whole_frames() {
     // An empty token.
     let (mut socket, mut window) = (Slow::new(&[0; 4], 3), Window::new(&mut memory));
     assert_eq!(io::read_frame(&mut socket, &mut window, FrameKind::Raw, 0), Ok(&[][..]));
+}
+
+#[test]
+fn a_window_must_hold_a_frame_with_its_length() {
+    let needed = TAGGED_RESPONSE.len();
+    let input = TAGGED_RESPONSE.repeat(2);
+    for capacity in frame::PREFIX..=needed + 1 {
+        let too_small = ReadError::WindowTooSmall { needed }.into();
+        let expected = if capacity < needed { Err(too_small) } else { Ok(&TAGGED_RESPONSE[frame::PREFIX..]) };
+        let mut memory = vec![0; capacity];
+        let mut window = Window::new(&mut memory);
+        let mut socket = Slow::new(&input, 7);
+        for _ in 0..2 {
+            assert_eq!(io::read_frame(&mut socket, &mut window, FrameKind::Response, 100), expected, "{capacity}");
+        }
+    }
+}
+
+#[test]
+fn the_body_follows_a_preamble_with_tagged_fields() {
+    let (preamble, body) = TAGGED_RESPONSE.split_at(14);
+    let read = |socket: &mut &[u8], window: &mut Window<'_>| {
+        io::read_response_preamble(socket, window, ApiKey::OFFSET_FETCH, 9, 100).map(|preamble| preamble.body_len)
+    };
+    for capacity in [preamble.len(), 100] {
+        for cut in 0..preamble.len() {
+            let (mut first, mut rest) = TAGGED_RESPONSE.split_at(cut);
+            let mut memory = vec![0; capacity];
+            let mut window = Window::new(&mut memory);
+            assert_eq!(read(&mut first, &mut window), Err(IoError::Closed));
+            assert_eq!(read(&mut rest, &mut window), Ok(body.len()));
+            assert_eq!([window.unread(), rest].concat(), body);
+        }
+    }
+    let result = read(&mut &preamble[..], &mut Window::new(&mut [0; 13]));
+    assert_eq!(result, Err(ReadError::WindowTooSmall { needed: 14 }.into()));
+}
+
+#[test]
+fn a_send_that_fails_leaves_the_unsent_bytes() {
+    for room in 0..=TAGGED_RESPONSE.len() {
+        let mut sent = vec![0; room];
+        let mut unsent = TAGGED_RESPONSE;
+        let result = io::send(&mut &mut sent[..], &mut unsent);
+        assert_eq!((&sent[..], unsent), TAGGED_RESPONSE.split_at(room));
+        assert_eq!(result.is_ok(), unsent.is_empty());
+    }
+    let mut unsent = TAGGED_RESPONSE;
+    assert_eq!(io::send(&mut Slow::new(&[], 0), &mut unsent), Err(IoError::Closed));
+}
+
+#[test]
+fn nothing_stays_in_the_buffer_of_a_socket() {
+    let mut socket = FromStd::new(std::io::BufWriter::new(Vec::new()));
+    io::send(&mut socket, &mut &b"abc"[..]).unwrap();
+    assert_eq!(socket.inner().get_ref(), b"abc");
+
+    let request = ProduceRequest::default();
+    let mut buf = [0; 64];
+    io::send_pieces(&mut socket, &mut frame::request_pieces(&request, 9, 1, None, &mut buf).unwrap()).unwrap();
+    assert_eq!(socket.inner().get_ref().len(), 3 + frame::request_len(&request, 9, None).unwrap());
 }
 
 #[test]

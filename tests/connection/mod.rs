@@ -2,4 +2,5 @@
 
 mod async_relay;
 mod conversations;
+mod frames;
 mod io;

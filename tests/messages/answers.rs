@@ -1,6 +1,7 @@
 //! One closure answers OffsetFetch in every version. `tests/kafka/answers.rs` compares the bytes with Kafka's.
 
 use crate::offset_server::{Groups, Topic, respond, serve};
+use crate::support::boundaries::numbers;
 use crate::support::servers::{TOPIC_ID, offset_fetch_request};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::offset_fetch::{OffsetFetchResponsePartitions as Partition, *};
@@ -30,7 +31,10 @@ fn an_error_replaces_the_topics_and_reads_back_in_every_version() {
                 topics.push("discarded", TOPIC_ID, [Partition::new(9, Some(9))]);
                 Err(returned)
             });
-            let offsets = read_back(&answer, version).committed_offsets().map(|committed| committed?.offset);
+            let response = read_back(&answer, version);
+            assert_eq!(response.topics.len(), usize::from(version < 2), "version {version}");
+            assert!(response.groups.iter().all(|group| group.topics.is_empty()), "version {version}");
+            let offsets = response.committed_offsets().map(|committed| committed?.offset);
             let errors: Vec<_> = offsets.map(Result::unwrap_err).map(|error| (error.scope, error.code)).collect();
             match version {
                 0..2 => assert_eq!(errors, [0, 1].map(|index| (ErrorScope::Partition { index }, sent))),
@@ -94,6 +98,24 @@ fn every_version_gets_the_fields_that_it_has() {
         assert_eq!(first.metadata, Some("m".into()));
         assert_eq!(first.offset, Ok(Some(5)));
         assert_eq!(second.offset.unwrap_err().code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    }
+}
+
+#[test]
+fn only_a_negative_offset_or_leader_epoch_reads_as_none() {
+    let epochs = Vec::from_iter(numbers::<i32>()).into_iter().cycle();
+    for (offset, epoch) in numbers::<i64>().zip(epochs) {
+        for version in [5, 7, 8, 10] {
+            let partition = Partition { committed_leader_epoch: epoch, ..Partition::new(!epoch, Some(offset)) };
+            let answer = request(version, &["g"], None).answer(|_, topics| {
+                topics.push("orders", TOPIC_ID, [partition]);
+                Ok(())
+            });
+            let committed = read_back(&answer, version).committed_offsets().next().unwrap().unwrap();
+            assert_eq!(committed.partition_index, partition.partition_index);
+            assert_eq!(committed.offset, Ok((offset >= 0).then_some(offset)));
+            assert_eq!(committed.leader_epoch, (epoch >= 0).then_some(epoch));
+        }
     }
 }
 

@@ -169,6 +169,32 @@ fn small_windows() {
     assert!(capacity < 80, "{capacity} bytes for the largest part of {}", body.len());
 }
 
+#[test]
+fn a_window_of_the_size_of_the_largest_event_is_enough() {
+    use kafka_view::messages::offset_fetch::OffsetFetchResponseView;
+    // A partition with 100 bytes of metadata, which is one event.
+    let partition = [&[0; 16][..], &[101], &[b'm'; 100], &[0; 3]].concat();
+    let body = [&b"\0\0\0\0\x02\x02g\x02\x02t\x04"[..], &partition.repeat(3), &[0; 5]].concat();
+    let read = |capacity, chunks| {
+        let mut memory = vec![0; capacity];
+        let mut window = Window::new(&mut memory);
+        let mut peer = Peer::new(&body, chunks);
+        let mut events = ChunkedEvents::<OffsetFetchResponseView<'_>>::new(body.len(), 9).unwrap();
+        loop {
+            match events.next(&mut window)? {
+                Next::More => peer.send(&mut window),
+                Next::End => return Ok(()),
+                _ => {}
+            }
+        }
+    };
+    let needed = partition.len();
+    for chunks in [Chunks::Of(1), Chunks::Of(7), Chunks::All] {
+        assert_eq!(read(needed, chunks), Ok(()), "{chunks:?}");
+        assert_eq!(read(needed - 1, chunks), Err(ReadError::WindowTooSmall { needed }), "{chunks:?}");
+    }
+}
+
 /// A batch of `count` records with values of about `len` bytes, with and without keys and headers.
 fn plain(base_offset: i64, count: u32, len: usize) -> Vec<u8> {
     let mut buf = vec![0; 200 + count as usize * (len + 100)];

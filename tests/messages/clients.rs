@@ -89,6 +89,15 @@ fn a_failed_request_or_group_hides_only_its_own_partitions() {
 }
 
 #[test]
+fn stable_offsets_are_required_from_version_7() {
+    assert_eq!(
+        [6, 7].map(|version| OffsetFetchRequest::single_group("g", None, version).require_stable),
+        [false, true]
+    );
+    assert!(OffsetFetchRequest::new(&[]).require_stable);
+}
+
+#[test]
 fn requested_groups_are_alike_in_every_version() {
     let partition_indexes = (&[3, 5]).into();
     let single = [OffsetFetchRequestTopic { name: "t".into(), partition_indexes, ..Default::default() }];

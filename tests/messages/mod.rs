@@ -8,6 +8,7 @@ mod error_codes;
 mod facts;
 mod generated;
 mod headers;
+mod lengths;
 mod models;
 pub mod mutator;
 mod notes;

@@ -3,8 +3,10 @@
 //! `tests/data/records` holds only some of the vectors with 200 records. If `KAFKA_VIEW_SHARED` names a folder with
 //! `vectors/`, the complete files there are read instead.
 
+use crate::support::boundaries::{LENGTHS, numbers};
 use crate::support::cases::one_of;
 use crate::support::codecs::decompressed;
+use crate::support::varints::varint;
 use crate::support::vectors::{self, bytes_of, castagnoli, hex_of, ieee, rows};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::fetch::{
@@ -607,18 +609,6 @@ impl Batch {
     }
 }
 
-/// A zigzag-encoded number.
-pub fn varint(value: i64) -> Vec<u8> {
-    let mut bits = ((value << 1) ^ (value >> 63)) as u64;
-    let mut bytes = Vec::new();
-    while bits > 0x7f {
-        bytes.push(bits as u8 | 0x80);
-        bits >>= 7;
-    }
-    bytes.push(bits as u8);
-    bytes
-}
-
 fn sized(bytes: Option<&[u8]>) -> Vec<u8> {
     match bytes {
         None => varint(-1),
@@ -729,6 +719,41 @@ proptest! {
         }
         prop_assert!(batches.next().is_none());
     }
+}
+
+#[test]
+fn deltas_and_lengths_are_read_at_their_boundaries() {
+    let empty = Written { attributes: 0, timestamp_delta: 0, offset_delta: 0, key: None, value: None, headers: vec![] };
+    let mut records = Vec::new();
+    records.extend(numbers().map(|timestamp_delta| Written { timestamp_delta, ..empty.clone() }));
+    records.extend(numbers().map(|offset_delta| Written { offset_delta, ..empty.clone() }));
+    for len in LENGTHS {
+        let headers = vec![(vec![3; len], Some(vec![4; len]))];
+        records.push(Written { key: Some(vec![1; len]), value: Some(vec![2; len]), headers, ..empty.clone() });
+    }
+    let payload = Vec::from_iter(records.iter().map(Written::bytes)).concat();
+    let bytes = Batch { count: records.len() as i32, payload, ..Batch::new() }.bytes();
+    let mut read = Batches::new(&bytes).next().unwrap().unwrap().records().unwrap();
+    for written in &records {
+        let record = read.next().unwrap().unwrap();
+        assert_eq!((record.timestamp, record.offset), (written.timestamp_delta, written.offset_delta.into()));
+        assert!((record.key, record.value) == (written.key.as_deref(), written.value.as_deref()), "{record:?}");
+        let headers = written.headers.iter().map(|(key, value)| (&key[..], value.as_deref()));
+        assert!(record.headers.iter().map(|header| (header.key.as_bytes(), header.value)).eq(headers), "{record:?}");
+    }
+    assert_eq!(read.next(), None);
+}
+
+#[test]
+fn more_than_65_536_records_or_headers_are_read() {
+    const COUNT: usize = 65_537;
+    let with_headers = Batch::of(&[vec![0, 0, 0, 1, 1], varint(COUNT as i64), [0, 1].repeat(COUNT)].concat());
+    let payload = [with_headers.payload, [12, 0, 0, 0, 1, 1, 0].repeat(COUNT - 1)].concat();
+    let bytes = Batch { count: COUNT as i32, payload, ..Batch::new() }.bytes();
+    let batch = Batches::new(&bytes).next().unwrap().unwrap();
+    assert_eq!(batch.records().unwrap().map_while(Result::ok).count(), COUNT);
+    let headers = batch.records().unwrap().next().unwrap().unwrap().headers;
+    assert_eq!((headers.len(), headers.iter().count()), (COUNT, COUNT));
 }
 
 #[test]

@@ -2,10 +2,10 @@
 //!
 //! Everything is decompressed in two ways that must agree: into one buffer, and through windows of several sizes.
 
-use crate::records::batches::varint;
 use crate::support::cases::one_of;
 use crate::support::content::{KINDS, content};
 use crate::support::rng::Rng;
+use crate::support::varints::varint;
 use crate::support::vectors::{bytes_of, record_json, rows};
 use flate2::write::GzEncoder;
 use kafka_view::compression::{Codec, DecompressError, DecompressErrorKind as Kind, Decompressor, decompress};

@@ -3,6 +3,7 @@
 //! A line of `tests/data/share.jsonl` has a response of Kafka 4.4 (`version`, `hex`), and the `records` and `gaps` that
 //! Kafka's Java share consumer finds in it. `tests/kafka/share/record` writes the file.
 
+use crate::support::boundaries::numbers;
 use crate::support::chunks::{Chunks, Peer};
 use crate::support::rng::Rng;
 use crate::support::vectors::{bytes_of, record_json, rows, version_of};
@@ -268,6 +269,19 @@ fn the_width_of_a_range_costs_nothing() {
         outcome.acks,
         [(0..=far - 1, Type::GAP), (far..=far, Type::ACCEPT), (far + 1..=i64::MAX, Type::RELEASE)]
     );
+}
+
+#[test]
+fn records_are_delivered_and_acknowledged_at_any_offset() {
+    for last in numbers::<i64>().filter(|&last| last >= 4) {
+        for codec in [Codec::None, Codec::Lz4] {
+            let log = [batch(&[last - 4, last - 3], codec), batch(&[last - 1, last], codec)].concat();
+            let outcome = read(&response(&log, &[(last - 3, last)]));
+            assert_eq!(outcome.delivered(), [last - 3, last - 1, last]);
+            assert_eq!(outcome.acknowledged(Type::ACCEPT), outcome.delivered());
+            assert_eq!((outcome.acknowledged(Type::GAP), outcome.errors), (vec![last - 2], vec![]));
+        }
+    }
 }
 
 #[test]
@@ -541,6 +555,51 @@ fn acknowledgements_are_the_fewest_sorted_ranges() {
 }
 
 #[test]
+fn only_adjacent_offsets_share_a_range() {
+    for offset in numbers::<i64>().filter(|&offset| offset > 0) {
+        for order in [[0, offset], [offset, 0]] {
+            let mut acks = Acknowledgements::<2>::new();
+            assert_eq!(order.map(|offset| acks.accept(offset)), [Ok(()); 2]);
+            let ranges = Vec::from_iter(acks.iter().map(|(offsets, _)| offsets.into_inner()));
+            assert_eq!(ranges, if offset == 1 { vec![(0, 1)] } else { vec![(0, 0), (offset, offset)] });
+        }
+    }
+}
+
+#[test]
+fn requests_keep_any_session_epoch_and_partition_index() {
+    for number in numbers::<i32>() {
+        assert_eq!(ShareFetchRequest::new("g", "m", number, &[]).share_session_epoch, number);
+        assert_eq!(ShareAcknowledgeRequest::new("g", "m", number, &[]).share_session_epoch, number);
+        assert_eq!(FetchPartition::new(number, &[]).partition_index, number);
+        assert_eq!(AcknowledgePartition::new(number, &[]).partition_index, number);
+    }
+}
+
+#[test]
+fn a_renewal_needs_version_2_and_fetches_nothing() {
+    for (renews, min_version, limits) in [(false, 1, [500, 1, 50 << 20, 500, 500]), (true, 2, [0; 5])] {
+        let mut acks = Acknowledgements::<2>::new();
+        acks.accept(0).unwrap();
+        if renews {
+            acks.renew(1).unwrap();
+        }
+
+        let partitions = [FetchPartition::new(0, &[]), FetchPartition::new(1, &acks)];
+        let topics = [FetchTopic::new(TOPIC, &[]), FetchTopic::new(TOPIC, &partitions)];
+        let fetch = ShareFetchRequest::new("g", "m", 1, &topics);
+        assert_eq!([fetch.max_wait_ms, fetch.min_bytes, fetch.max_bytes, fetch.max_records, fetch.batch_size], limits);
+        assert_eq!((0..=2).find(|&version| fetch.best_version(0..=version).is_ok()), Some(min_version));
+
+        let partitions = [AcknowledgePartition::new(0, &[]), AcknowledgePartition::new(1, &acks)];
+        let topics = [AcknowledgeTopic::new(TOPIC, &[]), AcknowledgeTopic::new(TOPIC, &partitions)];
+        let acknowledge = ShareAcknowledgeRequest::new("g", "m", 1, &topics);
+        assert_eq!((1..=2).find(|&version| acknowledge.best_version(0..=version).is_ok()), Some(min_version));
+        assert_eq!([fetch.is_renew_ack, acknowledge.is_renew_ack], [renews; 2]);
+    }
+}
+
+#[test]
 fn acknowledgements_encode_like_values_in_every_version() {
     let mut acks = Acknowledgements::<4>::new();
     acks.reject(3).and(acks.accept(1)).and(acks.release(2)).unwrap();
@@ -569,10 +628,4 @@ fn acknowledgements_encode_like_values_in_every_version() {
             });
         assert_eq!(built, plain);
     }
-    acks.renew(4).unwrap();
-    let partitions = [FetchPartition::new(0, &acks)];
-    let topics = [FetchTopic::new(TOPIC, &partitions)];
-    let request = ShareFetchRequest::new("g", "m", 1, &topics);
-    assert_eq!((request.is_renew_ack, request.max_records, request.max_bytes), (true, 0, 0));
-    assert!(request.best_version(1..=1).is_err());
 }

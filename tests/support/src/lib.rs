@@ -5,6 +5,7 @@
 #[cfg(feature = "data")]
 pub mod any_capture;
 pub mod any_message;
+pub mod boundaries;
 #[cfg(feature = "data")]
 pub mod by_view;
 #[cfg(feature = "data")]
@@ -32,6 +33,7 @@ pub mod strict;
 pub mod tree;
 #[cfg(feature = "values")]
 pub mod values;
+pub mod varints;
 #[cfg(feature = "data")]
 pub mod vectors;
 
