@@ -278,6 +278,17 @@ mod tests {
     }
 
     #[test]
+    fn filling_stops_at_the_end_of_the_space() {
+        for (len, expected) in [(0, "a"), (2, "abc"), (3, "abcd"), (4, "abcd"), (usize::MAX, "abcd")] {
+            let mut memory = *b"abcd";
+            let mut window = Window::new(&mut memory);
+            window.filled(1);
+            window.filled(len);
+            assert_eq!(window.unread(), expected.as_bytes());
+        }
+    }
+
+    #[test]
     fn keeps_history() {
         let mut memory = *b"abcdef";
         let mut window = Window::new(&mut memory);

@@ -1,5 +1,6 @@
 //! Messages in chunks produce the same events as whole messages, for any size of chunks and windows.
 
+use super::lengths::{AFTER_OFFSETS, BEFORE_OFFSETS};
 use crate::support::cases::one_of;
 use crate::support::chunks::{Chunks, Peer, Seen, assert_same, compare_all, response, seen_at_once, seen_in_chunks};
 use crate::support::rng::Rng;
@@ -174,7 +175,7 @@ fn a_window_of_the_size_of_the_largest_event_is_enough() {
     use kafka_view::messages::offset_fetch::OffsetFetchResponseView;
     // A partition with 100 bytes of metadata, which is one event.
     let partition = [&[0; 16][..], &[101], &[b'm'; 100], &[0; 3]].concat();
-    let body = [&b"\0\0\0\0\x02\x02g\x02\x02t\x04"[..], &partition.repeat(3), &[0; 5]].concat();
+    let body = [BEFORE_OFFSETS, &[4], &partition.repeat(3), AFTER_OFFSETS].concat();
     let read = |capacity, chunks| {
         let mut memory = vec![0; capacity];
         let mut window = Window::new(&mut memory);

@@ -16,6 +16,10 @@ const COMPACT: i16 = 6;
 const BEFORE_CLASSIC_COUNT: &[u8] = b"\0\x01g\0\0\0\x01\0\x01t";
 const BEFORE_COMPACT_COUNT: &[u8] = b"\x02g\x02\x02t";
 
+/// An OffsetFetch response in version 9 for the same group and topic, around its array of partitions.
+pub const BEFORE_OFFSETS: &[u8] = b"\0\0\0\0\x02\x02g\x02\x02t";
+pub const AFTER_OFFSETS: &[u8] = &[0; 5];
+
 /// A ShareFetch response in version 1 with one partition, up to the length of its records.
 fn before_records() -> Vec<u8> {
     [&[0; 11][..], &[2], &[7; 16], &[2], &[0; 19]].concat()
@@ -58,12 +62,12 @@ fn an_array_of_numbers_has_all_its_elements() {
 #[test]
 fn an_array_of_structs_has_more_than_65_536_elements() {
     const LEN: i32 = 65_537;
-    let mut body = [&b"\0\0\0\0\x02\x02g\x02\x02t"[..], &compact(LEN as usize)].concat();
+    let mut body = [BEFORE_OFFSETS, &compact(LEN as usize)].concat();
     for index in 0..LEN {
         body.extend_from_slice(&index.to_be_bytes());
         body.extend_from_slice(b"\0\0\0\0\0\0\0\x2a\0\0\0\0\x01\0\0\0");
     }
-    body.extend([0; 5]);
+    body.extend(AFTER_OFFSETS);
     let response = OffsetFetchResponseView::decode(&body, 9).unwrap();
     assert!(response.committed_offsets().map(|committed| committed.unwrap().partition_index).eq(0..LEN));
     let events = Events::<OffsetFetchResponseView<'_>>::new(&body, 9).unwrap().map(Result::unwrap);
@@ -85,6 +89,17 @@ fn only_a_classic_string_is_limited_to_32_767_bytes() {
             assert_eq!(OffsetFetchRequestView::decode(&body, version).unwrap().group_id, group_id.as_str());
             assert!(encode(&request, version) == body, "{len} bytes in version {version}");
         }
+    }
+}
+
+/// The metadata consists of zeros, which would pass for the end of the partition if its length were misread.
+#[test]
+fn a_string_in_an_array_of_structs_has_all_its_bytes() {
+    for len in LENGTHS.into_iter().chain([20_000]) {
+        let partition = [vec![0; 16], compact(len), vec![0; len], vec![0; 3]].concat();
+        let body = [BEFORE_OFFSETS, &compact(2), &partition, &partition, AFTER_OFFSETS].concat();
+        let offsets = OffsetFetchResponseView::decode(&body, 9).unwrap().committed_offsets();
+        assert_eq!(Vec::from_iter(offsets.map(|committed| committed.unwrap().metadata.unwrap().len())), [len; 2]);
     }
 }
 

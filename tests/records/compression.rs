@@ -2,6 +2,7 @@
 //!
 //! Everything is decompressed in two ways that must agree: into one buffer, and through windows of several sizes.
 
+use crate::support::boundaries::numbers;
 use crate::support::cases::one_of;
 use crate::support::content::{KINDS, content};
 use crate::support::rng::Rng;
@@ -462,6 +463,16 @@ fn gzip_headers_and_members() {
     assert!(matches!(error(&far), Err((Kind::InvalidData | Kind::Truncated, _))));
 }
 
+#[test]
+fn a_gzip_header_may_have_an_extra_field_of_any_length() {
+    let member = gzip(6, b"one");
+    for len in numbers::<u16>() {
+        let mut input = [&member[..10], &len.to_le_bytes(), &vec![0xff; len.into()], &member[10..]].concat();
+        input[3] = 4; // FEXTRA
+        assert_eq!(whole(Codec::Gzip, &input, 100), Ok(b"one".to_vec()), "{len} bytes");
+    }
+}
+
 /// Everything before a fault is returned.
 #[test]
 fn returns_the_output_before_a_fault() {
@@ -514,6 +525,16 @@ fn snappy_frames() {
     assert_eq!(error(&[5, 0, b'a', 1, 0]), Err((Kind::InvalidData, 3)));
     assert_eq!(error(&[5, 0, b'a', 5, 1]), Err((Kind::InvalidData, 3)));
     assert_eq!(error(&[1, 4, b'a', b'b']), Err((Kind::InvalidData, 1)));
+}
+
+#[test]
+fn an_empty_snappy_chunk_does_not_end_the_frame() {
+    let frame = xerial(10, BIG, b"one");
+    let (header, chunk) = frame.split_at(16);
+    let empty = &[0, 0, 0, 1, 0];
+    let input = [header, empty, chunk, empty, chunk, empty].concat();
+    assert_eq!(whole(Codec::Snappy, &input, 100), Ok(b"oneone".to_vec()));
+    assert_eq!(streamed(Codec::Snappy, &input, 10, 100), (b"oneone".to_vec(), Ok(())));
 }
 
 /// Elements of every kind and length, with every small offset.

@@ -14,7 +14,7 @@ use kafka_view::messages::share_fetch::{
     AcknowledgementBatch, AcquiredRecords, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest,
     ShareFetchResponse, ShareFetchResponseEvent as Event, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
-use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
+use kafka_view::records::{BatchEvent, BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder};
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareError};
 use kafka_view::{Decode, Encode, ErrorCode, Request, Uuid, Window};
 use serde_json::{Value, json};
@@ -489,6 +489,16 @@ fn skipped_records_are_released_and_large_ones_confirmed() {
     let outcome = Chunked { window: 64, ..CHUNKED }.read::<8>(&body);
     assert_eq!(outcome.records.iter().filter(|record| record["large"] == true).count(), 8);
     assert_eq!(outcome.acks, [(0..=7, Type::ACCEPT)]);
+}
+
+#[test]
+fn a_record_comes_in_pieces_only_if_it_exceeds_the_window() {
+    let log = batch(&[0], Codec::None);
+    let record_size = log.len() - HEADER_LEN;
+    for (window, is_large) in [(record_size, false), (record_size - 1, true)] {
+        let outcome = Chunked { window, chunks: Chunks::Of(1), ..CHUNKED }.read::<1>(&response(&log, &[(0, 0)]));
+        assert_eq!(outcome.records[0].get("large").is_some(), is_large, "a window of {window} bytes");
+    }
 }
 
 #[test]
