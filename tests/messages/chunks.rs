@@ -10,7 +10,8 @@ use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::Message;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent, ShareFetchResponseView};
 use kafka_view::records::{
-    BatchEvent, BatchSettings, Batches, BuildError, NewRecord, RecordBatch, RecordBatchBuilder, RecordHeader,
+    BatchEvent, BatchSettings, Batches, BuildError, HEADER_LEN, NewRecord, RecordBatch, RecordBatchBuilder,
+    RecordHeader,
 };
 use kafka_view::{Encode, ReadError, Window, WithLifetime};
 use std::io::Write as _;
@@ -193,6 +194,26 @@ fn a_window_of_the_size_of_the_largest_event_is_enough() {
     for chunks in [Chunks::Of(1), Chunks::Of(7), Chunks::All] {
         assert_eq!(read(needed, chunks), Ok(()), "{chunks:?}");
         assert_eq!(read(needed - 1, chunks), Err(ReadError::WindowTooSmall { needed }), "{chunks:?}");
+    }
+}
+
+#[test]
+fn a_window_of_the_size_of_the_largest_compressed_block_is_enough() {
+    let memory = Some(1 << 16);
+    let field = compressed(Codec::Snappy, &plain(0, 60, 100));
+    // The frame has a header of 16 bytes, and a length of four bytes before each block.
+    let mut blocks = &field[HEADER_LEN + 16..];
+    let mut needed = 0;
+    while let Some(length) = blocks.first_chunk() {
+        let size = 4 + u32::from_be_bytes(*length) as usize;
+        needed = needed.max(size);
+        blocks = &blocks[size..];
+    }
+    let wanted = seen_at_once(&field, memory);
+    for chunks in [Chunks::Of(1), Chunks::Of(needed * 3 / 4), Chunks::All] {
+        assert_same(&seen_in_chunks(&field, memory, chunks, needed), &wanted, format_args!("{chunks:?}"));
+        let seen = seen_in_chunks(&field, memory, chunks, needed - 1);
+        assert!(seen.contains(&Seen::Error(ReadError::WindowTooSmall { needed })), "{chunks:?}");
     }
 }
 
