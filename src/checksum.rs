@@ -49,7 +49,7 @@ pub fn crc32c_portable(bytes: &[u8]) -> u32 {
 
 /// Computes the CRC-32 (IEEE 802.3), the checksum of messages of magic 0 and 1.
 ///
-/// It uses tables like [`crc32c_portable`], but none on microcontrollers, unless the feature `gzip` needs one. The feature
+/// It works like [`crc32c_portable`], but has no table on microcontrollers, unless the feature `gzip` needs one. The feature
 /// `crc-fast` uses the processor's instructions instead. Since Kafka 0.11, brokers no longer write such messages on their own.
 ///
 /// ```
