@@ -7,6 +7,7 @@ use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::offset_fetch::{OffsetFetchRequestView, OffsetFetchResponsePartitions as Partition};
 use kafka_view::{Decode, ErrorCode, Uuid, frame};
 use std::collections::VecDeque;
+use test_support::signals::Interrupting;
 
 const MAX_RETRIES: usize = 3;
 
@@ -173,6 +174,16 @@ fn stops_waiting_with_the_last_error() {
 fn names_an_unreachable_or_silent_broker() {
     assert_eq!(output(&[("a", Refuse)]), "error: a:9092: cannot connect: connection refused");
     assert_eq!(output(&[("a", StaySilent)]), "error: a:9092: timed out waiting for a response");
+}
+
+#[test]
+fn resumes_after_signals_but_not_after_a_timeout() {
+    for (script, expected) in [(NameCoordinator("b"), "b:9092"), (StaySilent, "timed out waiting for a response")] {
+        let socket = Interrupting::new(Socket { script, max_version: 10, unread: VecDeque::new() });
+        let broker = Connection::new(FromStd::new(socket), "test");
+        let result = find_coordinator(broker, "billing", &mut Window::new(&mut [0; 100]));
+        assert_eq!(result.unwrap_or_else(|failure| failure.to_string()), expected);
+    }
 }
 
 #[test]

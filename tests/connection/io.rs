@@ -25,6 +25,7 @@ use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
+use test_support::signals::Interrupting;
 
 fn written(encode: impl Fn(&mut [u8]) -> Result<usize, kafka_view::EncodeError>, len: usize) -> Vec<u8> {
     for short in [0, 3, 4, 8, len / 2, len.saturating_sub(1)].into_iter().filter(|short| *short < len) {
@@ -341,6 +342,26 @@ fn a_send_that_fails_leaves_the_unsent_bytes() {
     }
     let mut unsent = TAGGED_RESPONSE;
     assert_eq!(io::send(&mut Slow::new(&[], 0), &mut unsent), Err(IoError::Closed));
+}
+
+/// A program may rely on this error to handle Ctrl-C.
+#[test]
+fn a_signal_ends_the_call() {
+    let socket = || FromStd::new(Interrupting::new(std::io::empty()));
+    let mut memory = [0; 64];
+    let window = &mut Window::new(&mut memory);
+    let request = ProduceRequest::default();
+    let mut buf = [0; 64];
+    let pieces = &mut frame::request_pieces(&request, 9, 1, None, &mut buf).unwrap();
+    for error in [
+        io::fill(&mut socket(), window).unwrap_err(),
+        io::read_frame(&mut socket(), window, FrameKind::Response, 100).unwrap_err(),
+        io::read_response_preamble(&mut socket(), window, ApiKey::OFFSET_FETCH, 9, 100).unwrap_err(),
+        io::send(&mut socket(), &mut &b"abc"[..]).unwrap_err(),
+        io::send_pieces(&mut socket(), pieces).unwrap_err(),
+    ] {
+        assert!(matches!(&error, IoError::Io(error) if error.kind() == std::io::ErrorKind::Interrupted), "{error}");
+    }
 }
 
 #[test]

@@ -85,6 +85,10 @@ mod fetch_ten {
 }
 
 mod receive {
+    use embedded_io_adapters::std::FromStd;
+    use std::io::Read as _;
+    use test_support::signals::Interrupting;
+
     program!("receive.rs" in "docs/reading.md");
 
     fn receive_len(mut socket: &[u8], buffer_size: usize) -> Result<usize, Failure<std::convert::Infallible>> {
@@ -104,6 +108,21 @@ mod receive {
     #[test]
     fn stops_above_the_generous_limit_too() {
         assert!(matches!(receive_len(&i32::MAX.to_be_bytes(), 100), Err(Failure::Stop(_))));
+    }
+
+    #[test]
+    fn continues_after_a_signal_at_any_byte() {
+        let frame = b"\0\0\0\x05hello";
+        for cut in 1..frame.len() {
+            let mut socket = FromStd::new(Interrupting::new(frame[..cut].chain(&frame[cut..])));
+            let mut memory = [0; 100];
+            let mut window = Window::new(&mut memory);
+            // Each of the two reads is interrupted twice.
+            for _ in 0..4 {
+                assert!(matches!(receive(&mut socket, &mut window), Err(Failure::Interrupted)));
+            }
+            assert_eq!(receive(&mut socket, &mut window).unwrap(), b"hello");
+        }
     }
 
     #[test]

@@ -174,6 +174,7 @@ impl Member {
             Ok(response) => response,
             Err(Failure::Stop(error)) => return Err(error.into()),
             Err(Failure::Reconnect(error)) => panic!("{error}"),
+            Err(Failure::Interrupted) => panic!("the test sends no signals"),
         };
 
         let mut memory = vec![0; self.memory];

@@ -1,9 +1,13 @@
+use embedded_io::{Error, ErrorKind};
 use kafka_view::frame::FrameKind;
 use kafka_view::io::{self, IoError};
 use kafka_view::{ReadError, Window, share::ShareError};
 
 #[derive(Debug)]
 enum Failure<E> {
+    /// A signal has arrived. The connection is intact, so call `receive` again with the same window.
+    /// That restarts the socket's timeout.
+    Interrupted,
     Stop(ReadError),
     Reconnect(IoError<E>),
 }
@@ -12,6 +16,7 @@ enum Failure<E> {
 fn receive<'w, S: embedded_io::Read>(socket: &mut S, window: &'w mut Window<'_>) -> Result<&'w [u8], Failure<S::Error>> {
     match io::read_frame(socket, window, FrameKind::Response, 100 << 20) {
         Ok(response) => Ok(response),
+        Err(IoError::Io(error)) if error.kind() == ErrorKind::Interrupted => Err(Failure::Interrupted),
         Err(IoError::Read(error)) if ShareError::from(error).is_configuration() => Err(Failure::Stop(error)),
         Err(error) => Err(Failure::Reconnect(error)),
     }

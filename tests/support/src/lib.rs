@@ -28,6 +28,7 @@ pub mod rng;
 #[cfg(feature = "data")]
 pub mod seeds;
 pub mod servers;
+pub mod signals;
 pub mod streaming;
 pub mod strict;
 pub mod tree;
