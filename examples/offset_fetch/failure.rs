@@ -3,7 +3,7 @@
 use crate::connection::ExchangeError;
 use kafka_view::io::IoError;
 use kafka_view::{ApiKey, ErrorCode, ReadError};
-use std::io::ErrorKind::{TimedOut, WouldBlock};
+use std::io::ErrorKind::{InvalidInput, TimedOut, WouldBlock};
 use std::{fmt, io};
 
 pub enum Failure {
@@ -35,6 +35,7 @@ impl From<ExchangeError<io::Error>> for Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Failure::Connect(error) if error.kind() == InvalidInput => write!(f, "{error}: expected HOST:PORT"),
             Failure::Connect(error) => write!(f, "cannot connect: {error}"),
             Failure::Exchange(ExchangeError::Io(error)) => match error {
                 IoError::Io(error) if matches!(error.kind(), TimedOut | WouldBlock) => {

@@ -37,7 +37,7 @@ type Broker<S> = Connection<FromStd<S>>;
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [address, group] = &args[..] else {
-        eprintln!("usage: offset_fetch ADDRESS GROUP");
+        eprintln!("usage: offset_fetch HOST:PORT GROUP");
         return ExitCode::FAILURE;
     };
     let deadline = Instant::now() + COORDINATOR_TIMEOUT;
@@ -132,7 +132,8 @@ fn negotiate_version(
 
 fn print_offsets(response: OffsetFetchResponseView<'_>, out: &mut impl Write) -> Result<(), Failure> {
     if response.committed_offsets().next().is_none() {
-        return writeln!(out, "the group has no committed offsets").map_err(Failure::Print);
+        let notice = "the group has no committed offsets (an unknown group and a share group look the same)";
+        return writeln!(out, "{notice}").map_err(Failure::Print);
     }
     let mut failed_count = 0;
     for committed in response.committed_offsets() {

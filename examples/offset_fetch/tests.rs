@@ -138,7 +138,8 @@ fn prints_topic_names_with_old_and_new_brokers() {
 
 #[test]
 fn says_that_a_group_has_no_offsets() {
-    assert_eq!(output_with_coordinator(SendOffsets("orders", &[])), "the group has no committed offsets\n");
+    let expected = "the group has no committed offsets (an unknown group and a share group look the same)\n";
+    assert_eq!(output_with_coordinator(SendOffsets("orders", &[])), expected);
 }
 
 #[test]
@@ -168,6 +169,14 @@ fn stops_waiting_with_the_last_error() {
     assert_eq!(output(&unavailable), "error: a:9092: FindCoordinator failed with COORDINATOR_NOT_AVAILABLE");
     let unreachable = [("a", NameCoordinator("b")), ("b", Refuse)].repeat(MAX_RETRIES + 1);
     assert_eq!(output(&unreachable), "error: coordinator b:9092: cannot connect: connection refused");
+}
+
+#[test]
+fn shows_the_form_of_an_address() {
+    for address in ["", "localhost", "9092", "localhost:", "localhost:port", "localhost:65536"] {
+        let error = run(address, "billing", open_socket, || false, &mut io::sink()).unwrap_err();
+        assert!(error.starts_with(address) && error.ends_with(": expected HOST:PORT"), "{error}");
+    }
 }
 
 #[test]
