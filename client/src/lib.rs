@@ -52,7 +52,7 @@
 //! | `file` | `std`, [`Client::outbox`] and `FileStorage`, on Unix |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; `zstd` needs a heap |
 //! | `zstd-decode` | consumers read zstd without a heap |
-//! | `native` | for hosts: all four codecs, with the fastest libraries; it needs a C compiler and Rust 1.87 |
+//! | `native` | for hosts: all four codecs, with faster gzip and zstd; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
 //! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |

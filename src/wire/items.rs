@@ -8,7 +8,7 @@ use crate::error::clamp;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 use core::{fmt, marker::PhantomData};
 
-/// An array in a value: a slice of values, an array from a view, or [generated elements](#generated-elements). Each becomes
+/// An array in a value: a slice of values, an array from a view, or [generated elements](Items#generated-elements). Each becomes
 /// one by `into()`.
 ///
 /// With an array from a view, a proxy can change one field of a message and pass on the rest. Elements of the same
@@ -101,7 +101,7 @@ impl<'a, T, V> Items<'a, T, V> {
 }
 
 impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
-    /// Iterates the elements as values. [Generated elements](#generated-elements) are omitted.
+    /// Iterates the elements as values. [Generated elements](Items#generated-elements) are omitted.
     pub fn iter(&self) -> impl Iterator<Item = T> + Clone + use<'a, T, V> {
         let (slice, array) = match self.0 {
             Elements::Slice(slice) => (slice, Array::default()),
