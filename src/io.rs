@@ -160,7 +160,11 @@ macro_rules! adapters {
         /// again.
         ///
         /// Pass a `limit` far above the window's capacity, such as 100 MiB. The error for a frame that does not fit then states
-        /// the size that is needed.
+        /// its size.
+        ///
+        /// The next frame may be larger, so do not search for a capacity by trial. In a share group, each failed attempt can use
+        /// up a delivery, until Kafka archives the records unread. Size the window for your producers' batches before you join,
+        /// as the section "RAM" of `docs/embedded.md` shows.
         ///
         /// # Errors
         /// The errors of [`fill`], the errors of [`frame::split`] for the length, and

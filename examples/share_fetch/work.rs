@@ -7,6 +7,7 @@ use kafka_view::{Uuid, compression::Decompressor, frame};
 
 /// Works through a ShareFetch response, which comes without its four-byte length.
 /// Stop fetching after an error that `is_configuration`, such as a missing codec.
+/// After `MemoryTooSmall`, restart with at least the largest size that `report` received. The returned error has only the first size.
 pub fn work(
     response: &[u8],
     version: i16,
