@@ -78,6 +78,7 @@ use core::ops::RangeInclusive;
 ///         Next::More => match socket.read(window.space()) {
 ///             Ok(0) => break Err("the connection was closed".into()),
 ///             Ok(n) => window.filled(n),
+///             Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
 ///             Err(error) => break Err(error.into()),
 ///         },
 ///         Next::End => break failure.map_or(Ok(()), |error| Err(error.into())),

@@ -44,6 +44,7 @@ mod inspect {
 
 mod inspect_chunks {
     use crate::manual::printed;
+    use test_support::signals::Interrupting;
 
     program!("inspect_chunks.rs" in "docs/reading.md");
 
@@ -58,6 +59,15 @@ mod inspect_chunks {
         assert!(errors[2].starts_with("checksum mismatch"), "{errors:?}");
         assert_eq!(errors.len(), 3, "{errors:?}");
         assert_eq!(lines.iter().filter(|line| *line == "End").count(), 2, "intact batches");
+    }
+
+    #[test]
+    fn continues_after_signals() {
+        let body = super::body();
+        inspect_chunks(&body[..], body.len(), 1).unwrap();
+        let undisturbed = printed();
+        inspect_chunks(Interrupting::new(&body[..]), body.len(), 1).unwrap();
+        assert_eq!(printed(), undisturbed);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::{ChunkedEvents, ErrorCode, ReadError, Window};
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 
 fn inspect_chunks(mut socket: impl Read, body_len: usize, version: i16) -> Result<(), Box<dyn std::error::Error>> {
     let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, version)?;
@@ -9,9 +9,11 @@ fn inspect_chunks(mut socket: impl Read, body_len: usize, version: i16) -> Resul
     let mut window = Window::new(&mut memory);
     loop {
         match events.next(&mut window)? {
-            Next::More => match socket.read(window.space())? {
-                0 => return Err("truncated".into()),
-                n => window.filled(n),
+            Next::More => match socket.read(window.space()) {
+                Ok(0) => return Err("truncated".into()),
+                Ok(n) => window.filled(n),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(error.into()),
             },
             Next::Event(Event::ShareFetchResponse(part)) => report("the request", part.error_code()),
             Next::Event(Event::PartitionData(part)) => {
