@@ -55,7 +55,9 @@ pub fn documented(results: &Results) -> Result<String> {
             (ours / best).range_text()
         );
         if matches!(way, "ShareDelivery" | "committed_offsets") && workload != LARGE_VALUES {
-            speedups.push(best.lowest() / ours.lowest());
+            let speedup = best.lowest() / ours.lowest();
+            // Rounded down, so that the headline claims no more than was measured.
+            speedups.push((speedup * 10.0).floor() / 10.0);
         }
     }
     // The README repeats this range.
