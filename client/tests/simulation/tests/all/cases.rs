@@ -5,6 +5,7 @@ mod connection;
 mod consumer;
 mod consumer_links;
 mod diagnosis;
+mod disabled_groups;
 mod failover;
 mod group;
 mod idle_polls;
