@@ -63,7 +63,7 @@ fn every_code_in_a_transaction() {
 
 #[test]
 fn every_code_outside_of_a_transaction() {
-    let apis: [(ApiKey, Rules); 10] = [
+    let apis: [(ApiKey, Rules); 12] = [
         // `Sender` and `TransactionManager`.
         (ApiKey::PRODUCE, &[(Retry, &[15, 16])]),
         (ApiKey::INIT_PRODUCER_ID, &[(Retry, &[15, 16])]),
@@ -79,6 +79,9 @@ fn every_code_outside_of_a_transaction() {
         (ApiKey::OFFSET_FETCH, &[(Retry, &[3, 100])]),
         // `ShareConsumeRequestManager`.
         (ApiKey::SHARE_ACKNOWLEDGE, &[(Retry, &[15]), (GiveUp, &[3, 6, 35, 74, 100])]),
+        // `ConsumerHeartbeatRequestManager` and `ShareHeartbeatRequestManager`.
+        (ApiKey::CONSUMER_GROUP_HEARTBEAT, &[(GiveUp, &[35])]),
+        (ApiKey::SHARE_GROUP_HEARTBEAT, &[(GiveUp, &[35])]),
     ];
     for (api, rules) in apis {
         for &code in ErrorCode::ALL {
