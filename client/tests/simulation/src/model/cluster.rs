@@ -45,6 +45,8 @@ pub struct Cluster {
     pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
+    /// How many share sessions have ended because their connection closed.
+    pub disconnected_share_sessions: usize,
     /// One quota for the ShareFetch and Fetch responses of all members and nodes.
     pub fetch_quota: Option<FetchQuota>,
     /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
@@ -137,6 +139,7 @@ impl Cluster {
             consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
+            disconnected_share_sessions: 0,
             fetch_quota: None,
             has_share_consumers: false,
             reads_negative_as_unlimited: false,

@@ -43,6 +43,7 @@ impl Cluster {
     /// Ends the sessions that a closed connection opened.
     pub fn disconnect(&mut self, connection: usize) {
         while let Some(at) = self.share_sessions.iter().position(|session| session.connection == connection) {
+            self.disconnected_share_sessions += 1;
             self.close_session(at);
         }
     }

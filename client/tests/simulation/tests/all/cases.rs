@@ -4,6 +4,7 @@ mod broker_restart;
 mod connection;
 mod consumer;
 mod consumer_links;
+mod coordinator_breaks;
 mod diagnosis;
 mod disabled_groups;
 mod failover;
