@@ -309,6 +309,7 @@ impl<'m> GroupOffsetManager<'m> {
             has_failed |= partition_result.is_none() || !code.is_ok();
             let lookup = match partition_result {
                 Some(partition_result) if code.is_ok() => {
+                    self.coordinator.on_coordinator_confirmed();
                     self.partitions[slot].on_success(in_flight, partition_result.position).map(Ok)
                 }
                 // The request is lost, or the response has left out the partition.
