@@ -18,6 +18,15 @@ fn share_sessions_outlast_broken_connections_to_the_coordinator() {
     assert_eq!([4, 8].map(|sockets| closed_share_sessions(world(2), sockets, &breaks)), [0, 0]);
 }
 
+/// With as many sockets as leaders, the heartbeats use a connection that has a share session.
+#[test]
+fn share_sessions_outlast_moves_of_the_coordinator() {
+    let mut world = world(2);
+    world.cluster.coordinator = 0;
+    let moves = [1, 0].map(Incident::MoveCoordinator).repeat(4);
+    assert_eq!(closed_share_sessions(world, 2, &moves), 0);
+}
+
 #[test]
 fn an_accepted_commit_confirms_the_coordinator() {
     assert_eq!(new_connections(ApiKey::OFFSET_COMMIT, |app| app.commit().unwrap()), 0);
