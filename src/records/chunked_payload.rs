@@ -32,9 +32,11 @@ use crate::wire::SMALL;
 /// let mut window = Window::new(&mut memory);
 /// let mut payload = ChunkedPayload::new(&header);
 /// while payload.left() > 0 {
-///     match std::io::Read::read(&mut socket, window.space())? {
-///         0 => return Err("the connection was closed".into()),
-///         n => window.filled(n),
+///     match std::io::Read::read(&mut socket, window.space()) {
+///         Ok(0) => return Err("the connection was closed".into()),
+///         Ok(n) => window.filled(n),
+///         Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
+///         Err(error) => return Err(error.into()),
 ///     }
 ///     stored.extend_from_slice(payload.take(&mut window));
 /// }
