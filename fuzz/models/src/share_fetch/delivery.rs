@@ -167,9 +167,8 @@ impl<'m> Expected<'m> {
 
     /// Acknowledges the next offsets without a record, until a `Send` is due. A gap joins the accepted range before it.
     fn pass_missing(&mut self) {
-        while let [Finding::Missing((offsets, kind)), later @ ..] = self.findings
-            && !self.is_due()
-        {
+        while !self.is_due() {
+            let [Finding::Missing((offsets, kind)), later @ ..] = self.findings else { break };
             let follows_accepted = acks::type_at(&self.unsent, offsets.start() - 1) == Some(Type::ACCEPT);
             let kind = if *kind == Type::GAP && follows_accepted { Type::ACCEPT } else { *kind };
             acks::append(&mut self.unsent, (offsets.clone(), kind));

@@ -94,9 +94,10 @@ fn record(input: &mut Input<'_>, offset_delta: i64) -> Vec<u8> {
     let mut fields = vec![shape & 0x81];
     oddity.push(&mut fields, Varint::TimestampDelta, any_width(input));
     oddity.push(&mut fields, Varint::OffsetDelta, offset_delta);
+    let transaction_marker_key = [0, 0, 0, shape >> 3 & 1];
     let key: Option<&[u8]> = match shape % 8 {
-        1 => Some(&[shape]),
-        3 => Some(&[0, 0, 0, shape >> 3 & 1]), // the key of a transaction marker
+        1 => Some(std::slice::from_ref(&shape)),
+        3 => Some(&transaction_marker_key),
         5 => short_bytes(input),
         _ => None,
     };
