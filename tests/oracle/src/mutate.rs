@@ -148,14 +148,8 @@ impl Vector {
     }
 }
 
-fn uvarint(mut n: u32) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    while n >= 0x80 {
-        bytes.push(n as u8 | 0x80);
-        n >>= 7;
-    }
-    bytes.push(n as u8);
-    bytes
+fn uvarint(n: u32) -> Vec<u8> {
+    test_support::varints::unsigned_varint(n.into())
 }
 
 /// Reads the varint at the front, and returns it with its size. Excess bits are dropped.
