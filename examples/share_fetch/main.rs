@@ -18,8 +18,13 @@ use work::work;
 
 /// A broker's response in version 1.
 const RECORDED: &[u8] = include_bytes!("../data/share-fetch-response.bin");
-/// The largest response, and the largest batch after decompression.
-const LIMIT: usize = 64 << 20;
+/// The largest response.
+const MAX_RESPONSE_LEN: usize = 64 << 20;
+/// The size of the decompressor's memory.
+const MEMORY_LEN: usize = 64 << 20;
+/// The largest batch after decompression. Keep it generous, even if you reduce the memory. With the feature `zstd` or `native`, it
+/// also bounds the heap, so choose a size that your machine can afford.
+const BATCH_LIMIT: u64 = 64 << 20;
 const HINT: &str = "`kafka-view explain` also reads hex dumps, bare bodies and truncated messages.";
 
 fn main() -> ExitCode {
@@ -44,10 +49,10 @@ fn run(args: &[String]) -> Result<(), String> {
 }
 
 fn print_records(received: &[u8], version: i16) -> Result<(), String> {
-    let (response, rest) = frame::split(received, FrameKind::Response, LIMIT)
+    let (response, rest) = frame::split(received, FrameKind::Response, MAX_RESPONSE_LEN)
         .map_err(|error| format!("expected a four-byte length and a whole response: {error}\n{HINT}"))?;
-    let mut memory = vec![0; LIMIT]; // only for compressed batches
-    let mut decompressor = Decompressor::new(&mut memory, LIMIT as u64);
+    let mut memory = vec![0; MEMORY_LEN]; // only for compressed batches
+    let mut decompressor = Decompressor::new(&mut memory, BATCH_LIMIT);
     let mut has_records = false;
     let process = |record: &AcquiredRecord<'_>| {
         has_records = true;

@@ -40,6 +40,8 @@ pub enum DecompressErrorKind {
     ///
     /// `needed` may be only one byte more than the buffer. To retry, grow to `needed.max(2 * buffer.len())`, up to a limit of
     /// your own. With the feature `alloc`, `append_decompressed` does that.
+    ///
+    /// A share consumer should start with [a generous limit](super::Decompressor::new) instead, because each retry uses up a delivery.
     TooLarge {
         /// A sufficient limit, if the payload states its size: one gzip member, snappy, and lz4 and zstd with a content size.
         /// Otherwise the minimum. Payloads can lie about it.

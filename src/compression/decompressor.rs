@@ -83,6 +83,9 @@ enum State {
 
 impl<'w> Decompressor<'w> {
     /// Uses `memory` for the output. A payload that expands to more than `limit` bytes is an error.
+    ///
+    /// The limit bounds the work for a payload, and can be far larger than `memory`. It costs no RAM with the heap-free codecs.
+    /// With the feature `zstd` or `native`, it also bounds [zstd's window on the heap](super#memory).
     // Inlined, so that the state is built in place instead of being copied.
     #[inline(always)]
     #[must_use]
