@@ -18,6 +18,9 @@ use core::fmt;
 ///
 /// Use one filter for each partition of a response, and pass it all batches in order.
 ///
+/// The filter searches the list for each transactional batch, so its work grows with batches times aborted transactions. The size
+/// of the table bounds that work, because [`new`](Self::new) refuses a list that does not fit.
+///
 /// ```
 /// use kafka_view::messages::fetch::PartitionDataView;
 /// use kafka_view::records::ReadCommitted;
