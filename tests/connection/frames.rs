@@ -38,6 +38,19 @@ fn a_length_lies_between_the_size_of_a_header_and_the_limit() {
     }
 }
 
+/// The smallest header has an API key, a version and a correlation ID.
+#[test]
+fn a_request_below_eight_bytes_is_too_small_as_soon_as_its_length_arrives() {
+    for length in 0..8 {
+        let stream = [&[0, 0, 0, length], &b"\0\x12\0\x02\0\0\0\x07\0\x02me"[..]].concat();
+        for len in frame::PREFIX..=stream.len() {
+            let result = frame::request_head(&stream[..len], 100);
+            assert_eq!(result, Err(invalid(Kind::FrameTooSmall, 0)), "length {length}, {len} bytes received");
+        }
+    }
+    assert_eq!(frame::request_head(&[0, 0, 0, 8], 100), Err(incomplete(4, &[12])));
+}
+
 #[test]
 fn a_cut_response_states_the_missing_bytes() {
     let stream = [TAGGED_RESPONSE, b"next"].concat();

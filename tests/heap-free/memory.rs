@@ -1,6 +1,6 @@
 //! How much memory the decoder needs, and how much it asks for.
 
-use crate::zstd_blocks::{MAX_BLOCK_SIZE, read, streamed};
+use crate::zstd_blocks::{MAX_BLOCK_SIZE, match_across, read, streamed, windows_of_every_mantissa};
 use kafka_view::compression::{Codec, DecompressErrorKind as Kind, Decompressor, compress};
 use kafka_view::records::HEADER_LEN;
 use test_support::content::{ZSTD_BATCHES, content, zstd_batch};
@@ -65,6 +65,16 @@ fn the_error_asks_for_no_more_than_the_limit() {
 fn a_declared_window_needs_no_memory_but_has_a_limit() {
     assert!(streamed(&runs(27, 1), MAX_BLOCK_SIZE).unwrap() == [7; MAX_BLOCK_SIZE]);
     assert_eq!(streamed(&runs(28, 1), MAX_BLOCK_SIZE), Err(Kind::Unsupported));
+}
+
+/// The memory still holds the bytes, so only the declared window forbids the match.
+#[test]
+fn a_match_may_not_exceed_a_window_of_any_mantissa() {
+    for (descriptor, window_size) in windows_of_every_mantissa() {
+        let error = |distance| streamed(&match_across(&vec![7; distance], descriptor), 2 * window_size).err();
+        assert_eq!(error(window_size), None, "a window of {window_size}");
+        assert_eq!(error(window_size + 1), Some(Kind::InvalidData), "a window of {window_size}");
+    }
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use super::lengths::{AFTER_OFFSETS, BEFORE_OFFSETS};
 use crate::support::cases::one_of;
-use crate::support::chunks::{Chunks, Peer, Seen, assert_same, compare_all, response, seen_at_once, seen_in_chunks};
+use crate::support::chunks::{
+    Chunks, Peer, Seen, assert_same, compare_all, compare_all_before, response, seen_at_once, seen_in_chunks,
+};
 use crate::support::rng::Rng;
 use crate::support::vectors;
 use kafka_view::compression::{Codec, DecompressError, DecompressErrorKind, Decompressor};
@@ -44,6 +46,19 @@ fn cut_bodies() {
             compare_all(message, &body[..len], version, &[Chunks::Of(1), Chunks::Any(len as u64 + 1), Chunks::All]);
         }
         compare_all(message, &[&body[..], &[1, 2]].concat(), version, &[Chunks::Of(1)]);
+    }
+}
+
+/// The next frame starts with the very bytes that the body lacks, so reading too far would succeed.
+#[test]
+fn a_short_body_is_not_completed_from_the_next_frame() {
+    // The time grows with the square of a body's length.
+    for (message, version, body) in some_bodies().filter(|(.., body)| body.len() <= 300) {
+        let frames = [&body[..], b"the next frame"].concat();
+        for len in 0..=body.len() {
+            let (short_body, next_frame) = frames.split_at(len);
+            compare_all_before(message, short_body, next_frame, version, &[Chunks::Any(len as u64), Chunks::All]);
+        }
     }
 }
 

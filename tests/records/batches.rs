@@ -14,7 +14,7 @@ use kafka_view::messages::fetch::{
 };
 use kafka_view::records::{
     Batches, ControlRecordView, ControlType, HEADER_LEN, ReadCommitted, Record, RecordBatch, RecordIter, RecordReader,
-    TimestampType, crc32, crc32c,
+    TimestampType, crc32, crc32c, crc32c_append,
 };
 use kafka_view::{Decode, DecodeError, DecodeErrorKind as Kind, Encode, Records};
 use proptest::collection::vec;
@@ -1062,6 +1062,17 @@ fn a_wrong_checksum_hides_nothing_else() {
     assert_eq!(batch.verify_crc(), Err(error(Kind::CrcMismatch, 61 + 17)));
     assert_eq!(batch.compute_crc(), batch.crc() ^ 0x8000_0000);
     assert_eq!(records_of(&batch).0.len(), 1);
+}
+
+#[test]
+fn an_empty_piece_keeps_the_checksum() {
+    let bytes: Vec<u8> = (0..=255).collect();
+    let expected = castagnoli(&bytes);
+    for at in 0..=bytes.len() {
+        let (front, back) = bytes.split_at(at);
+        let crc = [front, &[], back].into_iter().fold(0, crc32c_append);
+        assert_eq!(crc, expected, "split at {at}");
+    }
 }
 
 #[test]

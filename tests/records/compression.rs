@@ -643,6 +643,30 @@ fn lz4_frames() {
     assert_eq!(error(&far), Err((Kind::InvalidData, one.len() + 7)));
 }
 
+#[test]
+fn an_lz4_block_may_fill_each_block_size_but_not_exceed_it() {
+    for (descriptor, size) in [(0x40, 64 << 10), (0x50, 256 << 10), (0x60, 1 << 20), (0x70, 4 << 20)] {
+        let stored = |block: &[u8]| lz4_frame(0x60, descriptor, b"", &[block]);
+        let compressed = |content: &[u8]| {
+            let mut frame = stored(&lz4::block::compress(content, None, false).unwrap());
+            frame[10] &= 0x7f; // clears the flag of a stored block
+            frame
+        };
+        let full = vec![7; size];
+        for input in [stored(&full), compressed(&full)] {
+            assert!(whole(Codec::Lz4, &input, size).unwrap() == full, "{size}");
+            let (out, result) = streamed(Codec::Lz4, &input, size, u64::MAX);
+            assert_eq!(result, Ok(()), "{size}");
+            assert!(out == full, "{size}");
+        }
+
+        let too_long = vec![7; size + 1];
+        let error = |input: &[u8]| whole(Codec::Lz4, input, 2 * size).err().map(|error| error.kind);
+        assert_eq!(error(&stored(&too_long)), Some(Kind::InvalidHeader), "{size}");
+        assert_eq!(error(&compressed(&too_long)), Some(Kind::InvalidData), "{size}");
+    }
+}
+
 /// KAFKA-3160: the header's checksum was once computed over the magic as well.
 #[test]
 fn lz4_header_checksum() {

@@ -138,10 +138,39 @@ fn frame(blocks: &[&[u8]]) -> Vec<u8> {
 }
 
 /// A block with raw literals and one sequence, whose match has three bytes.
-fn sequence(literals: &str, offset_value: u8) -> Vec<u8> {
+fn sequence(literals: &str, offset_value: usize) -> Vec<u8> {
     let len = literals.len() as u8;
+    let offset_code = offset_value.ilog2() as u8;
     // The highest bit of the value doubles as the end of the padding.
-    [&[len << 3], literals.as_bytes(), &[1, ALL_RLE, len, offset_value.ilog2() as u8, 0, offset_value]].concat()
+    let bitstream = &offset_value.to_le_bytes()[..=usize::from(offset_code / 8)];
+    [&[len << 3], literals.as_bytes(), &[1, ALL_RLE, len, offset_code, 0], bitstream].concat()
+}
+
+/// A block with fewer than 4096 raw literals, and no sequences.
+fn only_literals(literals: &[u8]) -> Vec<u8> {
+    let header = (literals.len() << 4 | 0b0100).to_le_bytes();
+    [&header[..2], literals, &[0]].concat()
+}
+
+/// A frame of `history` and then a block whose match copies its first three bytes.
+pub fn match_across(history: &[u8], window_descriptor: u8) -> Vec<u8> {
+    // No block may be larger than the smallest window.
+    let mut blocks: Vec<_> = history.chunks(1000).map(only_literals).collect();
+    blocks.push(sequence("", history.len() + 3));
+    let mut payload = frame(&blocks.iter().map(Vec::as_slice).collect::<Vec<_>>());
+    payload[5] = window_descriptor;
+    payload
+}
+
+/// The descriptor and the size of a window with each mantissa, from 1 KiB and from 128 KiB. libzstd writes only mantissa 0.
+pub fn windows_of_every_mantissa() -> Vec<(u8, usize)> {
+    let mut windows = Vec::new();
+    for (exponent, eighth) in [(0, 128), (7, 16 << 10)] {
+        for mantissa in 0..8 {
+            windows.push((exponent << 3 | mantissa, eighth * usize::from(8 + mantissa)));
+        }
+    }
+    windows
 }
 
 /// `Symbol_Compression_Modes`.
@@ -161,6 +190,19 @@ fn repeat_offsets() {
     for (literals, offset_value, output) in cases {
         let payload = frame(&[&first, &sequence(literals, offset_value)]);
         assert_content(&payload, format!("abcdefghbcd{output}").as_bytes());
+    }
+}
+
+/// A window on the heap is rounded up to a power of two, and to 128 KiB. Only `tests/heap-free` tells all these sizes apart.
+#[test]
+fn a_match_may_span_a_window_of_any_mantissa() {
+    for (descriptor, window_size) in windows_of_every_mantissa() {
+        let history = content("noise", window_size);
+        let expected = [&history[..], &history[..3]].concat();
+        let payload = match_across(&history, descriptor);
+        assert!(zstd::decode_all(&payload[..]).unwrap() == expected, "libzstd disagrees on {window_size}");
+        assert_eq!(streamed(&payload, expected.len()).err(), None, "a window of {window_size}");
+        assert_content(&payload, &expected);
     }
 }
 

@@ -188,18 +188,30 @@ fn next(
 
 /// Compares a message in chunks with the whole message: the structs, the error, and the content of bytes and records.
 #[inline] // see `any_message`
-fn compare(message: Message, body: &[u8], version: i16, chunks: Chunks, wanted: &[Result<Fields, DecodeError>]) {
+fn compare(
+    message: Message,
+    body: &[u8],
+    next_frame: &[u8],
+    version: i16,
+    chunks: Chunks,
+    wanted: &[Result<Fields, DecodeError>],
+) {
     let context = || format!("{message:?} {version} {chunks:?} {}", hex::encode(&body[..body.len().min(400)]));
     let mut wanted = wanted.iter();
     // A struct that is not complete, up to the field at which it stopped, and what has come of that field.
     let mut open: Option<Fields> = None;
     let mut content = Vec::new();
-    let mut memory = vec![0; body.len().max(1)];
-    let (mut window, mut peer) = (Window::new(&mut memory), Peer::new(body, chunks));
+    let sent = [body, next_frame].concat();
+    let mut memory = vec![0; sent.len().max(1)];
+    let mut window = Window::new(&mut memory);
+    let mut peer = Peer::new(&sent, chunks);
     let mut compare = |stream: &mut dyn Chunked| {
         loop {
             match next(message, version, stream, &mut window) {
-                Ok(Told::More) => peer.send(&mut window),
+                Ok(Told::More) => {
+                    assert!(peer.sent < body.len(), "waits for bytes after the body: {}", context());
+                    peer.send(&mut window);
+                }
                 Ok(Told::Bytes(bytes, left)) => {
                     assert!(!bytes.is_empty());
                     content.extend_from_slice(&bytes);
@@ -240,16 +252,22 @@ fn compare(message: Message, body: &[u8], version: i16, chunks: Chunks, wanted: 
     };
     AnyMessage::from(message).chunked(body.len(), version, true, &mut compare).unwrap();
     assert!(open.is_none() && wanted.next().is_none(), "{}", context());
-    assert_eq!((peer.rest.len(), window.unread().len()), (0, 0));
+    assert_eq!([window.unread(), peer.rest].concat(), next_frame, "{}", context());
 }
 
 #[inline] // see `any_message`
 pub fn compare_all(message: Message, body: &[u8], version: i16, all: &[Chunks]) {
+    compare_all_before(message, body, &[], version, all);
+}
+
+/// As [`compare_all`], but the peer goes on to send `next_frame`, which must stay unread.
+#[inline] // see `any_message`
+pub fn compare_all_before(message: Message, body: &[u8], next_frame: &[u8], version: i16, all: &[Chunks]) {
     let mut wanted = Vec::new();
     let result =
         AnyMessage::from(message).events(body, version, &mut |event| wanted.push(Ok(Fields::of(event, version))));
     wanted.extend(result.err().map(Err));
-    all.iter().for_each(|chunks| compare(message, body, version, *chunks, &wanted));
+    all.iter().for_each(|chunks| compare(message, body, next_frame, version, *chunks, &wanted));
 }
 
 /// The contents of a records field.
