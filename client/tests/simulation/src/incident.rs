@@ -24,6 +24,10 @@ pub enum Incident {
         count: i64,
     },
     MoveCoordinator(i32),
+    /// The coordinator loses contact with its cluster, and never learns that `successor` has taken over. Clients still reach it.
+    CutOffCoordinator {
+        successor: i32,
+    },
     Stop(i32),
     /// A node that was stopped remembers only each producer's last batch in the partitions that it still leads.
     Start(i32),
@@ -88,6 +92,10 @@ impl Incident {
                 log.start = log.readable_end(true).min(log.start + count);
             }
             Incident::MoveCoordinator(node) => cluster.coordinator = node,
+            Incident::CutOffCoordinator { successor } => {
+                cluster.cut_off_coordinator = Some(cluster.coordinator);
+                cluster.coordinator = successor;
+            }
             Incident::Stop(node) => {
                 cluster.nodes[node as usize].is_up = false;
                 network.cut(cluster, node, false);

@@ -17,6 +17,9 @@ use std::sync::LazyLock;
 pub const HOUR: i64 = 3_600_000;
 pub const DAY: i64 = 24 * HOUR;
 
+/// How long a coordinator waits for its replicas before it refuses a request: Kafka's `offsets.commit.timeout.ms`.
+const COORDINATOR_WRITE_TIMEOUT_MS: u64 = 5000;
+
 /// Node N is `broker-N`. Node 0 exists, so that a default leader hint names a real broker.
 pub(super) static HOSTS: LazyLock<[String; 1000]> = LazyLock::new(|| std::array::from_fn(|id| format!("broker-{id}")));
 
@@ -30,6 +33,8 @@ pub struct Cluster {
     /// The host that all nodes advertise, instead of `broker-N`.
     pub advertised_host: Option<&'static str>,
     pub coordinator: i32,
+    /// A former coordinator that only clients can reach. It keeps naming itself, and refuses the group's requests after a timeout.
+    pub(crate) cut_off_coordinator: Option<i32>,
     /// Of all topics. An index into this list identifies a partition.
     pub partitions: Vec<Partition>,
     pub faults: Faults,
@@ -129,6 +134,7 @@ impl Cluster {
             nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0, produce_ms: None }; nodes],
             advertised_host: None,
             coordinator: nodes as i32 - 1,
+            cut_off_coordinator: None,
             partitions: Vec::new(),
             faults: Faults::new(seed),
             sasl_lifetime_ms: None,
@@ -262,6 +268,9 @@ impl Cluster {
     /// The fault that a node or a connection has for every request of an API.
     pub(super) fn lasting_fault(&self, node: i32, connection: usize, api: ApiKey) -> Option<Fault> {
         let (is_obsolete, is_failing) = (connection < self.obsolete_connections, self.failing_node == Some(node));
+        if self.cut_off_coordinator == Some(node) && is_for_coordinator(api) {
+            return Some(Fault::Delay(COORDINATOR_WRITE_TIMEOUT_MS));
+        }
         Some(Fault::Error(match api {
             ApiKey::METADATA if is_obsolete => ErrorCode::REBOOTSTRAP_REQUIRED,
             ApiKey::PRODUCE if is_obsolete => ErrorCode::NOT_LEADER_OR_FOLLOWER,
@@ -314,6 +323,13 @@ impl Cluster {
     }
 
     pub(super) fn check_coordinator(&self, request: &Request<'_>) -> Result<(), ErrorCode> {
-        request.check().and(require(request.node == self.coordinator, ErrorCode::NOT_COORDINATOR))
+        request.check()?;
+        require(self.cut_off_coordinator != Some(request.node), ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+        require(request.node == self.coordinator, ErrorCode::NOT_COORDINATOR)
     }
+}
+
+fn is_for_coordinator(api: ApiKey) -> bool {
+    use ApiKey as A;
+    matches!(api, A::CONSUMER_GROUP_HEARTBEAT | A::SHARE_GROUP_HEARTBEAT | A::OFFSET_COMMIT | A::OFFSET_FETCH)
 }

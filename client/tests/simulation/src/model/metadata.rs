@@ -88,12 +88,13 @@ impl Cluster {
     pub(super) fn find_coordinator(&self, request: &Request<'_>) -> Reply {
         let view: FindCoordinatorRequestView = request.decode();
         assert_eq!(view.key_type, 0, "share groups have a group coordinator too");
-        let node = self.nodes[self.coordinator as usize];
+        let node_id = if self.cut_off_coordinator == Some(request.node) { request.node } else { self.coordinator };
+        let node = self.nodes[node_id as usize];
         request.reply(&match request.check().and(require(node.is_up, ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
             Ok(()) => FindCoordinatorResponse {
                 throttle_time_ms: request.throttle_ms(),
-                node_id: self.coordinator,
-                host: self.advertised_host.unwrap_or(&HOSTS[self.coordinator as usize]).into(),
+                node_id,
+                host: self.advertised_host.unwrap_or(&HOSTS[node_id as usize]).into(),
                 port: node.port.into(),
                 ..Default::default()
             },
