@@ -102,12 +102,15 @@ impl AnyBrokerSelector {
             }
             has_eligible_socket = true;
             // A socket with an idle poll is the last resort, because the poll would have to be interrupted.
-            let load =
-                if pooled.has_idle_poll_in_flight() { usize::MAX - 1 } else { pooled.connection.in_flight_count() };
+            let has_idle_poll = pooled.has_idle_poll_in_flight();
+            let load = if has_idle_poll { usize::MAX - 1 } else { pooled.connection.in_flight_count() };
             if pooled.accepts_requests() && load < least_load {
                 least_loaded = Some(socket);
                 least_load = load;
-                self.last_used_peer = pooled.peer();
+                // Interrupting the poll closes the socket, so its peer does not get the request.
+                if !has_idle_poll {
+                    self.last_used_peer = pooled.peer();
+                }
             }
         }
 
