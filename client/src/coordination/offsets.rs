@@ -323,7 +323,7 @@ impl<'m> GroupOffsetManager<'m> {
                 _ => {
                     let broker_error = BrokerError::new(api, code);
                     broker_error.log_for_partition(brokers, socket, slot);
-                    self.on_partition_error(brokers, slot, broker_error).map(Err)
+                    self.on_partition_error(brokers, socket, slot, broker_error).map(Err)
                 }
             };
             if let Some(result) = lookup {
@@ -344,6 +344,7 @@ impl<'m> GroupOffsetManager<'m> {
     fn on_partition_error(
         &mut self,
         brokers: &mut Brokers<'_>,
+        socket: SocketSlot,
         slot: PartitionSlot,
         broker_error: BrokerError,
     ) -> Option<Error> {
@@ -353,7 +354,7 @@ impl<'m> GroupOffsetManager<'m> {
         let is_deleted =
             matches!(broker_error.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
         if broker_error.is_transient() && !(is_commit && is_deleted) {
-            self.coordinator.mark_coordinator_unknown(brokers, broker_error.code);
+            self.coordinator.on_coordinator_error(brokers, socket, broker_error.code);
         } else if is_commit {
             self.partitions[slot].pending_commit = None;
             self.fail_commit(broker_error.error());
@@ -446,9 +447,8 @@ mod tests {
             [(ErrorCode::NOT_COORDINATOR, None), (ErrorCode::UNKNOWN_TOPIC_ID, Some(Err(TOPIC_RECREATED)))]
         {
             with_commit(|offsets| {
-                with_brokers(|brokers| {
-                    offsets.on_partition_error(brokers, SLOT, BrokerError::new(ApiKey::OFFSET_COMMIT, code))
-                });
+                let error = BrokerError::new(ApiKey::OFFSET_COMMIT, code);
+                with_brokers(|brokers| offsets.on_partition_error(brokers, SocketSlot::FIRST, SLOT, error));
                 assert_eq!(offsets.take_commit_result(), result);
             });
         }

@@ -5,6 +5,7 @@
 //! | what keeps happening | what changes |
 //! |---|---|
 //! | a broker denies that it is the leader or coordinator | the connection, which may lead to another broker |
+//! | the coordinator that a lookup names refuses requests | the broker that gets the next lookup |
 //! | a request that any broker can answer fails | the broker |
 //! | new metadata does not help | the broker |
 //! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |

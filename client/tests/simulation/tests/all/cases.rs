@@ -5,6 +5,7 @@ mod connection;
 mod consumer;
 mod consumer_links;
 mod coordinator_breaks;
+mod cut_off_coordinator;
 mod diagnosis;
 mod disabled_groups;
 mod failover;

@@ -1,0 +1,156 @@
+//! A consumer leaves a coordinator that is cut off from its cluster, although that broker keeps naming itself.
+
+use super::{ROOMY, requests, world};
+use client_simulation::app::{Change, ConsumerApp, GroupApp, ShareApp, Size};
+use client_simulation::model::Fault;
+use client_simulation::{App, Incident, World};
+use kafka_view::compression::Codec;
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::consumer::{ConsumerConfig, Start};
+use kafka_view_client::group::GroupConfig;
+use kafka_view_client::share::{Memory, ShareConfig, ShareConsumer};
+use test_support::rng::Rng;
+
+const BROKERS: &str = "broker-0,broker-1,broker-2";
+const SUCCESSOR: i32 = 1;
+const CUT_OFF: Incident = Incident::CutOffCoordinator { successor: SUCCESSOR };
+/// Each refusal takes five seconds, and the fourth lookup asks another broker. A member's session lasts 45 seconds.
+const RECOVERY_MS: u64 = 30_000;
+/// Long enough to join, and for a leader without records to get an idle poll.
+const WARM_UP_MS: u64 = 8000;
+
+/// A heartbeat and a commit wait at the previous coordinator together. The first refusal leads to the successor, and the second
+/// arrives after that.
+#[test]
+fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
+    for (mut world, size) in setups(&[2, 4, 8]) {
+        let previous = world.cluster.coordinator;
+        with_group_member(&mut world, size, |app| {
+            app.world.cluster.requests.clear();
+            app.world.cause(CUT_OFF);
+            keep_consuming(app, 2 * RECOVERY_MS);
+        });
+        let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
+        let first_correct = lookups.iter().position(|(node, _)| *node != previous);
+        assert_eq!(first_correct, Some(lookups.len() - 1), "{size:?}: {lookups:?}");
+    }
+}
+
+#[test]
+fn a_group_consumer_finds_the_successor_and_keeps_its_partitions() {
+    for (mut world, size) in setups(&[2, 4, 8]) {
+        with_group_member(&mut world, size, |app| {
+            app.world.cause(CUT_OFF);
+            keep_consuming(app, RECOVERY_MS + 5000);
+            assert!(has_reached_successor(app.world, ApiKey::OFFSET_COMMIT), "{size:?}");
+            app.run_until("the group has no lag", |app| app.has_no_lag());
+            assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{size:?}");
+        });
+    }
+}
+
+#[test]
+fn a_share_consumer_finds_the_successor() {
+    for (mut world, size) in setups(&[1, 2, 4, 8]) {
+        with_share_member(&mut world, size, |app| {
+            app.world.cause(CUT_OFF);
+            app.run_for(RECOVERY_MS);
+            assert!(has_reached_successor(app.world, ApiKey::SHARE_GROUP_HEARTBEAT), "{size:?}");
+        });
+    }
+}
+
+#[test]
+fn a_partition_consumer_commits_at_the_successor() {
+    let mut config = ConsumerConfig::new(BROKERS);
+    config.group = Some("group");
+    for (mut world, size) in setups(&[1, 2, 4, 8]) {
+        ConsumerApp::with(&mut world, &config, size, Codec::None, |app| {
+            for partition in 0..app.world.cluster.partitions.len() {
+                app.assign(partition, Start::Offset(0));
+            }
+            app.commit().unwrap();
+            app.writer.write(app.world, 0, 1);
+            app.run_for(WARM_UP_MS);
+            app.world.cause(CUT_OFF);
+            app.consumer.commit().unwrap();
+            app.run_for(RECOVERY_MS);
+            assert_eq!(app.world.cluster.partitions[0].commits.last().unwrap().0, 1, "{size:?}");
+        });
+    }
+}
+
+/// The lookup at another broker needs a socket, and every socket may have a share session.
+#[test]
+fn refused_heartbeats_repeat_no_job() {
+    let refusals = [Fault::Error(ErrorCode::COORDINATOR_NOT_AVAILABLE); 100];
+    for (mut world, size) in setups(&[1, 2]) {
+        with_share_member(&mut world, size, |app| {
+            app.world.cluster.faults.script(ApiKey::SHARE_GROUP_HEARTBEAT, refusals);
+            for _ in 0..20 {
+                app.writer.write(app.world, 0, 1);
+                app.holds = true;
+                app.run_for(1000);
+                app.holds = false;
+                app.run_for(300);
+            }
+            app.world.cluster.faults.clear_script();
+            app.catch_up();
+            let offsets = Vec::from_iter(app.received.iter().map(|(_, offset, _)| *offset));
+            assert_eq!(offsets, Vec::from_iter(0..20), "{size:?}");
+        });
+    }
+}
+
+/// Worlds for each number of sockets. The coordinator is either the only leader, or both other brokers are leaders. The seed
+/// decides which brokers the client connects to.
+fn setups(socket_counts: &[usize]) -> Vec<(World, Size)> {
+    let mut setups = Vec::new();
+    for &sockets in socket_counts {
+        for (partitions, coordinator) in [(1, 0), (2, 2)] {
+            for seed in 0..3 {
+                let mut world = world(partitions);
+                world.cluster.coordinator = coordinator;
+                world.rng = Rng::new(seed);
+                setups.push((world, Size { sockets, ..ROOMY }));
+            }
+        }
+    }
+    setups
+}
+
+fn with_group_member(world: &mut World, size: Size, case: impl FnOnce(&mut GroupApp<'_, '_>)) {
+    let config = GroupConfig::new(BROKERS, "group", &["t"]);
+    GroupApp::with(world, &config, (1, size), |app| {
+        app.join();
+        keep_consuming(app, WARM_UP_MS);
+        case(app);
+    });
+}
+
+fn with_share_member(world: &mut World, size: Size, case: impl FnOnce(&mut ShareApp<'_, '_>)) {
+    let config = ShareConfig::new(BROKERS, "group", &["t"]);
+    let script = |app: &mut ShareApp<'_, '_>| {
+        app.run_for(WARM_UP_MS);
+        case(app);
+    };
+    if size.sockets > 1 {
+        return ShareApp::with(world, &config, size, Codec::None, script);
+    }
+    // `ShareApp::with` would provide two sockets.
+    let mut memory = Memory::<_, 1, 6, 2, 3>::new(vec![0; config.memory_len(1, size.buffer_len)]);
+    let consumer = ShareConsumer::new(&config, &mut memory, world.entropy()).unwrap();
+    ShareApp::around(world, consumer, Codec::None, script);
+}
+
+/// Writes a record every second, so that the member always has something to commit.
+fn keep_consuming(app: &mut GroupApp<'_, '_>, ms: u64) {
+    for _ in 0..ms / 1000 {
+        app.writer.write(app.world, 0, 1);
+        app.run_for(1000);
+    }
+}
+
+fn has_reached_successor(world: &World, api: ApiKey) -> bool {
+    requests(world, api).iter().any(|(node, _)| *node == SUCCESSOR)
+}
