@@ -27,7 +27,7 @@ pub struct ShareConfig<'a> {
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with few, and adapts to how long your jobs
-    /// take. A job is your work on one record. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on
+    /// take. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. While no record is locked, any
