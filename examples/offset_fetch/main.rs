@@ -132,7 +132,7 @@ fn negotiate_version(
 
 fn print_offsets(response: OffsetFetchResponseView<'_>, out: &mut impl Write) -> Result<(), Failure> {
     if response.committed_offsets().next().is_none() {
-        let notice = "the group has no committed offsets for topics that you may describe \
+        let notice = "the group has no committed offsets for topics that you are authorized to describe \
                       (an unknown group and a share group look the same)";
         return writeln!(out, "{notice}").map_err(Failure::Print);
     }

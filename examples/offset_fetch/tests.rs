@@ -138,7 +138,7 @@ fn prints_topic_names_with_old_and_new_brokers() {
 
 #[test]
 fn says_that_a_group_has_no_offsets() {
-    let expected = "the group has no committed offsets for topics that you may describe \
+    let expected = "the group has no committed offsets for topics that you are authorized to describe \
                     (an unknown group and a share group look the same)\n";
     assert_eq!(output_with_coordinator(SendOffsets("orders", &[])), expected);
 }
