@@ -58,7 +58,8 @@ impl ShareApp<'_, '_> {
         }
     }
 
-    fn sized<const SOCKETS: usize>(
+    /// Like `with`, which provides at least two sockets, but with exactly `SOCKETS`.
+    pub fn sized<const SOCKETS: usize>(
         world: &mut World,
         config: &ShareConfig<'_>,
         size: Size,

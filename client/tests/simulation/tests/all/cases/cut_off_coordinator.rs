@@ -8,7 +8,7 @@ use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::consumer::{ConsumerConfig, Start};
 use kafka_view_client::group::GroupConfig;
-use kafka_view_client::share::{Memory, ShareConfig, ShareConsumer};
+use kafka_view_client::share::ShareConfig;
 use test_support::rng::Rng;
 
 const BROKERS: &str = "broker-0,broker-1,broker-2";
@@ -102,8 +102,8 @@ fn refused_heartbeats_repeat_no_job() {
     }
 }
 
-/// Worlds for each number of sockets. The coordinator is either the only leader, or both other brokers are leaders. The seed
-/// decides which brokers the client connects to.
+/// Worlds for each number of sockets. Either the coordinator is the only leader, or the other two brokers are the leaders. The
+/// seed decides which brokers the client connects to.
 fn setups(socket_counts: &[usize]) -> Vec<(World, Size)> {
     let mut setups = Vec::new();
     for &sockets in socket_counts {
@@ -134,13 +134,10 @@ fn with_share_member(world: &mut World, size: Size, case: impl FnOnce(&mut Share
         app.run_for(WARM_UP_MS);
         case(app);
     };
-    if size.sockets > 1 {
-        return ShareApp::with(world, &config, size, Codec::None, script);
+    match size.sockets {
+        1 => ShareApp::sized::<1>(world, &config, size, Codec::None, script),
+        _ => ShareApp::with(world, &config, size, Codec::None, script),
     }
-    // `ShareApp::with` would provide two sockets.
-    let mut memory = Memory::<_, 1, 6, 2, 3>::new(vec![0; config.memory_len(1, size.buffer_len)]);
-    let consumer = ShareConsumer::new(&config, &mut memory, world.entropy()).unwrap();
-    ShareApp::around(world, consumer, Codec::None, script);
 }
 
 /// Writes a record every second, so that the member always has something to commit.
