@@ -664,6 +664,10 @@ fn an_lz4_block_may_fill_each_block_size_but_not_exceed_it() {
         let error = |input: &[u8]| whole(Codec::Lz4, input, 2 * size).err().map(|error| error.kind);
         assert_eq!(error(&stored(&too_long)), Some(Kind::InvalidHeader), "{size}");
         assert_eq!(error(&compressed(&too_long)), Some(Kind::InvalidData), "{size}");
+        for input in [stored(&too_long), compressed(&too_long)] {
+            let (_, result) = streamed(Codec::Lz4, &input, 2 * size, u64::MAX);
+            assert_eq!(result.err().map(|error| error.kind), error(&input), "{size}");
+        }
     }
 }
 

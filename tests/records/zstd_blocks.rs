@@ -152,7 +152,7 @@ fn only_literals(literals: &[u8]) -> Vec<u8> {
     [&header[..2], literals, &[0]].concat()
 }
 
-/// A frame of `history` and then a block whose match copies its first three bytes.
+/// A frame with `history`, followed by a match that copies the first three bytes of `history`.
 pub fn match_across(history: &[u8], window_descriptor: u8) -> Vec<u8> {
     // No block may be larger than the smallest window.
     let mut blocks: Vec<_> = history.chunks(1000).map(only_literals).collect();
@@ -162,7 +162,7 @@ pub fn match_across(history: &[u8], window_descriptor: u8) -> Vec<u8> {
     payload
 }
 
-/// The descriptor and the size of a window with each mantissa, from 1 KiB and from 128 KiB. libzstd writes only mantissa 0.
+/// The descriptor and size of a window for each mantissa, with bases of 1 KiB and 128 KiB. libzstd writes only mantissa 0.
 pub fn windows_of_every_mantissa() -> Vec<(u8, usize)> {
     let mut windows = Vec::new();
     for (exponent, eighth) in [(0, 128), (7, 16 << 10)] {
@@ -201,7 +201,6 @@ fn a_match_may_span_a_window_of_any_mantissa() {
         let expected = [&history[..], &history[..3]].concat();
         let payload = match_across(&history, descriptor);
         assert!(zstd::decode_all(&payload[..]).unwrap() == expected, "libzstd disagrees on {window_size}");
-        assert_eq!(streamed(&payload, expected.len()).err(), None, "a window of {window_size}");
         assert_content(&payload, &expected);
     }
 }
