@@ -13,7 +13,6 @@ use test_support::rng::Rng;
 
 const BROKERS: &str = "broker-0,broker-1,broker-2";
 const SUCCESSOR: i32 = 1;
-const CUT_OFF: Incident = Incident::CutOffCoordinator { successor: SUCCESSOR };
 /// Each refusal takes five seconds, and the fourth lookup asks another broker. A member's session lasts 45 seconds.
 const RECOVERY_MS: u64 = 30_000;
 /// Long enough to join, and for a leader without records to get an idle poll.
@@ -26,8 +25,7 @@ fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
     for (mut world, size) in setups(&[2, 4, 8]) {
         let previous = world.cluster.coordinator;
         with_group_member(&mut world, size, |app| {
-            app.world.cluster.requests.clear();
-            app.world.cause(CUT_OFF);
+            cut_off(app.world);
             keep_consuming(app, 2 * RECOVERY_MS);
         });
         let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
@@ -40,9 +38,9 @@ fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
 fn a_group_consumer_finds_the_successor_and_keeps_its_partitions() {
     for (mut world, size) in setups(&[2, 4, 8]) {
         with_group_member(&mut world, size, |app| {
-            app.world.cause(CUT_OFF);
+            cut_off(app.world);
             keep_consuming(app, RECOVERY_MS + 5000);
-            assert!(has_reached_successor(app.world, ApiKey::OFFSET_COMMIT), "{size:?}");
+            assert_has_moved(app.world, ApiKey::OFFSET_COMMIT, size);
             app.run_until("the group has no lag", |app| app.has_no_lag());
             assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{size:?}");
         });
@@ -53,9 +51,9 @@ fn a_group_consumer_finds_the_successor_and_keeps_its_partitions() {
 fn a_share_consumer_finds_the_successor() {
     for (mut world, size) in setups(&[1, 2, 4, 8]) {
         with_share_member(&mut world, size, |app| {
-            app.world.cause(CUT_OFF);
+            cut_off(app.world);
             app.run_for(RECOVERY_MS);
-            assert!(has_reached_successor(app.world, ApiKey::SHARE_GROUP_HEARTBEAT), "{size:?}");
+            assert_has_moved(app.world, ApiKey::SHARE_GROUP_HEARTBEAT, size);
         });
     }
 }
@@ -72,9 +70,10 @@ fn a_partition_consumer_commits_at_the_successor() {
             app.commit().unwrap();
             app.writer.write(app.world, 0, 1);
             app.run_for(WARM_UP_MS);
-            app.world.cause(CUT_OFF);
+            cut_off(app.world);
             app.consumer.commit().unwrap();
             app.run_for(RECOVERY_MS);
+            assert_has_moved(app.world, ApiKey::OFFSET_COMMIT, size);
             assert_eq!(app.world.cluster.partitions[0].commits.last().unwrap().0, 1, "{size:?}");
         });
     }
@@ -102,12 +101,12 @@ fn refused_heartbeats_repeat_no_job() {
     }
 }
 
-/// Worlds for each number of sockets. Either the coordinator is the only leader, or the other two brokers are the leaders. The
-/// seed decides which brokers the client connects to.
+/// Worlds for each number of sockets. The coordinator is the only leader, no leader, or one of three leaders. The seed
+/// decides which brokers the client connects to.
 fn setups(socket_counts: &[usize]) -> Vec<(World, Size)> {
     let mut setups = Vec::new();
     for &sockets in socket_counts {
-        for (partitions, coordinator) in [(1, 0), (2, 2)] {
+        for (partitions, coordinator) in [(1, 0), (2, 2), (3, 0)] {
             for seed in 0..3 {
                 let mut world = world(partitions);
                 world.cluster.coordinator = coordinator;
@@ -148,6 +147,16 @@ fn keep_consuming(app: &mut GroupApp<'_, '_>, ms: u64) {
     }
 }
 
-fn has_reached_successor(world: &World, api: ApiKey) -> bool {
-    requests(world, api).iter().any(|(node, _)| *node == SUCCESSOR)
+/// Cuts the coordinator off, and forgets the requests until now.
+fn cut_off(world: &mut World) {
+    world.cluster.requests.clear();
+    world.cause(Incident::CutOffCoordinator { successor: SUCCESSOR });
+}
+
+/// Checks that the successor has received a request of this API, after no more than four lookups.
+#[track_caller]
+fn assert_has_moved(world: &World, api: ApiKey, size: Size) {
+    assert!(requests(world, api).iter().any(|(node, _)| *node == SUCCESSOR), "{size:?}");
+    let lookups = requests(world, ApiKey::FIND_COORDINATOR);
+    assert!(lookups.len() <= 4, "{size:?}: {lookups:?}");
 }
