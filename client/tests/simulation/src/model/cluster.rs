@@ -34,6 +34,7 @@ pub struct Cluster {
     pub advertised_host: Option<&'static str>,
     pub coordinator: i32,
     /// A former coordinator that only clients can reach. It keeps naming itself, and refuses the group's requests after a timeout.
+    /// Kafka does so once a write to the group's partition of `__consumer_offsets` is pending, which the model assumes.
     pub(crate) cut_off_coordinator: Option<i32>,
     /// Of all topics. An index into this list identifies a partition.
     pub partitions: Vec<Partition>,
