@@ -32,7 +32,7 @@ pub struct Network {
     /// The clusters that have taken over the addresses of retired brokers.
     pub other_clusters: Vec<Cluster>,
     /// New connections to this node never say anything.
-    pub(crate) silent_node: Option<i32>,
+    pub silent_node: Option<i32>,
     pub(crate) tamper: Option<Tamper>,
     rng: Rng,
     links: Vec<Link>,

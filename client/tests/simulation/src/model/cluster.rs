@@ -36,6 +36,8 @@ pub struct Cluster {
     /// A former coordinator that only clients can reach. It keeps naming itself, and refuses the group's requests after a timeout.
     /// Kafka does so once a write to the group's partition of `__consumer_offsets` is pending, which the model assumes.
     pub(crate) cut_off_coordinator: Option<i32>,
+    /// The nodes that a coordinator takes with it when it is cut off, such as those in its zone. They keep naming it too.
+    pub coordinator_neighbors: Vec<i32>,
     /// Of all topics. An index into this list identifies a partition.
     pub partitions: Vec<Partition>,
     pub faults: Faults,
@@ -136,6 +138,7 @@ impl Cluster {
             advertised_host: None,
             coordinator: nodes as i32 - 1,
             cut_off_coordinator: None,
+            coordinator_neighbors: Vec::new(),
             partitions: Vec::new(),
             faults: Faults::new(seed),
             sasl_lifetime_ms: None,

@@ -88,7 +88,11 @@ impl Cluster {
     pub(super) fn find_coordinator(&self, request: &Request<'_>) -> Reply {
         let view: FindCoordinatorRequestView = request.decode();
         assert_eq!(view.key_type, 0, "share groups have a group coordinator too");
-        let node_id = if self.cut_off_coordinator == Some(request.node) { request.node } else { self.coordinator };
+        let is_neighbor = self.coordinator_neighbors.contains(&request.node);
+        let node_id = match self.cut_off_coordinator {
+            Some(previous) if previous == request.node || is_neighbor => previous,
+            _ => self.coordinator,
+        };
         let node = self.nodes[node_id as usize];
         request.reply(&match request.check().and(require(node.is_up, ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
             Ok(()) => FindCoordinatorResponse {

@@ -2,7 +2,7 @@
 
 use super::{ROOMY, requests, world};
 use client_simulation::app::{Change, ConsumerApp, GroupApp, ShareApp, Size};
-use client_simulation::model::Fault;
+use client_simulation::model::{Fault, Topic};
 use client_simulation::{App, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -17,6 +17,8 @@ const SUCCESSOR: i32 = 1;
 const RECOVERY_MS: u64 = 30_000;
 /// Long enough to join, and for a leader without records to get an idle poll.
 const WARM_UP_MS: u64 = 8000;
+/// With eight sockets, a consumer gets its memory from the heap, and has control connections.
+const HOST: Size = Size { sockets: 8, ..ROOMY };
 
 /// A heartbeat and a commit wait at the previous coordinator together. The first refusal leads to the successor, and the second
 /// arrives after that.
@@ -79,11 +81,49 @@ fn a_partition_consumer_commits_at_the_successor() {
     }
 }
 
+/// After a broken connection, a host asks one broker after another, starting with the coordinator.
+#[test]
+fn a_host_asks_no_broker_of_a_cut_off_zone_twice() {
+    client_simulation::trace::enable_on_request();
+    let mut world = World::new(0, 6);
+    world.cluster.create(Topic::new("t", 1));
+    world.cluster.coordinator = 3;
+    world.cluster.coordinator_neighbors = vec![4, 5];
+    with_group_member(&mut world, HOST, |app| {
+        cut_off(app.world);
+        app.run_until("a commit waits", |app| !requests(app.world, ApiKey::OFFSET_COMMIT).is_empty());
+        app.world.cause(Incident::Reset(3));
+        keep_consuming(app, RECOVERY_MS);
+    });
+    let asked = Vec::from_iter(requests(&world, ApiKey::FIND_COORDINATOR).iter().map(|(node, _)| *node));
+    assert_eq!(asked, [3, 4, 5, 0]);
+}
+
+/// A coordinator that is loading its groups refuses requests too, but it is the right one.
+#[test]
+fn a_silent_broker_does_not_keep_a_member_from_a_loading_coordinator() {
+    let config = GroupConfig::new("broker-1", "group", &["t"]);
+    let connect_timeout_ms = u64::from(config.consumer.client.connect_timeout_ms);
+    for silent_node in [0, 2] {
+        let mut world = world(3);
+        world.cluster.coordinator = 1;
+        world.network.silent_node = Some(silent_node);
+        let refusals = [Fault::Error(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS); 3];
+        world.cluster.faults.script(ApiKey::CONSUMER_GROUP_HEARTBEAT, refusals);
+        GroupApp::with(&mut world, &config, (1, HOST), |app| {
+            app.join();
+            app.run_until("the member has partitions", |app| !app.changes.is_empty());
+            let elapsed_ms = app.world.now();
+            assert!(elapsed_ms < connect_timeout_ms, "node {silent_node}: {elapsed_ms} ms");
+        });
+    }
+}
+
 /// The lookup at another broker needs a socket, and every socket may have a share session.
 #[test]
 fn refused_heartbeats_repeat_no_job() {
     let refusals = [Fault::Error(ErrorCode::COORDINATOR_NOT_AVAILABLE); 100];
-    for (mut world, size) in setups(&[1, 2]) {
+    for (mut world, size) in setups(&[1, 2, 8]) {
         with_share_member(&mut world, size, |app| {
             app.world.cluster.faults.script(ApiKey::SHARE_GROUP_HEARTBEAT, refusals);
             for _ in 0..20 {
@@ -101,7 +141,7 @@ fn refused_heartbeats_repeat_no_job() {
     }
 }
 
-/// Worlds for each number of sockets. The coordinator is the only leader, no leader, or one of three leaders. The seed
+/// Worlds for each number of sockets. The coordinator leads the only partition, neither of two, or one of three. The seed
 /// decides which brokers the client connects to.
 fn setups(socket_counts: &[usize]) -> Vec<(World, Size)> {
     let mut setups = Vec::new();
