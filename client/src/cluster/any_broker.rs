@@ -107,7 +107,7 @@ impl AnyBrokerSelector {
             if pooled.accepts_requests() && load < least_load {
                 least_loaded = Some(socket);
                 least_load = load;
-                // Interrupting the poll closes the socket, so its peer does not get the request.
+                // Interrupting the poll closes the socket, so its peer may not get the request.
                 if !has_idle_poll {
                     self.last_used_peer = pooled.peer();
                 }
