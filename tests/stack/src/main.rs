@@ -3,6 +3,8 @@
 //!
 //! Calls each entry point with all vectors in a folder, complete and truncated. The largest result counts.
 
+#![allow(unsafe_code, reason = "safe code cannot read or write the free part of the stack")]
+
 use kafka_view::compression::{Codec, Decompressor, compress, decompress};
 use kafka_view::in_flight::InFlight;
 use kafka_view::messages::Message;
