@@ -34,6 +34,21 @@ build_tools() {
   export TOOLS=${TOOLS:-$root/target/${1/#dev/debug}}
 }
 
+# compile NAME SOURCE CRATE...: compiles a program that depends on these crates. $out/build.json must contain the JSON messages of the
+# `cargo build` that built them. The paths come from there, because the layout of the target folder depends on Cargo's version.
+compile() {
+  local libraries crate file folder options=()
+  libraries=$(grep -oE '[^"]*/lib[^"/]*\.(rlib|rmeta|so|dylib)"' "$out/build.json" | tr -d '"') || fail "Cargo has built no library"
+  for crate in "${@:3}"; do
+    file=$(grep -m 1 -E "/lib$crate(-[0-9a-f]+)?\.rlib$" <<<"$libraries") || fail "Cargo has not built $crate"
+    options+=(--extern "$crate=$file")
+  done
+  while read -r folder; do
+    options+=(-L "dependency=$folder")
+  done < <(xargs -d '\n' dirname <<<"$libraries" | sort -u)
+  rustc --edition 2024 "${options[@]}" -o "$out/$1" "$2"
+}
+
 # start NAME COMMAND...: runs a command until clean_up, with its output in NAME.log and its process ID in pid[NAME].
 start() {
   : >"$out/$1.log"
