@@ -3,7 +3,7 @@
 use pulldown_cmark::{BrokenLink, Event, Options, Parser, Tag, TagEnd};
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use test_support::project;
 
 /// Folders that builds and fuzzing create.
@@ -36,7 +36,8 @@ fn every_page_is_in_the_index() {
 fn every_page_is_a_doctest() {
     let guides = read("tests/guides/lib.rs");
     for page in pages("docs").into_iter().chain(["README.md".into()]) {
-        let attribute = format!("#[doc = include_str!(\"../../{}\")]", page.display());
+        let path = page.to_str().unwrap().replace(MAIN_SEPARATOR, "/");
+        let attribute = format!("#[doc = include_str!(\"../../{path}\")]");
         assert!(guides.lines().any(|line| line == attribute), "{page:?} is missing from tests/guides/lib.rs");
     }
 }
@@ -160,7 +161,8 @@ fn resolves(from: &Path, link: &str) -> bool {
     }
     let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
     let target = if path.is_empty() { from.to_owned() } else { from.with_file_name(path) };
-    let exists = target.is_relative() && project(&target).exists();
+    // On Windows, `/` is a relative path, because it names no drive.
+    let exists = !target.has_root() && project(&target).exists();
     exists && (anchor.is_empty() || is_page(&target) && Page::read(&target).anchors.contains(anchor))
 }
 
@@ -185,7 +187,7 @@ fn pages(folder: &str) -> Vec<PathBuf> {
 }
 
 /// The project's files below a folder, as paths from the root.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn files(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(project(folder)).unwrap().map(Result::unwrap) {
         let (name, kind) = (entry.file_name().into_string().unwrap(), entry.file_type().unwrap());
@@ -201,6 +203,6 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-fn read(path: impl AsRef<Path>) -> String {
+pub(super) fn read(path: impl AsRef<Path>) -> String {
     String::from_utf8_lossy(&fs::read(project(path)).unwrap()).into_owned()
 }
