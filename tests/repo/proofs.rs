@@ -163,11 +163,13 @@ fn public_functions<'a>(warnings: &'a str, folder: &str) -> BTreeSet<&'a str> {
 }
 
 /// The file and line of each function that is called from a file whose path starts with `proof`.
+///
+/// An unused import or a call in dead code would count without proving anything. `.ci/lint hosts` rejects both. This test ignores
+/// other warnings, because a new compiler may add some.
 fn calls<'a>(warnings: &'a str, proof: &str) -> BTreeSet<&'a str> {
     let function = |warning: &'a str| {
-        // An unused import or a call in dead code would count without proving anything.
-        assert!(warning.contains(": warning: use of deprecated "), "a proof must have no warnings: {warning}");
-        warning.rsplit_once(' ').unwrap().1
+        let (_place, item) = warning.strip_prefix(proof)?.split_once(": warning: use of deprecated ")?;
+        Some(item.rsplit_once(' ')?.1)
     };
-    warnings.lines().filter(|warning| warning.starts_with(proof)).map(function).collect()
+    warnings.lines().filter_map(function).collect()
 }

@@ -10,4 +10,4 @@ runs:
     - shell: bash
       run: |
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
-        rustup toolchain install stable --profile minimal --component clippy,rustfmt
+        rustup toolchain install stable --profile minimal
