@@ -64,6 +64,26 @@ pub enum DecompressErrorKind {
     OutOfMemory,
 }
 
+impl DecompressErrorKind {
+    /// Whether the reader lacks the memory, limit or codec for the payload, as opposed to the payload being corrupt.
+    ///
+    /// The records may be intact, so a consumer should stop instead of skipping or rejecting them.
+    #[must_use]
+    pub const fn is_configuration(&self) -> bool {
+        match self {
+            Self::Unavailable(_) | Self::TooLarge { .. } | Self::MemoryTooSmall { .. } | Self::OutOfMemory => true,
+            Self::Truncated
+            | Self::InvalidHeader
+            | Self::InvalidData
+            | Self::Unsupported
+            | Self::ChecksumMismatch
+            | Self::SizeMismatch => false,
+            // The calls came in the wrong order, which no memory, limit or codec would cure.
+            Self::Interrupted => false,
+        }
+    }
+}
+
 impl DecompressError {
     pub(crate) const fn new(kind: DecompressErrorKind, offset: usize) -> Self {
         DecompressError { kind, offset: clamp(offset) }

@@ -1,7 +1,6 @@
 //! Errors of a share consumer.
 
 use crate::broker_error::BrokerError;
-use crate::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
 use crate::error::DecodeError;
 use crate::error::DecodeErrorKind::{Compressed, FrameTooLarge};
 use crate::read_error::ReadError;
@@ -42,13 +41,16 @@ impl ShareError {
     #[must_use]
     pub const fn is_configuration(&self) -> bool {
         match self {
-            ShareError::Batch(ReadError::Decompress(error)) => {
-                matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
-            }
+            ShareError::Batch(ReadError::Decompress(error)) => error.kind.is_configuration(),
             ShareError::Batch(ReadError::Decode(error)) => matches!(error.kind, Compressed(_) | FrameTooLarge),
             ShareError::Decode(error) => matches!(error.kind, FrameTooLarge),
             ShareError::Batch(ReadError::WindowTooSmall { .. }) => true,
-            _ => false,
+            ShareError::Batch(ReadError::Decompressed(_))
+            | ShareError::Broker(_)
+            | ShareError::BatchOrder
+            | ShareError::InvalidRange
+            | ShareError::Full
+            | ShareError::Acknowledge(_) => false,
         }
     }
 }

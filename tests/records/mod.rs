@@ -7,5 +7,6 @@ mod compression;
 pub mod delivery;
 mod editing;
 mod exact_fit;
+mod out_of_memory;
 pub mod share;
 mod zstd_blocks;

@@ -2,7 +2,6 @@
 
 use core::fmt;
 use kafka_view::compression::Codec;
-use kafka_view::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
 use kafka_view::{DecodeError, DecodeErrorKind, ReadError};
 
 /// Why a consumer cannot read a record or a batch.
@@ -42,9 +41,7 @@ impl Unreadable {
             | Self::OutOfMemory { .. }
             | Self::Compressed(_)
             | Self::Batch(ReadError::WindowTooSmall { .. }) => true,
-            Self::Batch(ReadError::Decompress(error)) => {
-                matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
-            }
+            Self::Batch(ReadError::Decompress(error)) => error.kind.is_configuration(),
             Self::Batch(ReadError::Decode(error)) => matches!(error.kind, DecodeErrorKind::UnsupportedMagic(0 | 1)),
             Self::Batch(_) | Self::Inconsistent | Self::Changed => false,
         }

@@ -368,6 +368,7 @@ fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Re
             };
             batch.decompress(plain.insert(memory)).map_err(|error| match error.kind {
                 DecompressErrorKind::TooLarge { .. } => DECOMPRESSED_TOO_LARGE,
+                DecompressErrorKind::OutOfMemory => Refusal::OUT_OF_MEMORY,
                 _ => unreadable(&error),
             })?
         }

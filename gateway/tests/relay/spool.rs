@@ -8,6 +8,8 @@ mod golden;
 mod intake;
 mod linger;
 mod links;
+#[cfg(target_os = "linux")]
+mod memory;
 mod operations;
 mod records;
 mod refusals;

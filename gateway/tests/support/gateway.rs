@@ -131,6 +131,14 @@ impl Gateway {
         self.peak_memory().saturating_sub(code)
     }
 
+    /// Lets the process allocate at most `len` more bytes, or lifts that limit.
+    #[cfg(target_os = "linux")]
+    pub fn limit_new_memory(&self, len: Option<u64>) {
+        let mut limit = getrlimit(Resource::Data);
+        limit.current = len.map(|len| len + (u64::from(self.memory_status("VmData:")) << 10)).or(limit.current);
+        rustix::process::prlimit(Some(rustix::process::Pid::from_child(&self.process)), Resource::Data, limit).unwrap();
+    }
+
     fn memory_status(&self, field: &str) -> u32 {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).expect("this test needs Linux");

@@ -161,7 +161,7 @@ fn codecs(batch: &RecordBatch<'_>) {
     show(batch.decompress(&mut buf));
     match decompress(Codec::from_id(number() as u8), input(), &mut buf) {
         Ok(bytes) => output(bytes),
-        Err(error) => output(write!(Text, "{error}")),
+        Err(error) => output((write!(Text, "{error}"), error.kind.is_configuration())),
     }
     match compress(Codec::from_id(number() as u8), input(), &mut buf) {
         Ok(len) => output(len),

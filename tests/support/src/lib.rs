@@ -29,6 +29,7 @@ pub mod rng;
 pub mod seeds;
 pub mod servers;
 pub mod signals;
+pub mod small_heap;
 pub mod streaming;
 pub mod strict;
 pub mod tree;

@@ -55,7 +55,7 @@ impl Fault {
 impl From<DecompressError> for Fault {
     fn from(error: DecompressError) -> Self {
         match error.kind {
-            DecompressErrorKind::MemoryTooSmall { .. } => Fault::Memory,
+            DecompressErrorKind::MemoryTooSmall { .. } | DecompressErrorKind::OutOfMemory => Fault::Memory,
             DecompressErrorKind::TooLarge { .. } => Fault::Limit,
             DecompressErrorKind::Unavailable(_) => Fault::Codec,
             _ => Fault::Malformed,

@@ -6,12 +6,14 @@ use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
 use client_simulation::model::Entry;
 use client_simulation::writer;
-use kafka_view::compression::Codec;
+use kafka_view::ReadError;
+use kafka_view::compression::{Codec, DecompressErrorKind};
 use kafka_view::records::{HEADER_LEN, crc32c};
 use kafka_view_client::Client;
-use kafka_view_client::consumer::Start;
+use kafka_view_client::consumer::{ConsumeError, Start, Unreadable};
 use kafka_view_client::owned::{Consumer, ErrorKind, Std};
 use kafka_view_client::producer::{Compression, Record};
+use test_support::small_heap::{RECORD_COUNT, large_window_batch, with_small_heap};
 
 const MIB: usize = 1 << 20;
 
@@ -114,6 +116,26 @@ fn a_record_without_memory_does_not_cost_the_rest_of_its_batch() {
             assert_eq!(worker.recv_timeout(PATIENCE).unwrap().unwrap().offset, 2);
         });
     }
+}
+
+/// The manual's program skips records unless their error is one of configuration.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs Linux")]
+fn a_zstd_window_without_memory_is_not_taken_for_corrupt_data() {
+    with_small_heap(|| {
+        let entries = Vec::from_iter((0..RECORD_COUNT).map(|offset| Entry { offset, ..Default::default() }));
+        let mut batch = writer::batch(Default::default(), &entries);
+        batch.bytes = large_window_batch();
+        let broker = TcpBroker::start();
+        broker.cluster().partitions[0].log.append(batch);
+        broker.cluster().partitions[0].log.replicate();
+        let mut reader = consumer(&broker.client());
+        let error = (0..RECORD_COUNT).find_map(|_| reader.recv().err()).expect("the window should not fit");
+        let ErrorKind::Consume(ConsumeError::Unreadable { cause, .. }) = error.kind() else { panic!("{error}") };
+        let Unreadable::Batch(ReadError::Decompress(decompress_error)) = cause else { panic!("{error}") };
+        assert_eq!(decompress_error.kind, DecompressErrorKind::OutOfMemory);
+        assert!(cause.is_configuration());
+    });
 }
 
 fn varint(value: usize) -> [u8; 5] {
