@@ -37,6 +37,10 @@ use native as back_end;
 #[cfg(all(feature = "zstd", any(kafka_view_portable, not(feature = "zstd-native"))))]
 use portable as back_end;
 
+// `zstd-native` includes the feature `zstd`, and replaces its compressor. Cargo would warn of an unused dependency.
+#[cfg(feature = "zstd-native")]
+use ruzstd as _;
+
 #[cfg(feature = "zstd")]
 pub(super) use back_end::compress;
 #[cfg(kafka_view_zstd_heap_free)]
