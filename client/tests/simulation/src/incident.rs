@@ -28,6 +28,10 @@ pub enum Incident {
     CutOffCoordinator {
         successor: i32,
     },
+    /// The nodes that are cut off lose their partitions to `successor`, and never learn that either.
+    FenceCutOffNodes {
+        successor: i32,
+    },
     Stop(i32),
     /// A node that was stopped remembers only each producer's last batch in the partitions that it still leads.
     Start(i32),
@@ -92,10 +96,8 @@ impl Incident {
                 log.start = log.readable_end(true).min(log.start + count);
             }
             Incident::MoveCoordinator(node) => cluster.coordinator = node,
-            Incident::CutOffCoordinator { successor } => {
-                cluster.cut_off_coordinator = Some(cluster.coordinator);
-                cluster.coordinator = successor;
-            }
+            Incident::CutOffCoordinator { successor } => cluster.cut_off_coordinator(successor),
+            Incident::FenceCutOffNodes { successor } => cluster.fence_cut_off_nodes(successor),
             Incident::Stop(node) => {
                 cluster.nodes[node as usize].is_up = false;
                 network.cut(cluster, node, false);

@@ -4,6 +4,7 @@
 mod cluster;
 mod connection;
 mod consumer_group;
+mod cut_off;
 mod fault;
 mod fetch;
 mod log;

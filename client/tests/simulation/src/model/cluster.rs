@@ -1,6 +1,7 @@
 //! The state that all nodes share.
 
 use super::consumer_group::ConsumerGroup;
+use super::cut_off::CutOff;
 use super::fault::{Fault, Faults};
 use super::fetch::Fetches;
 use super::log::{Batch, Log};
@@ -33,9 +34,7 @@ pub struct Cluster {
     /// The host that all nodes advertise, instead of `broker-N`.
     pub advertised_host: Option<&'static str>,
     pub coordinator: i32,
-    /// A former coordinator that only clients can reach. It keeps naming itself, and refuses the group's requests after a timeout.
-    /// Kafka does so once a write to the group's partition of `__consumer_offsets` is pending, which the model assumes.
-    pub(crate) cut_off_coordinator: Option<i32>,
+    pub(super) cut_off: Option<CutOff>,
     /// The nodes that a coordinator takes with it when it is cut off, such as those in its zone. They keep naming it too.
     pub coordinator_neighbors: Vec<i32>,
     /// Of all topics. An index into this list identifies a partition.
@@ -137,7 +136,7 @@ impl Cluster {
             nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0, produce_ms: None }; nodes],
             advertised_host: None,
             coordinator: nodes as i32 - 1,
-            cut_off_coordinator: None,
+            cut_off: None,
             coordinator_neighbors: Vec::new(),
             partitions: Vec::new(),
             faults: Faults::new(seed),
@@ -272,7 +271,7 @@ impl Cluster {
     /// The fault that a node or a connection has for every request of an API.
     pub(super) fn lasting_fault(&self, node: i32, connection: usize, api: ApiKey) -> Option<Fault> {
         let (is_obsolete, is_failing) = (connection < self.obsolete_connections, self.failing_node == Some(node));
-        if self.cut_off_coordinator == Some(node) && is_for_coordinator(api) {
+        if self.is_cut_off_coordinator(node) && is_for_coordinator(api) {
             return Some(Fault::Delay(COORDINATOR_WRITE_TIMEOUT_MS));
         }
         Some(Fault::Error(match api {
@@ -328,7 +327,7 @@ impl Cluster {
 
     pub(super) fn check_coordinator(&self, request: &Request<'_>) -> Result<(), ErrorCode> {
         request.check()?;
-        require(self.cut_off_coordinator != Some(request.node), ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+        require(!self.is_cut_off_coordinator(request.node), ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
         require(request.node == self.coordinator, ErrorCode::NOT_COORDINATOR)
     }
 }

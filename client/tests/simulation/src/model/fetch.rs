@@ -96,6 +96,10 @@ impl Cluster {
         wanted: &Wanted,
         total: usize,
     ) -> Result<Read, ErrorCode> {
+        if let Some(leadership) = self.lost_leadership(request.node, at) {
+            let data = PartitionData { high_watermark: leadership.high_watermark, ..Default::default() };
+            return Ok(Read { data, ..Default::default() });
+        }
         self.check_leader(request, at, wanted.current_leader_epoch)?;
         let (log, offset) = (&self.partitions[at].log, wanted.offset);
         let mut read = Read::default();

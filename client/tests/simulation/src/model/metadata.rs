@@ -35,13 +35,15 @@ impl Cluster {
             event!("blank metadata", "c{}", request.connection);
             return request.reply(&MetadataResponse::default());
         }
-        let brokers =
-            each(self.nodes.iter().enumerate().filter(|(_, node)| node.is_up), |(id, node)| MetadataResponseBroker {
-                node_id: id as i32,
-                host: self.advertised_host.unwrap_or(&HOSTS[id]).into(),
-                port: node.port.into(),
-                ..Default::default()
-            });
+        // A fenced node does not know that it is missing from the others' metadata.
+        let is_known = |id: usize| self.is_fenced(request.node) || !self.is_fenced(id as i32);
+        let listed = self.nodes.iter().enumerate().filter(|(id, node)| node.is_up && is_known(*id));
+        let brokers = each(listed, |(id, node)| MetadataResponseBroker {
+            node_id: id as i32,
+            host: self.advertised_host.unwrap_or(&HOSTS[id]).into(),
+            port: node.port.into(),
+            ..Default::default()
+        });
         let found = each(view.topics.expect("a client should name its topics"), |topic| {
             let first = request.check().and(self.find(topic.name.unwrap_or_default(), 0));
             let range = first.map_or(0..0, |first| first..first + self.partitions[first].topic.partitions as usize);
@@ -67,8 +69,9 @@ impl Cluster {
 
     fn describe(&self, request: &Request<'_>, at: usize) -> MetadataResponsePartition<'static> {
         let partition = &self.partitions[at];
-        let (leader, leader_epoch) = match partition.stale {
-            (leader, epoch, until) if self.now < until && request.node != partition.leader => (leader, epoch),
+        let (leader, leader_epoch) = match (self.stale_leadership(request.node, at), partition.stale) {
+            (Some(leadership), _) => (leadership.leader, leadership.epoch),
+            (None, (leader, epoch, until)) if self.now < until && request.node != partition.leader => (leader, epoch),
             _ => (partition.leader, partition.log.epoch()),
         };
         let is_up = self.nodes.get(leader as usize).is_some_and(|node| node.is_up);
@@ -88,11 +91,7 @@ impl Cluster {
     pub(super) fn find_coordinator(&self, request: &Request<'_>) -> Reply {
         let view: FindCoordinatorRequestView = request.decode();
         assert_eq!(view.key_type, 0, "share groups have a group coordinator too");
-        let is_neighbor = self.coordinator_neighbors.contains(&request.node);
-        let node_id = match self.cut_off_coordinator {
-            Some(previous) if previous == request.node || is_neighbor => previous,
-            _ => self.coordinator,
-        };
+        let node_id = self.cut_off_view(request.node).map_or(self.coordinator, |view| view.coordinator);
         let node = self.nodes[node_id as usize];
         request.reply(&match request.check().and(require(node.is_up, ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
             Ok(()) => FindCoordinatorResponse {

@@ -287,6 +287,9 @@ impl Cluster {
         at: usize,
         room: &mut Room,
     ) -> Option<Read> {
+        if self.lost_leadership(request.node, at).is_some() {
+            return None;
+        }
         if let Err(code) = self.check_leader(request, at, -1) {
             return Some(Read { error: Some(code), ..Default::default() });
         }
