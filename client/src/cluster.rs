@@ -31,6 +31,7 @@ mod stall;
 mod state;
 mod topics;
 mod warnings;
+mod watched_node;
 
 pub(crate) use backoff::{Backoff, FAILURES_UNTIL_STUCK};
 pub(crate) use broker_error::BrokerError;

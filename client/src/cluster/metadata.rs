@@ -7,6 +7,7 @@ use super::brokers::Brokers;
 use super::nodes::{AdvertisedBroker, SocketPeer};
 use super::pooled_socket::PooledSocket;
 use super::request::{RequestSender, RetryingRequest, SentRequest};
+use super::watched_node::WatchedNode;
 use crate::error::{Error, ProtocolError};
 use crate::platform::SIZES;
 use crate::slot::{SocketSlot, TopicSlot};
@@ -33,6 +34,8 @@ pub(super) struct MetadataUpdater {
     request: RetryingRequest,
     /// The number of topics that are up to date once the request in flight has succeeded.
     requested_topics: usize,
+    /// The new coordinator that gets all requests of the current refresh. Without one, any broker will do.
+    coordinator: Option<WatchedNode>,
     reader: MetadataResponseReader,
 }
 
@@ -60,15 +63,37 @@ impl MetadataUpdater {
     pub const NEW: Self = MetadataUpdater {
         request: RetryingRequest::NEW,
         requested_topics: 0,
+        coordinator: None,
         reader: MetadataResponseReader { current_topic: None, has_stale_epoch: false, stale_epoch_refreshes: 0 },
     };
 
     /// Reads the response of a refresh, and sends the refresh's next request.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
         self.read_refresh_response(brokers);
+        self.start_refresh_at_new_coordinator(brokers);
         if self.is_refresh_request_due(brokers) {
-            let Some(socket) = brokers.least_loaded_socket() else { return };
+            let Some(socket) = self.choose_socket(brokers) else { return };
             self.send_refresh_request(brokers, socket);
+        }
+    }
+
+    /// Waits for the request in flight, whose response may predate the move. Also waits until the member has connected to the
+    /// coordinator, so that a silent coordinator holds up no other refresh.
+    fn start_refresh_at_new_coordinator(&mut self, brokers: &mut Brokers<'_>) {
+        if self.request.sent_request().is_some() {
+            return;
+        }
+        let is_connected = |node| brokers.sockets.is_established_to_node(node);
+        if let Some(node) = brokers.refresh_schedule.start_at_new_coordinator(is_connected) {
+            self.coordinator = Some(WatchedNode::new(brokers, node));
+        }
+    }
+
+    fn choose_socket(&mut self, brokers: &mut Brokers<'_>) -> Option<SocketSlot> {
+        self.coordinator.take_if(|node| node.is_lost(brokers));
+        match self.coordinator {
+            Some(node) => brokers.socket_to_coordinator(node.id),
+            None => brokers.least_loaded_socket(),
         }
     }
 
@@ -99,6 +124,9 @@ impl MetadataUpdater {
         let now = brokers.context.now();
         let max_age_ms = brokers.context.config().metadata_max_age_ms;
         let is_first_response = brokers.refresh_schedule.on_response(self.requested_topics, now, max_age_ms);
+        if !brokers.is_refreshing_metadata() {
+            self.coordinator = None;
+        }
         if is_first_response {
             brokers.on_refresh_attempt_ended(self.request.backoff());
             self.reader.track_stale_epoch_refreshes(brokers);

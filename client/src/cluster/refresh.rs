@@ -25,6 +25,8 @@ pub(super) struct MetadataRefreshSchedule {
     due_at: u64,
     /// When the partition counts reach their maximum age.
     partition_counts_expire_at: u64,
+    /// A group's new coordinator, until a refresh at that broker has started.
+    new_coordinator: Option<i32>,
 }
 
 /// The reason for a refresh. If several apply, the one that is listed last counts.
@@ -58,6 +60,7 @@ impl MetadataRefreshSchedule {
         refreshed_topics: 0,
         due_at: 0,
         partition_counts_expire_at: 0,
+        new_coordinator: None,
     };
 
     /// Whether a refresh is wanted, and its first request has not succeeded yet.
@@ -81,6 +84,18 @@ impl MetadataRefreshSchedule {
     pub fn start(&mut self) {
         self.awaits_first_response = true;
         self.refreshed_topics = 0;
+    }
+
+    /// Asks for a refresh at a group's new coordinator. Refreshes at other brokers do not replace it.
+    pub fn on_coordinator_moved(&mut self, node: i32) {
+        self.new_coordinator = Some(node);
+    }
+
+    /// Starts the refresh at a new coordinator if that broker is connected, and returns its node ID.
+    pub fn start_at_new_coordinator(&mut self, is_connected: impl FnOnce(i32) -> bool) -> Option<i32> {
+        let node = self.new_coordinator.take_if(|node| is_connected(*node))?;
+        self.start();
+        Some(node)
     }
 
     /// Asks for all topics again. Unlike a new refresh, this does not wait for the backoff.

@@ -10,6 +10,8 @@
 //! | new metadata does not help | the broker |
 //! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |
 //! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
+//!
+//! A leader that is cut off from its cluster causes no failure. The client notices it only if a coordinator moves with it.
 
 use super::{Brokers, ClusterIdState};
 use crate::cluster::backoff::Backoff;
@@ -31,6 +33,20 @@ impl Brokers<'_> {
         if is_wrong_broker && backoff.has_failed_repeatedly() {
             self.sockets.reconnect_unless_pinned(socket);
         }
+    }
+
+    /// Leaves the former coordinator, and refreshes the metadata at its successor.
+    ///
+    /// The former coordinator may be cut off from its cluster. It has then lost its partitions too, but neither its Fetch responses
+    /// nor its metadata say so.
+    pub(in crate::cluster) fn on_coordinator_moved(&mut self, former: i32, successor: i32) {
+        // Closing abandons the heartbeat or commit that waits there. A control connection never has a share session.
+        if let Some(socket) = self.sockets.find_open_to_node(former, ConnectionKind::Control) {
+            debug!("closing socket {:?} to the former coordinator", socket);
+            self.sockets[socket].connection.close();
+        }
+        self.refresh_schedule.on_coordinator_moved(successor);
+        self.context.wake_now();
     }
 
     /// Backs off after the failure of a request that any broker can answer. After a few failures, changes the broker instead.

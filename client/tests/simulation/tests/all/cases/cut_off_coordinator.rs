@@ -1,4 +1,5 @@
-//! A consumer leaves a coordinator that is cut off from its cluster, although that broker keeps naming itself.
+//! A consumer leaves a coordinator that is cut off from its cluster, although that broker keeps naming itself. It also
+//! follows the partitions that the coordinator has led.
 
 use super::{ROOMY, requests, world};
 use client_simulation::app::{Change, ConsumerApp, GroupApp, ShareApp, Size};
@@ -15,6 +16,8 @@ const BROKERS: &str = "broker-0,broker-1,broker-2";
 const SUCCESSOR: i32 = 1;
 /// Each refusal takes five seconds, and the fourth lookup asks another broker. A member's session lasts 45 seconds.
 const RECOVERY_MS: u64 = 30_000;
+/// Enough to refresh the metadata, and to fetch from the new leader. The metadata's maximum age is five minutes.
+const FOLLOW_MS: u64 = 5000;
 /// Long enough to join, and for a leader without records to get an idle poll.
 const WARM_UP_MS: u64 = 8000;
 /// With eight sockets, a consumer gets its memory from the heap, and has control connections.
@@ -33,6 +36,22 @@ fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
         let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
         let first_correct = lookups.iter().position(|(node, _)| *node != previous);
         assert_eq!(first_correct, Some(lookups.len() - 1), "{size:?}: {lookups:?}");
+    }
+}
+
+/// The successor's metadata lacks the former coordinator, so the connection on which the second refusal waits is retired.
+#[test]
+fn a_late_error_on_a_retired_connection_causes_no_lookup() {
+    for seed in 0..8 {
+        let mut world = world(3);
+        world.cluster.coordinator = 0;
+        world.rng = Rng::new(seed);
+        with_group_member(&mut world, Size { sockets: 2, ..ROOMY }, |app| {
+            cut_off_and_fence(app.world);
+            keep_consuming(app, 2 * RECOVERY_MS);
+        });
+        let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
+        assert_eq!(lookups.iter().filter(|(node, _)| *node != 0).count(), 1, "seed {seed}: {lookups:?}");
     }
 }
 
@@ -56,6 +75,94 @@ fn a_share_consumer_finds_the_successor() {
             cut_off(app.world);
             app.run_for(RECOVERY_MS);
             assert_has_moved(app.world, ApiKey::SHARE_GROUP_HEARTBEAT, size);
+        });
+    }
+}
+
+/// The former leader keeps answering fetches without an error.
+#[test]
+fn a_group_consumer_follows_the_partitions_of_the_former_coordinator() {
+    for (mut world, size) in setups(&[1, 2, 4, 8]) {
+        with_group_member(&mut world, size, |app| {
+            cut_off_and_fence(app.world);
+            app.writer.write(app.world, 0, 1);
+            app.run_until("the member has moved", |app| {
+                has_reached_successor(app.world, ApiKey::CONSUMER_GROUP_HEARTBEAT)
+            });
+            app.run_for(FOLLOW_MS);
+            assert!(has_received_all(app), "{size:?}");
+        });
+    }
+}
+
+#[test]
+fn a_share_consumer_follows_the_partitions_of_the_former_coordinator() {
+    for (mut world, size) in setups(&[1, 2, 4, 8]) {
+        with_share_member(&mut world, size, |app| {
+            cut_off_and_fence(app.world);
+            app.writer.write(app.world, 0, 1);
+            app.run_for(RECOVERY_MS + FOLLOW_MS);
+            assert_eq!(app.received, [(0, 0, 1)], "{size:?}");
+        });
+    }
+}
+
+/// A commit and a heartbeat wait for their refusals in turn, so finding the successor takes most of the member's session.
+#[test]
+fn an_idle_member_abandons_its_heartbeat_at_the_former_coordinator() {
+    for sockets in [4, 8] {
+        let mut world = world(2);
+        with_group_member(&mut world, Size { sockets, ..ROOMY }, |app| {
+            cut_off(app.world);
+            app.run_for(2 * RECOVERY_MS);
+            assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{sockets} sockets");
+            let (_, found_at) = *requests(app.world, ApiKey::FIND_COORDINATOR).last().unwrap();
+            let heartbeats = requests(app.world, ApiKey::CONSUMER_GROUP_HEARTBEAT);
+            let (_, moved_at) = *heartbeats.iter().find(|(node, _)| *node == SUCCESSOR).unwrap();
+            assert!(moved_at < found_at + 1500, "{sockets} sockets: found at {found_at}, moved at {moved_at}");
+        });
+    }
+}
+
+/// The member has to learn of other changes while it cannot connect to its new coordinator.
+#[test]
+fn a_silent_successor_does_not_block_the_refresh() {
+    for sockets in [4, 8] {
+        let mut world = world(1);
+        let config = GroupConfig::new("broker-0", "group", &["t"]);
+        GroupApp::with(&mut world, &config, (1, Size { sockets, ..ROOMY }), |app| {
+            app.join();
+            keep_consuming(app, WARM_UP_MS);
+            app.world.network.silent_node = Some(SUCCESSOR);
+            app.world.cause(Incident::MoveCoordinator(SUCCESSOR));
+            app.world.cluster.requests.clear();
+            app.run_until("a lookup", |app| !requests(app.world, ApiKey::FIND_COORDINATOR).is_empty());
+            app.world.cause(Incident::MoveLeader { partition: 0, node: 2, lag_ms: 0 });
+            app.writer.write(app.world, 0, 1);
+            app.run_for(FOLLOW_MS);
+            assert!(has_received_all(app), "{sockets} sockets");
+        });
+    }
+}
+
+/// The member learns of an ordinary move from a heartbeat. The former coordinator still leads the partition.
+#[test]
+fn leaving_a_coordinator_keeps_the_share_session_at_that_broker() {
+    for sockets in [2, 4, 8] {
+        let mut world = world(1);
+        world.cluster.coordinator = 0;
+        with_share_member(&mut world, Size { sockets, ..ROOMY }, |app| {
+            app.holds = true;
+            app.writer.write(app.world, 0, 1);
+            app.run_until("the member holds a record", |app| !app.received.is_empty());
+            app.world.cluster.requests.clear();
+            app.world.cause(Incident::MoveCoordinator(SUCCESSOR));
+            app.run_for(WARM_UP_MS);
+            assert_has_moved(app.world, ApiKey::METADATA, Size { sockets, ..ROOMY });
+            app.holds = false;
+            app.catch_up();
+            assert_eq!(app.received, [(0, 0, 1)], "{sockets} sockets");
+            assert_eq!(app.world.cluster.disconnected_share_sessions, 0, "{sockets} sockets");
         });
     }
 }
@@ -125,6 +232,7 @@ fn refused_heartbeats_repeat_no_job() {
     let refusals = [Fault::Error(ErrorCode::COORDINATOR_NOT_AVAILABLE); 100];
     for (mut world, size) in setups(&[1, 2, 8]) {
         with_share_member(&mut world, size, |app| {
+            app.world.cluster.requests.clear();
             app.world.cluster.faults.script(ApiKey::SHARE_GROUP_HEARTBEAT, refusals);
             for _ in 0..20 {
                 app.writer.write(app.world, 0, 1);
@@ -133,6 +241,8 @@ fn refused_heartbeats_repeat_no_job() {
                 app.holds = false;
                 app.run_for(300);
             }
+            let refused_count = requests(app.world, ApiKey::SHARE_GROUP_HEARTBEAT).len();
+            assert!(refused_count >= 4, "{size:?}: {refused_count} refusals cause no change of broker");
             app.world.cluster.faults.clear_script();
             app.catch_up();
             let offsets = Vec::from_iter(app.received.iter().map(|(_, offset, _)| *offset));
@@ -187,6 +297,11 @@ fn keep_consuming(app: &mut GroupApp<'_, '_>, ms: u64) {
     }
 }
 
+/// Whether the member has received the last record of the first partition.
+fn has_received_all(app: &GroupApp<'_, '_>) -> bool {
+    app.received.contains(&(0, 0, app.world.cluster.partitions[0].log.end() - 1))
+}
+
 /// Cuts the coordinator off, and forgets the requests until now.
 fn cut_off(world: &mut World) {
     world.cluster.requests.clear();
@@ -196,7 +311,16 @@ fn cut_off(world: &mut World) {
 /// Checks that the successor has received a request of this API, after no more than four lookups.
 #[track_caller]
 fn assert_has_moved(world: &World, api: ApiKey, size: Size) {
-    assert!(requests(world, api).iter().any(|(node, _)| *node == SUCCESSOR), "{size:?}");
+    assert!(has_reached_successor(world, api), "{size:?}");
     let lookups = requests(world, ApiKey::FIND_COORDINATOR);
     assert!(lookups.len() <= 4, "{size:?}: {lookups:?}");
+}
+
+fn cut_off_and_fence(world: &mut World) {
+    cut_off(world);
+    world.cause(Incident::FenceCutOffNodes { successor: SUCCESSOR });
+}
+
+fn has_reached_successor(world: &World, api: ApiKey) -> bool {
+    requests(world, api).iter().any(|(node, _)| *node == SUCCESSOR)
 }
