@@ -142,8 +142,17 @@ impl<'m> Brokers<'m> {
     /// Like `socket_to`, for a coordinator. If there are more sockets than leaders, the coordinator gets a connection of its
     /// own, so that its requests do not wait for long polls.
     pub fn socket_to_coordinator(&mut self, node: i32) -> Option<SocketSlot> {
-        let kind = if self.has_more_sockets_than_leaders() { ConnectionKind::Control } else { ConnectionKind::Data };
-        self.socket_to(node, kind)
+        self.socket_to(node, self.coordinator_connection_kind())
+    }
+
+    /// Whether the connection that [`socket_to_coordinator`](Self::socket_to_coordinator) uses is established.
+    pub(super) fn is_connected_to_coordinator(&self, node: i32) -> bool {
+        let socket = self.sockets.find_open_to_node(node, self.coordinator_connection_kind());
+        socket.is_some_and(|socket| self.sockets[socket].is_established())
+    }
+
+    fn coordinator_connection_kind(&self) -> ConnectionKind {
+        if self.has_more_sockets_than_leaders() { ConnectionKind::Control } else { ConnectionKind::Data }
     }
 
     /// Whether a coordinator can be found and reached without waiting for any Fetch. That needs a socket for each broker, one for

@@ -34,7 +34,7 @@ pub(super) struct MetadataUpdater {
     request: RetryingRequest,
     /// The number of topics that are up to date once the request in flight has succeeded.
     requested_topics: usize,
-    /// The new coordinator that gets all requests of the current refresh. Without one, any broker will do.
+    /// The new coordinator that gets the requests of the current refresh. Without one, any broker will do.
     coordinator: Option<WatchedNode>,
     reader: MetadataResponseReader,
 }
@@ -70,6 +70,7 @@ impl MetadataUpdater {
     /// Reads the response of a refresh, and sends the refresh's next request.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
         self.read_refresh_response(brokers);
+        self.coordinator.take_if(|node| node.is_lost(brokers));
         self.start_refresh_at_new_coordinator(brokers);
         if self.is_refresh_request_due(brokers) {
             let Some(socket) = self.choose_socket(brokers) else { return };
@@ -83,14 +84,14 @@ impl MetadataUpdater {
         if self.request.sent_request().is_some() {
             return;
         }
-        let is_connected = |node| brokers.sockets.is_established_to_node(node);
-        if let Some(node) = brokers.refresh_schedule.start_at_new_coordinator(is_connected) {
+        let Some(node) = brokers.refresh_schedule.new_coordinator() else { return };
+        if brokers.is_connected_to_coordinator(node) {
+            brokers.refresh_schedule.start_at_new_coordinator();
             self.coordinator = Some(WatchedNode::new(brokers, node));
         }
     }
 
-    fn choose_socket(&mut self, brokers: &mut Brokers<'_>) -> Option<SocketSlot> {
-        self.coordinator.take_if(|node| node.is_lost(brokers));
+    fn choose_socket(&self, brokers: &mut Brokers<'_>) -> Option<SocketSlot> {
         match self.coordinator {
             Some(node) => brokers.socket_to_coordinator(node.id),
             None => brokers.least_loaded_socket(),

@@ -91,11 +91,14 @@ impl MetadataRefreshSchedule {
         self.new_coordinator = Some(node);
     }
 
-    /// Starts the refresh at a new coordinator if that broker is connected, and returns its node ID.
-    pub fn start_at_new_coordinator(&mut self, is_connected: impl FnOnce(i32) -> bool) -> Option<i32> {
-        let node = self.new_coordinator.take_if(|node| is_connected(*node))?;
+    /// The new coordinator whose refresh has not started yet.
+    pub fn new_coordinator(&self) -> Option<i32> {
+        self.new_coordinator
+    }
+
+    pub fn start_at_new_coordinator(&mut self) {
+        self.new_coordinator = None;
         self.start();
-        Some(node)
     }
 
     /// Asks for all topics again. Unlike a new refresh, this does not wait for the backoff.

@@ -137,11 +137,6 @@ impl SocketPool<'_> {
         self.by_peer.set_all_keys(self.table.iter().map(PooledSocket::peer));
     }
 
-    /// Whether a connection of either kind to a broker is established.
-    pub(super) fn is_established_to_node(&self, node: i32) -> bool {
-        self.iter().any(|pooled| pooled.is_established() && pooled.peer().node_id() == Some(node))
-    }
-
     /// Retires a connection that may lead to the wrong broker, so that the next request opens a new one. A pinned socket is
     /// kept, because closing it would release a share consumer's acquired records.
     pub fn reconnect_unless_pinned(&mut self, socket: Option<SocketSlot>) {

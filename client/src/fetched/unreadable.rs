@@ -17,7 +17,7 @@ pub enum Unreadable {
     },
     /// The batch is compressed, and the consumer has no decompressor.
     Compressed(Codec),
-    /// The batch is corrupt, or needs another codec, a larger window or a larger decompressor.
+    /// The batch is corrupt, or needs another codec, a larger window, a larger decompressor or more heap.
     Batch(ReadError),
     /// An offset or a length contradicts the batch or its neighbors.
     Inconsistent,

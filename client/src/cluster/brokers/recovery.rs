@@ -11,7 +11,8 @@
 //! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |
 //! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
 //!
-//! A leader that is cut off from its cluster causes no failure. The client notices it only if a coordinator moves with it.
+//! A leader that is cut off from its cluster causes no failure. The client learns of it from the periodic refresh, or sooner
+//! if the same broker was its coordinator.
 
 use super::{Brokers, ClusterIdState};
 use crate::cluster::backoff::Backoff;

@@ -42,16 +42,15 @@ fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
 /// The successor's metadata lacks the former coordinator, so the connection on which the second refusal waits is retired.
 #[test]
 fn a_late_error_on_a_retired_connection_causes_no_lookup() {
-    for seed in 0..8 {
-        let mut world = world(3);
-        world.cluster.coordinator = 0;
-        world.rng = Rng::new(seed);
-        with_group_member(&mut world, Size { sockets: 2, ..ROOMY }, |app| {
+    for (mut world, size) in setups(&[2]) {
+        let former = world.cluster.coordinator;
+        with_group_member(&mut world, size, |app| {
             cut_off_and_fence(app.world);
             keep_consuming(app, 2 * RECOVERY_MS);
         });
         let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
-        assert_eq!(lookups.iter().filter(|(node, _)| *node != 0).count(), 1, "seed {seed}: {lookups:?}");
+        let first_correct = lookups.iter().position(|(node, _)| *node != former);
+        assert_eq!(first_correct, Some(lookups.len() - 1), "{lookups:?}");
     }
 }
 
@@ -83,14 +82,24 @@ fn a_share_consumer_finds_the_successor() {
 #[test]
 fn a_group_consumer_follows_the_partitions_of_the_former_coordinator() {
     for (mut world, size) in setups(&[1, 2, 4, 8]) {
-        with_group_member(&mut world, size, |app| {
-            cut_off_and_fence(app.world);
-            app.writer.write(app.world, 0, 1);
-            app.run_until("the member has moved", |app| {
-                has_reached_successor(app.world, ApiKey::CONSUMER_GROUP_HEARTBEAT)
-            });
-            app.run_for(FOLLOW_MS);
-            assert!(has_received_all(app), "{size:?}");
+        with_group_member(&mut world, size, |app| assert_follows_partitions(app, size));
+    }
+}
+
+/// Other refreshes go to the former coordinator, and one of them may be in flight when the member finds the successor.
+#[test]
+fn frequent_refreshes_do_not_replace_the_one_at_the_successor() {
+    let mut config = GroupConfig::new(BROKERS, "group", &["t"]);
+    config.consumer.client.metadata_max_age_ms = 20_000;
+    let size = Size { sockets: 2, ..ROOMY };
+    for delay_ms in (0..5000).step_by(700) {
+        let mut world = world(3);
+        world.cluster.coordinator = 0;
+        GroupApp::with(&mut world, &config, (1, size), |app| {
+            app.join();
+            keep_consuming(app, WARM_UP_MS);
+            app.run_for(delay_ms);
+            assert_follows_partitions(app, size);
         });
     }
 }
@@ -110,25 +119,25 @@ fn a_share_consumer_follows_the_partitions_of_the_former_coordinator() {
 /// A commit and a heartbeat wait for their refusals in turn, so finding the successor takes most of the member's session.
 #[test]
 fn an_idle_member_abandons_its_heartbeat_at_the_former_coordinator() {
-    for sockets in [4, 8] {
-        let mut world = world(2);
-        with_group_member(&mut world, Size { sockets, ..ROOMY }, |app| {
-            cut_off(app.world);
+    for (mut world, size) in setups(&[4, 8]) {
+        with_group_member(&mut world, size, |app| {
+            cut_off_and_fence(app.world);
             app.run_for(2 * RECOVERY_MS);
-            assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{sockets} sockets");
+            assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{size:?}");
             let (_, found_at) = *requests(app.world, ApiKey::FIND_COORDINATOR).last().unwrap();
             let heartbeats = requests(app.world, ApiKey::CONSUMER_GROUP_HEARTBEAT);
             let (_, moved_at) = *heartbeats.iter().find(|(node, _)| *node == SUCCESSOR).unwrap();
-            assert!(moved_at < found_at + 1500, "{sockets} sockets: found at {found_at}, moved at {moved_at}");
+            assert!(moved_at < found_at + 1500, "{size:?}: found at {found_at}, moved at {moved_at}");
         });
     }
 }
 
-/// The member has to learn of other changes while it cannot connect to its new coordinator.
+/// The member has to learn of other changes while it cannot connect to its new coordinator. With two partitions, it already has
+/// a connection to that broker, but only for fetching.
 #[test]
 fn a_silent_successor_does_not_block_the_refresh() {
-    for sockets in [4, 8] {
-        let mut world = world(1);
+    for (sockets, partitions) in [(4, 1), (8, 1), (4, 2), (8, 2)] {
+        let mut world = world(partitions);
         let config = GroupConfig::new("broker-0", "group", &["t"]);
         GroupApp::with(&mut world, &config, (1, Size { sockets, ..ROOMY }), |app| {
             app.join();
@@ -137,6 +146,25 @@ fn a_silent_successor_does_not_block_the_refresh() {
             app.world.cause(Incident::MoveCoordinator(SUCCESSOR));
             app.world.cluster.requests.clear();
             app.run_until("a lookup", |app| !requests(app.world, ApiKey::FIND_COORDINATOR).is_empty());
+            app.world.cause(Incident::MoveLeader { partition: 0, node: 2, lag_ms: 0 });
+            app.writer.write(app.world, 0, 1);
+            app.run_for(FOLLOW_MS);
+            assert!(has_received_all(app), "{sockets} sockets, {partitions} partitions");
+        });
+    }
+}
+
+/// The first Metadata request on the new connection only checks the cluster ID.
+#[test]
+fn another_broker_finishes_a_refresh_that_fails_at_the_successor() {
+    for sockets in [2, 4, 8] {
+        let mut world = world(1);
+        with_group_member(&mut world, Size { sockets, ..ROOMY }, |app| {
+            app.world.cluster.requests.clear();
+            app.world.cause(Incident::MoveCoordinator(SUCCESSOR));
+            app.run_until("a connection", |app| has_reached_successor(app.world, ApiKey::METADATA));
+            app.world.cluster.faults.script(ApiKey::METADATA, [Fault::LoseRequest]);
+            app.world.network.silent_node = Some(SUCCESSOR);
             app.world.cause(Incident::MoveLeader { partition: 0, node: 2, lag_ms: 0 });
             app.writer.write(app.world, 0, 1);
             app.run_for(FOLLOW_MS);
@@ -242,7 +270,7 @@ fn refused_heartbeats_repeat_no_job() {
                 app.run_for(300);
             }
             let refused_count = requests(app.world, ApiKey::SHARE_GROUP_HEARTBEAT).len();
-            assert!(refused_count >= 4, "{size:?}: {refused_count} refusals cause no change of broker");
+            assert!(refused_count >= 4, "{size:?}: only {refused_count} heartbeats were refused");
             app.world.cluster.faults.clear_script();
             app.catch_up();
             let offsets = Vec::from_iter(app.received.iter().map(|(_, offset, _)| *offset));
@@ -257,7 +285,7 @@ fn setups(socket_counts: &[usize]) -> Vec<(World, Size)> {
     let mut setups = Vec::new();
     for &sockets in socket_counts {
         for (partitions, coordinator) in [(1, 0), (2, 2), (3, 0)] {
-            for seed in 0..3 {
+            for seed in 0..6 {
                 let mut world = world(partitions);
                 world.cluster.coordinator = coordinator;
                 world.rng = Rng::new(seed);
@@ -289,12 +317,26 @@ fn with_share_member(world: &mut World, size: Size, case: impl FnOnce(&mut Share
     }
 }
 
-/// Writes a record every second, so that the member always has something to commit.
+/// Writes a record to each partition every second, so that the member always has something to commit.
 fn keep_consuming(app: &mut GroupApp<'_, '_>, ms: u64) {
     for _ in 0..ms / 1000 {
-        app.writer.write(app.world, 0, 1);
+        for partition in 0..app.world.cluster.partitions.len() {
+            app.writer.write(app.world, partition, 1);
+        }
         app.run_for(1000);
     }
+}
+
+/// Fences the coordinator, and checks that the member receives new records soon after it has found the successor.
+fn assert_follows_partitions(app: &mut GroupApp<'_, '_>, size: Size) {
+    cut_off_and_fence(app.world);
+    let deadline = app.world.now() + 2 * RECOVERY_MS;
+    while !has_reached_successor(app.world, ApiKey::CONSUMER_GROUP_HEARTBEAT) {
+        assert!(app.world.now() < deadline, "{size:?}: the member has not moved");
+        keep_consuming(app, 1000);
+    }
+    app.run_for(FOLLOW_MS);
+    assert!(has_received_all(app), "{size:?}");
 }
 
 /// Whether the member has received the last record of the first partition.
