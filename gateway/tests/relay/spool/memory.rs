@@ -10,9 +10,11 @@ use test_support::small_heap::declare_large_window;
 
 #[test]
 fn a_producer_can_retry_a_batch_whose_zstd_window_could_not_be_allocated() {
-    let site = Site::offline(READINGS);
+    // A change of codec would reopen the outbox, which needs memory too.
+    let site = Site::offline(&format!("{READINGS}\ncompress = 'lz4'"));
     // The spool keeps the buffer into which it decompresses this batch, so only the window is still to be allocated.
-    assert_eq!(site.produce("readings", 0, &batch(&records("a"), (1, 0, 0), Codec::Lz4)), NONE);
+    let compressible = "a".repeat(200);
+    assert_eq!(site.produce("readings", 0, &batch(&records(&compressible), (1, 0, 0), Codec::Lz4)), NONE);
     let plain = batch(&records("b"), (1, 0, 1), Codec::None);
     let compressed = declare_large_window(Batches::new(&plain).next().unwrap().unwrap());
 
@@ -23,5 +25,5 @@ fn a_producer_can_retry_a_batch_whose_zstd_window_could_not_be_allocated() {
 
     site.gateway.limit_new_memory(None);
     assert_eq!(site.produce("readings", 0, &compressed), NONE);
-    assert_eq!(words(&site.forward("readings", 2)), "a b");
+    assert_eq!(words(&site.forward("readings", 2)), format!("{compressible} b"));
 }
