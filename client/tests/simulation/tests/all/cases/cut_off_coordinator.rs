@@ -33,9 +33,7 @@ fn a_late_error_from_the_previous_coordinator_causes_no_lookup() {
             cut_off(app.world);
             keep_consuming(app, 2 * RECOVERY_MS);
         });
-        let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
-        let first_correct = lookups.iter().position(|(node, _)| *node != previous);
-        assert_eq!(first_correct, Some(lookups.len() - 1), "{size:?}: {lookups:?}");
+        assert_first_correct_lookup_is_last(&world, previous, size);
     }
 }
 
@@ -48,9 +46,7 @@ fn a_late_error_on_a_retired_connection_causes_no_lookup() {
             cut_off_and_fence(app.world);
             keep_consuming(app, 2 * RECOVERY_MS);
         });
-        let lookups = requests(&world, ApiKey::FIND_COORDINATOR);
-        let first_correct = lookups.iter().position(|(node, _)| *node != former);
-        assert_eq!(first_correct, Some(lookups.len() - 1), "{lookups:?}");
+        assert_first_correct_lookup_is_last(&world, former, size);
     }
 }
 
@@ -119,9 +115,9 @@ fn a_share_consumer_follows_the_partitions_of_the_former_coordinator() {
 /// A commit and a heartbeat wait for their refusals in turn, so finding the successor takes most of the member's session.
 #[test]
 fn an_idle_member_abandons_its_heartbeat_at_the_former_coordinator() {
-    for (mut world, size) in setups(&[4, 8]) {
+    let check = |mut world: World, size: Size, cause_failure: fn(&mut World)| {
         with_group_member(&mut world, size, |app| {
-            cut_off_and_fence(app.world);
+            cause_failure(app.world);
             app.run_for(2 * RECOVERY_MS);
             assert!(app.changes.iter().all(|(_, change, _)| *change == Change::Assigned), "{size:?}");
             let (_, found_at) = *requests(app.world, ApiKey::FIND_COORDINATOR).last().unwrap();
@@ -129,6 +125,12 @@ fn an_idle_member_abandons_its_heartbeat_at_the_former_coordinator() {
             let (_, moved_at) = *heartbeats.iter().find(|(node, _)| *node == SUCCESSOR).unwrap();
             assert!(moved_at < found_at + 1500, "{size:?}: found at {found_at}, moved at {moved_at}");
         });
+    };
+    for sockets in [4, 8] {
+        check(world(2), Size { sockets, ..ROOMY }, cut_off);
+    }
+    for (world, size) in setups(&[4, 8]) {
+        check(world, size, cut_off_and_fence);
     }
 }
 
@@ -356,6 +358,14 @@ fn assert_has_moved(world: &World, api: ApiKey, size: Size) {
     assert!(has_reached_successor(world, api), "{size:?}");
     let lookups = requests(world, ApiKey::FIND_COORDINATOR);
     assert!(lookups.len() <= 4, "{size:?}: {lookups:?}");
+}
+
+/// Checks that no lookup has followed the first one at another broker than the former coordinator.
+#[track_caller]
+fn assert_first_correct_lookup_is_last(world: &World, former: i32, size: Size) {
+    let lookups = requests(world, ApiKey::FIND_COORDINATOR);
+    let first_correct = lookups.iter().position(|(node, _)| *node != former);
+    assert_eq!(first_correct, Some(lookups.len() - 1), "{size:?}: {lookups:?}");
 }
 
 fn cut_off_and_fence(world: &mut World) {
