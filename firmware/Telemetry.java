@@ -3,6 +3,12 @@
 // Telemetry BOOTSTRAP produce: creates the topic, configures the group, and writes records. For each record it prints
 // what the firmware must also print: partition, offset, key, and the length and hash of the value.
 //
+// Telemetry BOOTSTRAP append CODEC COUNT LENGTH: writes one batch to partition 0, and prints its records likewise. Each value is
+// LENGTH random bytes in base64.
+//
+// Telemetry BOOTSTRAP share COUNT: accepts that many records in the firmware's group. It prints them likewise, each with its
+// delivery count.
+//
 // Telemetry BOOTSTRAP group: prints how the broker sees the group.
 //
 // Telemetry BOOTSTRAP create: creates the topic for the firmware's readings, led by two brokers.
@@ -39,6 +45,10 @@ public class Telemetry {
             read(common, args.length > 2 ? args[2] : READINGS);
         } else if (args[1].equals("sent")) {
             sent(Arrays.copyOfRange(args, 2, args.length));
+        } else if (args[1].equals("append")) {
+            produce(common, 0, args[2], 120_000, noise(Integer.parseInt(args[3]), Integer.parseInt(args[4])));
+        } else if (args[1].equals("share")) {
+            share(common, Integer.parseInt(args[2]));
         } else if (args[1].equals("produce")) {
             prepare(common);
             // Each partition has records that are read in pieces. firmware/README.md explains the marked ones.
@@ -56,9 +66,7 @@ public class Telemetry {
             List<String> small = new ArrayList<>(values(300, 200));
             small.set(7, "[reject] damaged, too");
             // This one does not compress, and makes a block of almost 6 KiB.
-            byte[] noise = new byte[4400];
-            new Random(1).nextBytes(noise);
-            small.set(150, Base64.getEncoder().encodeToString(noise));
+            small.set(150, noise(1, 4400).get(0));
             produce(common, 2, "lz4", 4_000, small);
         } else {
             show(common);
@@ -83,6 +91,18 @@ public class Telemetry {
                 value.append("sensor ").append(random.nextInt(20)).append(" = ").append(random.nextInt(100)).append("; ");
             }
             values.add(value.toString());
+        }
+        return values;
+    }
+
+    /** Texts that lz4 cannot compress: `length` random bytes each, in base64. */
+    static List<String> noise(int count, int length) {
+        Random random = new Random(1);
+        List<String> values = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            byte[] bytes = new byte[length];
+            random.nextBytes(bytes);
+            values.add(Base64.getEncoder().encodeToString(bytes));
         }
         return values;
     }
@@ -113,6 +133,24 @@ public class Telemetry {
                 byte[] value = values.get(i).getBytes(StandardCharsets.UTF_8);
                 long offset = sent.get(i).get().offset();
                 System.out.printf("%d %d key-%d %d %08x%n", partition, offset, i, value.length, fnv1a(value));
+            }
+        }
+    }
+
+    static void share(Map<String, Object> common, int count) {
+        Map<String, Object> config = with(common, "group.id", GROUP);
+        try (ShareConsumer<String, byte[]> consumer =
+                new KafkaShareConsumer<>(config, new StringDeserializer(), new ByteArrayDeserializer())) {
+            consumer.subscribe(List.of(TOPIC));
+            long deadline = System.nanoTime() + Duration.ofMinutes(2).toNanos();
+            int received = 0;
+            while (received < count && System.nanoTime() < deadline) {
+                for (ConsumerRecord<String, byte[]> record : consumer.poll(Duration.ofSeconds(1))) {
+                    System.out.printf("%d %d %s %d %08x %d%n", record.partition(), record.offset(), record.key(),
+                        record.value().length, fnv1a(record.value()), record.deliveryCount().orElseThrow());
+                    received++;
+                }
+                consumer.commitSync();
             }
         }
     }

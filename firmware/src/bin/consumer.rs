@@ -4,6 +4,7 @@
 #![no_std]
 #![no_main]
 
+use core::fmt;
 use core::ptr::NonNull;
 use core::time::Duration;
 use emulator::{console::argument, say};
@@ -76,7 +77,7 @@ fn main() -> ! {
 }
 
 #[inline(never)] // its temporaries must not stay on the stack
-fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Error> {
+fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Failure> {
     let config = place!(ShareConfig<'static> = CONFIG);
     config.client.bootstrap = place!(String<24> = tcp::bootstrap(port));
 
@@ -98,18 +99,25 @@ fn run(consumer: &mut Consumer, patience_ms: u64) -> ! {
     emulator::exit(consume(consumer, patience_ms))
 }
 
-/// Consumes until no record has come for `patience_ms`, and leaves the group.
+/// Joins the group, processes records, and leaves the group, also after a failure.
 #[inline(never)]
-fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Error> {
+fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Failure> {
     let mut shown = Shown::default();
     while consumer.machine().assignment().next().is_none() {
         if uptime_ms() > JOIN_TIMEOUT_MS {
-            return Err(consumer.machine().last_error().unwrap_or(Error::TimedOut));
+            return Err(consumer.machine().last_error().unwrap_or(Error::TimedOut).into());
         }
         idle(consumer, 100)?;
     }
     shown.update(consumer);
     say!("joined");
+    let processed = process_records(consumer, &mut shown, patience_ms);
+    let left = leave(consumer);
+    processed.and(left.map_err(Failure::Client))
+}
+
+/// Processes records until none has come for `patience_ms`.
+fn process_records(consumer: &mut Consumer, shown: &mut Shown, patience_ms: u64) -> Result<(), Failure> {
     let mut last_record_at = uptime_ms();
     let mut was_slow = false;
     while uptime_ms() - last_record_at < patience_ms {
@@ -117,7 +125,7 @@ fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Error> {
         let (receipt, value) = match receive(consumer)? {
             Received::Nothing => continue,
             Received::Record(receipt, value) => (receipt, value),
-            Received::Large(receipt, partition, offset) => (receipt, read_large(consumer, receipt, partition, offset)),
+            Received::Large(receipt, partition, offset) => (receipt, read_large(consumer, receipt, partition, offset)?),
         };
         if value.as_ref().is_some_and(|value| value.start.starts_with(b"[slow]")) && !was_slow {
             was_slow = true;
@@ -125,11 +133,33 @@ fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Error> {
             say!("takes longer than the lock of {lock_ms} ms");
             idle(consumer, lock_ms + 1000)?;
         }
-        // Another member may be able to read what this one cannot.
+        // A record that was damaged on the way may be intact in its next delivery.
         acknowledge(consumer, receipt, value.map_or(AcknowledgeType::RELEASE, |value| value.verdict(receipt)))?;
         last_record_at = uptime_ms();
     }
-    leave(consumer)
+    Ok(())
+}
+
+/// Why the firmware gives up.
+enum Failure {
+    Client(Error),
+    /// The records are intact, but this firmware lacks the codec or the memory for them.
+    Configuration(Unreadable),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Failure::Client(error)
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Failure::Client(error) => error.fmt(f),
+            Failure::Configuration(cause) => cause.fmt(f),
+        }
+    }
 }
 
 enum Received {
@@ -142,7 +172,7 @@ enum Received {
 
 // Each call of the client has its own function, so that only one future is on the stack at a time.
 #[inline(never)]
-fn receive(consumer: &mut Consumer) -> Result<Received, Error> {
+fn receive(consumer: &mut Consumer) -> Result<Received, Failure> {
     Ok(match consumer.recv_timeout(POLL_INTERVAL) {
         Ok(None) => Received::Nothing,
         Ok(Some(record)) => {
@@ -156,14 +186,19 @@ fn receive(consumer: &mut Consumer) -> Result<Received, Error> {
             consumer.unreadable().map_or(Received::Nothing, |receipt| Received::Large(receipt, partition, first_offset))
         }
         Err(ref error) => {
-            print_error(error);
+            report(error)?;
             consumer.unreadable().map_or(Received::Nothing, |receipt| Received::Record(receipt, None))
         }
     })
 }
 
 #[inline(never)]
-fn read_large(consumer: &mut Consumer, receipt: Receipt, partition: i32, offset: i64) -> Option<Value> {
+fn read_large(
+    consumer: &mut Consumer,
+    receipt: Receipt,
+    partition: i32,
+    offset: i64,
+) -> Result<Option<Value>, Failure> {
     let mut key = Vec::<u8, MAX_KEY_LEN>::new();
     let mut value = Value::EMPTY;
     let result = consumer.read_in_pieces(receipt, |piece| match piece.part {
@@ -171,9 +206,22 @@ fn read_large(consumer: &mut Consumer, receipt: Receipt, partition: i32, offset:
         RecordPart::Value => value.add(piece.bytes),
         _ => {}
     });
-    result.as_ref().map_err(print_error).ok()?;
+    if let Err(error) = &result {
+        report(error)?;
+        return Ok(None);
+    }
     print_record(receipt, partition, offset, &key, &value);
-    Some(value)
+    Ok(Some(value))
+}
+
+/// Prints an error, and fails if every delivery would repeat it. Kafka would otherwise archive the intact records.
+#[inline(never)]
+fn report(error: &ConsumeError) -> Result<(), Failure> {
+    print_error(error);
+    match error {
+        ConsumeError::Unreadable { cause, .. } if cause.is_configuration() => Err(Failure::Configuration(*cause)),
+        _ => Ok(()),
+    }
 }
 
 #[inline(never)]
@@ -266,7 +314,6 @@ fn print_record(receipt: Receipt, partition: i32, offset: i64, key: &[u8], value
     say!("acquired {partition} {offset} {offset} delivery {}", receipt.delivery_count());
 }
 
-#[inline(never)]
 fn print_error(error: &ConsumeError) {
     use DecompressErrorKind::Unavailable;
     match error {
@@ -277,8 +324,7 @@ fn print_error(error: &ConsumeError) {
             }
             _ => say!("batch {partition} {first_offset}: {cause}"),
         },
-        ConsumeError::Partition { code, .. } => say!("a partition: {code}: {error}"),
-        _ => say!("the response: {error}"),
+        _ => say!("error: {error}"),
     }
 }
 
