@@ -42,12 +42,15 @@ pub enum FetchError {
     Response(ReadError),
     /// The broker refused the request, or a batch was compressed, which this program cannot read.
     Share(ShareError),
+    /// The member has exceeded a quota, so the broker may have acquired records without sending them. "Lost deliveries" in
+    /// `docs/reading.md` has the rule for pacing.
+    Throttled { throttle_time_ms: i32 },
 }
 
 /// Sends a request, and passes the records of the response to `worker`.
 ///
 /// After an error, send the queued acknowledgements with ShareAcknowledge, if the connection allows it. Stop fetching if the error
-/// is a [configuration error](ShareError::is_configuration).
+/// is a [configuration error](ShareError::is_configuration), and do not restart automatically.
 pub async fn fetch(
     connection: &mut Connection<'_, impl Network>,
     request: &ShareFetchRequest<'_>,
@@ -57,6 +60,7 @@ pub async fn fetch(
     let mut acquired = ChunkedAcquiredReader::<RANGES>::new();
     let mut acks = Acknowledgements::new();
     let mut failure = None;
+    let mut throttle_time_ms = 0;
     let result = loop {
         let next = match events.next(connection.window()) {
             Ok(next) => next,
@@ -90,6 +94,9 @@ pub async fn fetch(
                     break Err(FetchError::Client(error));
                 }
             }
+            Next::Event(Event::ShareFetchResponse(part)) if part.is_start() => {
+                throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
+            }
             Next::Event(Event::PartitionData(data)) if data.is_end() => {
                 flush(&acquired, &mut acks, worker);
                 worker.discard();
@@ -101,7 +108,8 @@ pub async fn fetch(
     // The response may have ended inside a partition.
     flush(&acquired, &mut acks, worker);
     worker.discard();
-    result
+    result?;
+    if throttle_time_ms > 0 { Err(FetchError::Throttled { throttle_time_ms }) } else { Ok(()) }
 }
 
 /// Moves the current partition's acknowledgements to the worker.

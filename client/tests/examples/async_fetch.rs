@@ -78,6 +78,18 @@ fn a_device_fetches() {
     assert!(offsets.committed.is_empty() && offsets.acks.into_iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
 }
 
+#[test]
+fn a_throttled_response_differs_from_an_idle_topic() {
+    let run = |throttle_time_ms| {
+        let mut bytes = Vec::new();
+        let response = ShareFetchResponse { throttle_time_ms, ..Default::default() };
+        frame::append_response(&response, 1, 0, &mut bytes).unwrap();
+        example::run(&bytes, &mut Offsets::default())
+    };
+    assert!(matches!(run(0), Ok(())));
+    assert!(matches!(run(700), Err(device::FetchError::Throttled { throttle_time_ms: 700 })));
+}
+
 /// A frame with a partition that has failed, and one with this log, these acquired ranges and refused acknowledgements.
 fn response(log: &[u8], ranges: impl Iterator<Item = RangeInclusive<i64>>) -> Vec<u8> {
     let range = |(first_offset, last_offset)| AcquiredRecords { first_offset, last_offset, ..Default::default() };
