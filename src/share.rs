@@ -4,6 +4,9 @@
 //! records of aborted transactions, and transaction markers, and the last batch may be truncated. The member may
 //! process only the offsets in `acquired_records`. It has to acknowledge all of these, even those without a record.
 //!
+//! **Kafka's defaults can lose a group's records.** Before the first member joins, follow "Set up the group" in the manual's
+//! `docs/reading.md`.
+//!
 //! | to | use |
 //! |---|---|
 //! | process and acknowledge the records of a response in memory, in order | [`ShareDelivery`] |
@@ -64,7 +67,8 @@
 //! | after the last whole batch | released; a [`ShareDelivery`] also [reports](Step::Report) a truncated batch with acquired offsets |
 //!
 //! Each release uses up one of a record's deliveries, five by default. After the last, the broker archives the record
-//! unprocessed. So stop at an error of [configuration](ShareError::is_configuration), which every delivery would repeat.
+//! unprocessed. So stop at an error of [configuration](ShareError::is_configuration), which every delivery would repeat. Do not
+//! restart automatically, because each start uses a delivery.
 //!
 //! The broker never delivers a gap again, so an offset is a gap only if intact batches show that it has no record.
 //! Kafka's Java consumer differs: it rejects a corrupt batch, and takes offsets after the last batch for gaps.

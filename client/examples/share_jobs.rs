@@ -1,6 +1,8 @@
 //! Runs eight jobs of a share group at a time, until Ctrl-C. A record is the number of seconds that its job takes, which may
 //! exceed the group's lock duration.
 //!
+//! First follow "Set up the group" in `docs/reading.md`, because Kafka's defaults can lose jobs.
+//!
 //! `cargo run --example share_jobs -- localhost:9092 workers jobs`
 
 use kafka_view_client::{Client, share::AcknowledgeType};

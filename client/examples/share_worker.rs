@@ -1,5 +1,7 @@
 //! Prints jobs as a member of a share group, until Ctrl-C. Start several, and they share the work.
 //!
+//! First follow "Set up the group" in `docs/reading.md`, because Kafka's defaults can lose jobs.
+//!
 //! `cargo run --example share_worker -- localhost:9092 workers jobs`
 
 use kafka_view_client::Client;

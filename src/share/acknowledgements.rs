@@ -64,7 +64,7 @@ impl<const N: usize> Acknowledgements<N> {
         self.add(offset..=offset, AcknowledgeType::ACCEPT)
     }
 
-    /// Gives a record back to the group for another delivery.
+    /// Gives a record back to the group for another delivery. [`AcknowledgeType::RELEASE`] says when to do that.
     ///
     /// # Errors
     /// Same as [`add`](Self::add).

@@ -94,6 +94,9 @@ use core::ops::RangeInclusive;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
+/// After a configuration error, do not restart automatically. Also check the `throttle_time_ms` in the response's first event,
+/// because a [throttled response](crate::share) looks like an idle topic.
+///
 /// A partition may be queued several times. Join its ranges, because Kafka ignores all but its last entry in a request.
 ///
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After

@@ -112,8 +112,9 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     /// An error comes only in place of `None`, so it drops no record and no acknowledgement.
     ///
     /// - [`Broker`](ShareError::Broker) if the whole request has failed.
-    /// - The first reported [configuration error](ShareError::is_configuration). Stop fetching, because each further
-    ///   delivery would fail too. A later [`Report`](Step::Report) may have asked for more memory than this error does.
+    /// - The first reported [configuration error](ShareError::is_configuration). Stop fetching, and do not restart
+    ///   automatically, because each further delivery would fail too. A later [`Report`](Step::Report) may have asked for more
+    ///   memory than this error does.
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
         let record = loop {
@@ -175,7 +176,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     /// Skips the unread records at a shutdown. Stay in the loop, because a [`Send`](Step::Send) step may follow.
     ///
     /// The broker delivers the skipped records again after you close the session, or when their locks expire. Each of them may have
-    /// used up a delivery, so if only one job has failed, release its record and continue instead.
+    /// used up a delivery, so do not stop for a job that has failed: [release](AcknowledgeType::RELEASE) or retry its record.
     pub fn stop(&mut self) {
         self.partitions = Partitions::new(Array::default());
         self.reader.clear();

@@ -32,9 +32,9 @@ pub enum ShareError {
 impl ShareError {
     /// Whether this member lacks the memory, limit or codec for a response or a batch, as opposed to the data being corrupt.
     ///
-    /// Stop consuming and correct the configuration. Otherwise every delivery fails in the same way, until the broker
-    /// archives the records. When reading in chunks, corruption can also cause such an error; a checksum mismatch then
-    /// follows at the end of the batch.
+    /// Stop consuming, and correct the configuration before the member starts again. Otherwise every delivery fails in the same
+    /// way, until the broker archives the records. So do not restart automatically. When reading in chunks, corruption can also
+    /// cause such an error; a checksum mismatch then follows at the end of the batch.
     ///
     /// That includes [`WindowTooSmall`](ReadError::WindowTooSmall) and [`FrameTooLarge`], because the broker has already acquired
     /// the records of a response that does not fit.

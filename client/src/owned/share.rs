@@ -45,8 +45,8 @@ use kafka_view::Str;
 /// Each record is locked for this member, by default for 30 seconds. Unless you accept or reject it in that time, it is delivered
 /// again. On tokio, `serve` runs records concurrently, and renews their locks.
 ///
-/// **A new share group starts at the end of its topics**, unless the group's setting `share.auto.offset.reset` on the broker is
-/// `earliest`.
+/// **Kafka's defaults can lose a group's records.** Before the first member joins, follow "Set up the group" in the manual's
+/// `docs/reading.md`.
 ///
 /// The member has no background task, so it makes progress only during calls of its methods. Call `close` at the end. Dropping
 /// the member still asks to leave the group, and tries to send the queued acknowledgements. A blocking member waits for up to a
@@ -167,6 +167,9 @@ waiting_methods! {
             shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::ACCEPT).is_ok() => |_| Ok(());
 
         /// Gives a record back for another delivery, up to the group's limit of deliveries.
+        ///
+        /// The record returns at once, so release it only if it may be at fault. While all jobs fail, keep the record and retry
+        /// it. Wait with `run_for`, and call `renew`.
         async fn release(receipt: Receipt) -> Result<(), Error>,
             shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::RELEASE).is_ok() => |_| Ok(());
 
@@ -305,7 +308,10 @@ where
 
 forward! {
     impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.leave_on_drop {
-        /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`], so that you can reject them.
+        /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`], so that you can reject or release them.
+        ///
+        /// If the cause [`is_configuration`](crate::share::Unreadable::is_configuration), the records are intact. Close the member
+        /// instead, unless `read_in_pieces` can read them. Do not restart automatically, because each start uses a delivery.
         fn unreadable() -> Option<Receipt>;
     }
 }

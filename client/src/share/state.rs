@@ -268,9 +268,11 @@ impl ShareConsumer<'_> {
         self.app.job_time.on_concurrent_job_ended(now.uptime());
     }
 
-    /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject the records, or release them to a member
-    /// that can read them.
-    /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
+    /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject or release the records if they are corrupt.
+    ///
+    /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader). Otherwise,
+    /// [`close`](Self::close) the consumer if the cause [`is_configuration`](super::Unreadable::is_configuration), because the
+    /// records are intact. Do not restart automatically, because each start uses a delivery.
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.collector.take_unreadable_receipt()
     }
