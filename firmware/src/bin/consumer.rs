@@ -76,6 +76,7 @@ fn main() -> ! {
     }
 }
 
+/// Its error type is the same as in `consume`, so that the firmware links only one `emulator::exit`.
 #[inline(never)] // its temporaries must not stay on the stack
 fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Failure> {
     let config = place!(ShareConfig<'static> = CONFIG);
@@ -99,7 +100,7 @@ fn run(consumer: &mut Consumer, patience_ms: u64) -> ! {
     emulator::exit(consume(consumer, patience_ms))
 }
 
-/// Joins the group, processes records, and leaves the group, also after a failure.
+/// Joins the group and processes records. It leaves the group even if processing fails.
 #[inline(never)]
 fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Failure> {
     let mut shown = Shown::default();
@@ -186,7 +187,7 @@ fn receive(consumer: &mut Consumer) -> Result<Received, Failure> {
             consumer.unreadable().map_or(Received::Nothing, |receipt| Received::Large(receipt, partition, first_offset))
         }
         Err(ref error) => {
-            report(error)?;
+            report_or_stop(error)?;
             consumer.unreadable().map_or(Received::Nothing, |receipt| Received::Record(receipt, None))
         }
     })
@@ -207,16 +208,16 @@ fn read_large(
         _ => {}
     });
     if let Err(error) = &result {
-        report(error)?;
+        report_or_stop(error)?;
         return Ok(None);
     }
     print_record(receipt, partition, offset, &key, &value);
     Ok(Some(value))
 }
 
-/// Prints an error, and fails if every delivery would repeat it. Kafka would otherwise archive the intact records.
+/// Prints an error. Fails if this firmware lacks a codec or memory, because releasing the intact records would get them archived.
 #[inline(never)]
-fn report(error: &ConsumeError) -> Result<(), Failure> {
+fn report_or_stop(error: &ConsumeError) -> Result<(), Failure> {
     print_error(error);
     match error {
         ConsumeError::Unreadable { cause, .. } if cause.is_configuration() => Err(Failure::Configuration(*cause)),
