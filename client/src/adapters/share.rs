@@ -136,8 +136,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Gives a record back for another delivery, up to the group's limit. See [`acknowledge`](Self::acknowledge).
     ///
-    /// The record returns at once, so release it only if it may be at fault. While all jobs fail, keep the record and retry it.
-    /// Wait with [`run_for`](Self::run_for), and call [`renew`](Self::renew).
+    /// The broker redelivers the record at once, so release a record only if it may be at fault. While all jobs fail, keep the
+    /// record and retry it. Wait with [`run_for`](Self::run_for), and call [`renew`](Self::renew).
     pub fn release(&mut self, receipt: Receipt) -> impl Future<Output = Result<(), Error>> {
         self.acknowledge(receipt, AcknowledgeType::RELEASE)
     }

@@ -109,6 +109,8 @@ where
     /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Canceling it
     /// aborts the jobs.
     ///
+    /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
+    ///
     /// # Errors
     ///
     /// `limit` is 0, or `recv` or `acknowledge` fails. The running jobs finish first.
@@ -168,8 +170,8 @@ waiting_methods! {
 
         /// Gives a record back for another delivery, up to the group's limit of deliveries.
         ///
-        /// The record returns at once, so release it only if it may be at fault. While all jobs fail, keep the record and retry
-        /// it. Wait with `run_for`, and call `renew`.
+        /// The broker redelivers the record at once, so release a record only if it may be at fault. While all jobs fail, keep the
+        /// record and retry it. Wait with `run_for`, and call `renew`.
         async fn release(receipt: Receipt) -> Result<(), Error>,
             shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::RELEASE).is_ok() => |_| Ok(());
 

@@ -270,9 +270,9 @@ impl ShareConsumer<'_> {
 
     /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject or release the records if they are corrupt.
     ///
-    /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader). Otherwise,
-    /// [`close`](Self::close) the consumer if the cause [`is_configuration`](super::Unreadable::is_configuration), because the
-    /// records are intact. Do not restart automatically, because each start uses a delivery.
+    /// If the cause [`is_configuration`](super::Unreadable::is_configuration), the records are intact, so [`close`](Self::close)
+    /// the consumer. Do not restart automatically, because each start uses a delivery. The exception is a record that is
+    /// [too large](super::Unreadable::TooLarge), if you can [read it in pieces](super::PieceReader).
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.collector.take_unreadable_receipt()
     }

@@ -18,6 +18,8 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Then
     /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this method aborts the jobs.
     ///
+    /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
+    ///
     /// # Errors
     ///
     /// `limit` is 0. The errors of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) are returned after the
