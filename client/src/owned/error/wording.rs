@@ -217,11 +217,14 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
     })
 }
 
+/// Suggests skipping or rejecting only corrupt records. Intact records need a change of configuration.
 fn remedy_for_unreadable(cause: Unreadable) -> &'static str {
-    const RAISE_MEMORY: &str =
-        "set `memory_limit` in `Client::configure` to at least twice that size, or skip or reject the records";
-    const FREE_MEMORY: &str = "give the process more memory, or skip or reject the records";
-    const GIVE_UP: &str = "the records stay unread until you skip or reject them";
+    const RAISE_MEMORY: &str = "set `memory_limit` in `Client::configure` to at least twice that size";
+    const FREE_MEMORY: &str = "give the process more memory";
+    const USE_ANOTHER_CONSUMER: &str = "read these records with a consumer that supports their format and size";
+    if !cause.is_configuration() {
+        return "the records stay unread until you skip or reject them";
+    }
     match cause {
         Unreadable::TooLarge { .. } => RAISE_MEMORY,
         Unreadable::Batch(ReadError::WindowTooSmall { .. }) => {
@@ -232,9 +235,9 @@ fn remedy_for_unreadable(cause: Unreadable) -> &'static str {
             DecompressErrorKind::Unavailable(_) => "enable the Cargo feature of the batch's codec",
             DecompressErrorKind::MemoryTooSmall { .. } => RAISE_MEMORY,
             DecompressErrorKind::OutOfMemory => FREE_MEMORY,
-            _ => GIVE_UP,
+            _ => USE_ANOTHER_CONSUMER,
         },
-        _ => GIVE_UP,
+        _ => USE_ANOTHER_CONSUMER,
     }
 }
 
@@ -364,6 +367,61 @@ fn remedy_for_code(code: ErrorCode, facts: &ErrorFacts) -> Option<&'static str> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kafka_view::compression::{Codec, Decompressor};
+    use kafka_view::{DecodeErrorKind, frame};
+
+    fn decompress_failure(kind: DecompressErrorKind) -> Unreadable {
+        let mut error = Decompressor::new(&mut [], 0).start(Codec::Unknown(7)).unwrap_err();
+        error.kind = kind;
+        Unreadable::Batch(error.into())
+    }
+
+    fn decode_failure(kind: DecodeErrorKind) -> Unreadable {
+        let mut error = frame::length(&[], frame::FrameKind::Response, 0).unwrap_err();
+        error.kind = kind;
+        error.into()
+    }
+
+    fn message(cause: Unreadable) -> String {
+        format!("{cause}; {}", remedy_for_unreadable(cause))
+    }
+
+    fn offers_to_discard(message: &str) -> bool {
+        ["skip", "reject", "release", "discard", "give up"].iter().any(|verb| message.contains(verb))
+    }
+
+    #[test]
+    fn no_message_offers_to_discard_intact_records() {
+        for cause in [
+            Unreadable::TooLarge { needed: 100 },
+            Unreadable::OutOfMemory { needed: 100 },
+            Unreadable::Compressed(Codec::Gzip),
+            Unreadable::Batch(ReadError::WindowTooSmall { needed: 100 }),
+            decompress_failure(DecompressErrorKind::Unavailable(Codec::Zstd)),
+            decompress_failure(DecompressErrorKind::Unavailable(Codec::Unknown(7))),
+            decompress_failure(DecompressErrorKind::TooLarge { needed: 100 }),
+            decompress_failure(DecompressErrorKind::MemoryTooSmall { needed: 100 }),
+            decompress_failure(DecompressErrorKind::OutOfMemory),
+            decode_failure(DecodeErrorKind::UnsupportedMagic(0)),
+            decode_failure(DecodeErrorKind::UnsupportedMagic(1)),
+        ] {
+            assert!(cause.is_configuration(), "{cause:?}");
+            assert!(!offers_to_discard(&message(cause)), "{}", message(cause));
+        }
+    }
+
+    #[test]
+    fn the_message_for_corrupt_records_offers_to_discard_them() {
+        for cause in [
+            Unreadable::Inconsistent,
+            Unreadable::Changed,
+            decompress_failure(DecompressErrorKind::InvalidData),
+            decode_failure(DecodeErrorKind::CrcMismatch),
+            decode_failure(DecodeErrorKind::UnsupportedMagic(3)),
+        ] {
+            assert!(offers_to_discard(&message(cause)), "{}", message(cause));
+        }
+    }
 
     #[test]
     fn only_a_single_broker_gets_the_advice_to_lower_the_replication_factor() {
