@@ -268,6 +268,9 @@ impl Consumer<'_> {
     }
 
     /// Skips the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
+    ///
+    /// If the cause [`is_configuration`](crate::consumer::Unreadable::is_configuration), the records are intact, so correct the
+    /// configuration instead.
     pub fn skip(&mut self, error: &ConsumeError) {
         let ConsumeError::Unreadable { topic, partition, first_offset, last_offset, .. } = *error else { return };
         if let Some(slot) = topic.slot(self.topics()).and_then(|topic| self.topics().find_partition(topic, partition)) {

@@ -312,6 +312,9 @@ impl GroupConsumer<'_> {
     }
 
     /// Gives up the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
+    ///
+    /// If the cause [`is_configuration`](crate::consumer::Unreadable::is_configuration), the records are intact, so correct the
+    /// configuration instead.
     pub fn skip(&mut self, error: &ConsumeError) {
         self.consumer.skip(error);
     }

@@ -121,6 +121,9 @@ forward! {
         /// Continues reading a paused partition.
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;
         /// Skips the records of a [`ConsumeError::Unreadable`]. Other errors change nothing.
+        ///
+        /// If the cause [`is_configuration`](crate::consumer::Unreadable::is_configuration), the records are intact, so correct the
+        /// configuration instead.
         fn skip(error: &ConsumeError);
     }
 }

@@ -281,6 +281,9 @@ forward! {
         #[cfg(feature = "std")]
         fn defer() -> Result<crate::group::Marker, Error>;
         /// Skips the records of a [`ConsumeError::Unreadable`]. Other errors change nothing.
+        ///
+        /// If the cause [`is_configuration`](crate::consumer::Unreadable::is_configuration), the records are intact, so correct the
+        /// configuration instead.
         fn skip(error: &ConsumeError);
     }
 }

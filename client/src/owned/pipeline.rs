@@ -116,6 +116,9 @@ impl<N: Network> Pipeline<N> {
     }
 
     /// Skips the inputs that a [`ConsumeError::Unreadable`] reports, and continues after them.
+    ///
+    /// If the cause [`is_configuration`](crate::consumer::Unreadable::is_configuration), the records are intact, so correct the
+    /// configuration instead.
     pub fn skip(&mut self, error: &ConsumeError) {
         self.consumer.skip(error);
     }

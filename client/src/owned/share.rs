@@ -187,7 +187,8 @@ waiting_methods! {
         ///
         /// # Errors
         ///
-        /// The lock has expired, its session has ended, or the broker cannot renew locks.
+        /// The lock has expired, its session has ended, or the broker cannot renew locks. Log the error and continue: the record
+        /// is just delivered again.
         async fn renew(receipt: Receipt) -> Result<(), Error>;
 
         /// Streams a record that is [too large](crate::share::Unreadable::TooLarge) for the memory into `sink`. Act on the pieces
@@ -310,7 +311,7 @@ where
 
 forward! {
     impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.leave_on_drop {
-        /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`], so that you can reject or release them.
+        /// Returns the receipt for the records of the latest [`ConsumeError::Unreadable`]. Reject or release them if they are corrupt.
         ///
         /// If the cause [`is_configuration`](crate::share::Unreadable::is_configuration), the records are intact. Close the member
         /// instead, unless `read_in_pieces` can read them. Do not restart automatically, because each start uses a delivery.
