@@ -12,7 +12,8 @@ mod work;
 use kafka_view::compression::Decompressor;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::share_acknowledge::AcknowledgeTopic;
-use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareError};
+use kafka_view::messages::share_fetch::ShareFetchRequest;
+use kafka_view::share::{AcknowledgeType, AcquiredRecord};
 use std::process::ExitCode;
 use work::work;
 
@@ -51,6 +52,12 @@ fn run(args: &[String]) -> Result<(), String> {
 fn print_records(received: &[u8], version: i16) -> Result<(), String> {
     let (response, rest) = frame::split(received, FrameKind::Response, MAX_RESPONSE_LEN)
         .map_err(|error| format!("expected a four-byte length and a whole response: {error}\n{HINT}"))?;
+    let (_correlation_id, view) = frame::decode_response::<ShareFetchRequest>(response, version)
+        .map_err(|error| format!("not a ShareFetch response of version {version}: {error}"))?;
+    let is_throttled = view.throttle_time_ms > 0; // `work` does not check this
+    if is_throttled {
+        println!("the response was throttled for {} ms", view.throttle_time_ms);
+    }
     let mut memory = vec![0; MEMORY_LEN]; // only for compressed batches
     let mut decompressor = Decompressor::new(&mut memory, BATCH_LIMIT);
     let mut has_records = false;
@@ -66,11 +73,11 @@ fn print_records(received: &[u8], version: i16) -> Result<(), String> {
         has_failed = true;
     };
     match work(response, version, &mut decompressor, process, report, print_acknowledgements) {
-        Err(ShareError::Decode(error)) => Err(format!("not a ShareFetch response of version {version}: {error}")),
         Err(error) => Err(error.to_string()),
         Ok(()) if has_failed => Err("a part of the response has failed".into()),
         Ok(()) if !rest.is_empty() => Err(format!("{} unread bytes follow the response", rest.len())),
         Ok(()) if has_records => Ok(()),
+        Ok(()) if is_throttled => Err("Kafka omits a throttled response's records, but counts their delivery".into()),
         Ok(()) => {
             println!("the response has no records for this member");
             Ok(())
@@ -99,6 +106,7 @@ fn print_acknowledgements(topic: AcknowledgeTopic<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kafka_view::messages::share_fetch::ShareFetchResponse;
 
     const PATH: &str = "examples/data/share-fetch-response.bin";
 
@@ -132,5 +140,25 @@ mod tests {
         let mut corrupt = RECORDED.to_vec();
         corrupt[200] ^= 1;
         assert_fails(print_records(&corrupt, 1), "a part of the response has failed");
+    }
+
+    #[test]
+    fn tells_a_throttled_response_from_an_idle_topic() {
+        let print_empty = |throttle_time_ms| {
+            let response = ShareFetchResponse { throttle_time_ms, ..Default::default() };
+            let mut buffer = [0; 64];
+            let len = frame::encode_response(&response, 1, 7, &mut buffer).unwrap();
+            print_records(&buffer[..len], 1)
+        };
+        assert_eq!(print_empty(0), Ok(()));
+        assert_fails(print_empty(2500), "throttled");
+    }
+
+    /// The gateway throttles in this way.
+    #[test]
+    fn reads_a_throttled_response_that_has_records() {
+        let mut throttled = RECORDED.to_vec();
+        throttled[9..13].copy_from_slice(&2500_i32.to_be_bytes()); // after length and header
+        assert_eq!(print_records(&throttled, 1), Ok(()));
     }
 }
