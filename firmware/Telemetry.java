@@ -6,6 +6,8 @@
 // Telemetry BOOTSTRAP append CODEC COUNT LENGTH: writes one batch to partition 0, and prints its records likewise. Each value is
 // LENGTH random bytes in base64.
 //
+// Telemetry BOOTSTRAP large: appends likewise one gzip batch that is 3 MB when decompressed.
+//
 // Telemetry BOOTSTRAP share COUNT: accepts that many records in the firmware's group. It prints them likewise, each with its
 // delivery count.
 //
@@ -47,6 +49,8 @@ public class Telemetry {
             sent(Arrays.copyOfRange(args, 2, args.length));
         } else if (args[1].equals("append")) {
             produce(common, 0, args[2], 120_000, noise(Integer.parseInt(args[3]), Integer.parseInt(args[4])));
+        } else if (args[1].equals("large")) {
+            produce(common, 0, "gzip", 4_000_000, values(100, 30_000));
         } else if (args[1].equals("share")) {
             share(common, Integer.parseInt(args[2]));
         } else if (args[1].equals("produce")) {
@@ -119,7 +123,8 @@ public class Telemetry {
 
     static void produce(Map<String, Object> common, int partition, String codec, int batch, List<String> values)
             throws Exception {
-        Map<String, Object> config = with(common, "compression.type", codec, "batch.size", batch, "linger.ms", 1000,
+        // Only a full batch or the flush ends a batch, even on a slow machine.
+        Map<String, Object> config = with(common, "compression.type", codec, "batch.size", batch, "linger.ms", 60_000,
             "max.request.size", 1 << 20);
         try (Producer<String, byte[]> producer =
                 new KafkaProducer<>(config, new StringSerializer(), new ByteArraySerializer())) {

@@ -49,7 +49,9 @@ const HAS_CODEC: bool = cfg!(any(feature = "gzip", feature = "lz4"));
 
 /// The buffer for decompressed bytes. Gzip refers to the last 32 KiB.
 const DECOMPRESSED_LEN: usize = if HAS_CODEC { 33 << 10 } else { 0 };
-const MAX_DECOMPRESSED_BATCH: u64 = 1 << 20;
+
+/// Bounds the work of decompressing one batch. A higher limit costs no RAM.
+const MAX_DECOMPRESSED_BATCH: u64 = 64 << 20;
 
 /// How long to wait for the first assignment.
 const JOIN_TIMEOUT_MS: u64 = 60_000;
