@@ -151,8 +151,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// This lock is not renewed: it has expired, its session has ended, or the broker cannot renew. Log the error and continue:
-    /// the record is just delivered again. Failures of other records are kept for [`flush`](Self::flush).
+    /// This lock is not renewed: it has expired, its session has ended, or the broker cannot renew. Log the error, and finish
+    /// the job anyway. Its record may be delivered again. Failures of other records are kept for [`flush`](Self::flush).
     pub async fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
         // A broker fails all acknowledgements of a partition together. So the queued ones are sent first, separately from the
         // renewal.

@@ -187,8 +187,8 @@ waiting_methods! {
         ///
         /// # Errors
         ///
-        /// The lock has expired, its session has ended, or the broker cannot renew locks. Log the error and continue: the record
-        /// is just delivered again.
+        /// The lock has expired, its session has ended, or the broker cannot renew locks. Log the error, and finish the job anyway.
+        /// Its record may be delivered again.
         async fn renew(receipt: Receipt) -> Result<(), Error>;
 
         /// Streams a record that is [too large](crate::share::Unreadable::TooLarge) for the memory into `sink`. Act on the pieces
