@@ -13,7 +13,8 @@ message! {
         MemberEpoch          member_epoch:           int32;
         /// The rack; null if unknown or unchanged.
         RackId               rack_id:                string nullable = null;
-        /// Names of the subscribed topics; null if unchanged.
+        /// Names of the subscribed topics. Null means unchanged, but send them every time: otherwise a lost response can
+        /// hide a new assignment.
         SubscribedTopicNames subscribed_topic_names: [string] nullable = null, entity(topicName);
     }
 }
