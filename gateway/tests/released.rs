@@ -1,6 +1,6 @@
 //! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf`, `f2c9b09`, `46c8062`, `546efff`, `f1e46b0`,
-//! `710b871`, `1b3d454`, `01e10de`, `33e332e` and `b99de8f`: the crate, flags, configuration keys, metrics and HTTP routes. It may
-//! grow, but nothing here may change.
+//! `710b871`, `1b3d454`, `01e10de`, `33e332e`, `b99de8f` and `a1dd9dd`: the crate, flags, configuration keys, metrics and HTTP
+//! routes. It may grow, but nothing here may change.
 
 use crate::support::{Broker, Gateway, Scratch, eventually, retry};
 use kafka_view::ErrorCode;
