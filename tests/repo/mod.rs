@@ -1,6 +1,5 @@
 //! Rules for the repository itself: its layout, its proofs and its docs.
 
-mod compat;
 mod docs;
 mod fuzz_seeds;
 mod layers;
