@@ -133,6 +133,4 @@ pub use decompress_error::{DecompressError, DecompressErrorKind};
 pub use decompressor::append_decompressed;
 pub(crate) use decompressor::decompress_growing;
 pub use decompressor::{Decompressor, decompress};
-
-#[doc(hidden)]
-pub use {crate::compat::compression::*, decompressor::decompress_with_magic};
+pub(crate) use decompressor::decompress_with_magic;

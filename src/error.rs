@@ -243,8 +243,6 @@ pub enum EncodeErrorKind {
     TagsNotInVersion,
     /// A value that does not have the type of the field, or does not fit it. Only untyped values can have this error.
     WrongType,
-    #[doc(hidden)] // never returned; programs for release 701ee05 may name it
-    ArrayNotRead,
     /// The iterator or closure of an [array](crate::Items#generated-elements) yielded different elements than in an earlier run,
     /// so a count or size would have been wrong.
     ElementsChanged,
@@ -291,7 +289,6 @@ impl fmt::Display for EncodeErrorKind {
                 EncodeErrorKind::TagOrder => "unknown tagged fields are not in ascending order",
                 EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",
                 EncodeErrorKind::WrongType => "value does not fit the field's type",
-                EncodeErrorKind::ArrayNotRead => "array not read",
                 EncodeErrorKind::ElementsChanged => "data changed during encoding",
                 EncodeErrorKind::BufferTooSmall { needed } => {
                     return write!(f, "buffer too small: {needed} bytes are needed");

@@ -23,9 +23,6 @@ use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
 
-#[doc(hidden)]
-pub use crate::compat::frame::*;
-
 /// The content of a frame, which determines its minimum size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]

@@ -101,7 +101,6 @@ mod record_reader;
 pub use crate::checksum::{crc32, crc32c, crc32c_append, crc32c_portable};
 pub use batch::RecordBatch;
 pub use batch_event::{BatchEvent, RecordPart};
-pub(crate) use batch_header::Base;
 pub use batch_header::{BatchHeader, HEADER_LEN, TimestampType};
 pub use batches::Batches;
 pub use build_error::BuildError;
@@ -120,7 +119,3 @@ pub use record_headers::{RecordHeader, RecordHeaderIter, RecordHeaders};
 pub use record_iter::RecordIter;
 pub(crate) use record_layout::RecordLayout;
 pub use record_reader::RecordReader;
-pub(crate) use record_reader::RecordsToCome;
-
-#[doc(hidden)]
-pub use crate::compat::records::*;

@@ -74,9 +74,6 @@ pub enum Preamble {
 pub trait Store: Encode {
     /// What comes before the body.
     const PREAMBLE: Preamble;
-    #[doc(hidden)]
-    #[deprecated = "use `PREAMBLE`"]
-    const FRONT: Preamble = Self::PREAMBLE;
 
     /// Encodes the preamble and the body into `buf`, and returns the number of bytes. Keys have one version only, and
     /// ignore `version`.
@@ -143,16 +140,6 @@ pub struct Stored<'a> {
     pub body_start: usize,
     /// The bytes of the body.
     pub body: &'a [u8],
-    #[doc(hidden)]
-    #[deprecated = "use `body_start`"]
-    pub at: usize,
-}
-
-impl<'a> Stored<'a> {
-    #[expect(deprecated, reason = "`at` needs its value")]
-    fn new(record_type: i16, version: i16, message: Option<Message>, body_start: usize, body: &'a [u8]) -> Self {
-        Stored { record_type, version, message, body_start, body, at: body_start }
-    }
 }
 
 show!(Stored<'_>, |stored| {
@@ -176,12 +163,12 @@ impl Topic {
     /// [`InvalidLength`](Kind::InvalidLength) if the topic has keys, and this one has fewer than two bytes.
     pub fn key(self, bytes: &[u8]) -> Result<Stored<'_>, DecodeError> {
         if !self.has_keys() {
-            return Ok(Stored::new(-1, 0, None, 0, bytes));
+            return Ok(Stored { record_type: -1, version: 0, message: None, body_start: 0, body: bytes });
         }
         let (record_type, body) = split_int16(bytes)?;
         let message = self.names(record_type).map(|[key, _]| key).and_then(Message::from_name);
         let version = message.map_or(0, |message| *message.schema().versions().start());
-        Ok(Stored::new(record_type, version, message, 2, body))
+        Ok(Stored { record_type, version, message, body_start: 2, body })
     }
 
     /// Decodes the preamble of a value. In a topic with keys, `record_type` is the type of the key; `None` becomes -1.
@@ -195,7 +182,7 @@ impl Topic {
             if self.has_keys() { (record_type.unwrap_or(-1), split_int16(bytes)?.0, 2) } else { frame(bytes)? };
         let message = self.names(record_type).map(|[_, value]| value).and_then(Message::from_name);
         let message = message.filter(|message| message.schema().has_version(version));
-        Ok(Stored::new(record_type, version, message, body_start, bytes.get(body_start..).unwrap_or_default()))
+        Ok(Stored { record_type, version, message, body_start, body: bytes.get(body_start..).unwrap_or_default() })
     }
 
     /// Kafka's names of the key and the value of a record type.

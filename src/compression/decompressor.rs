@@ -323,8 +323,7 @@ pub(crate) fn decompress_growing(
 
 /// Same as [`decompress`], for the value of a compressed message of this magic: see [`Decompressor::start_with_magic`].
 #[cfg_attr(not(feature = "lz4"), expect(unused_variables, reason = "only lz4 depends on the magic"))]
-#[doc(hidden)]
-pub fn decompress_with_magic<'o>(
+pub(crate) fn decompress_with_magic<'o>(
     magic: i8,
     codec: Codec,
     input: &[u8],

@@ -4,9 +4,6 @@ use crate::schema::{Names, Schema};
 use crate::wire::{Read, Reader, Write, Writer};
 use crate::{ApiKey, Decode, DecodeError, DecodeErrorKind, Encode, Str};
 
-#[doc(hidden)]
-pub use crate::compat::header::*;
-
 message! {
     /// Comes before the body of every request.
     ///

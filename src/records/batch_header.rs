@@ -144,7 +144,7 @@ pub enum TimestampType {
 
 /// The base of the deltas in the records of a batch.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Base {
+pub(super) struct Base {
     pub(super) offset: i64,
     pub(super) timestamp: i64,
     /// The significant bits of a timestamp delta: all, or none with log append time.
@@ -154,7 +154,7 @@ pub(crate) struct Base {
 
 impl Base {
     /// The base of records without a batch, and of messages, which have their own offsets and timestamps.
-    pub(crate) const ZERO: Self = Base { offset: 0, timestamp: 0, timestamp_mask: -1, sequence: -1 };
+    pub(super) const ZERO: Self = Base { offset: 0, timestamp: 0, timestamp_mask: -1, sequence: -1 };
 }
 
 /// The header of a record batch of magic 2, or of a message of magic 0 or 1.

@@ -75,7 +75,7 @@ impl<'a> Record<'a> {
     }
 
     /// Decodes the record at the front of `bytes`, which may be truncated, and returns it with its size.
-    pub(crate) fn decode_sized(bytes: &'a [u8], base: &Base) -> Result<(Self, usize), DecodeError> {
+    pub(super) fn decode_sized(bytes: &'a [u8], base: &Base) -> Result<(Self, usize), DecodeError> {
         Self::read_any(bytes, base).map_err(|fault| match fault {
             (Kind::Incomplete, _) => DecodeError::cut(bytes.len(), needed(bytes)),
             (kind, at) => DecodeError::new(kind, at),

@@ -166,16 +166,16 @@ impl<'a, 'w> RecordReader<'a, 'w> {
 
 /// The unread records of a batch.
 #[derive(Clone)]
-pub(crate) struct RecordsToCome {
-    pub(crate) left: usize,
-    pub(crate) base: Base,
+pub(super) struct RecordsToCome {
+    pub(super) left: usize,
+    pub(super) base: Base,
     /// The number that the decompressor gave the payload.
     pub(super) payload: usize,
 }
 
 impl RecordsToCome {
     /// Starts a batch, which must have magic 2.
-    pub(crate) fn of_batch(batch: &RecordBatch<'_>) -> Result<Self, DecodeError> {
+    fn of_batch(batch: &RecordBatch<'_>) -> Result<Self, DecodeError> {
         if batch.magic() < 2 {
             return Err(batch.error(Kind::UnsupportedMagic(batch.magic()), MAGIC_AT));
         }

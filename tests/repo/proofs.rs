@@ -4,8 +4,8 @@
 //! the library loses its documentation and is deprecated, with its file and line as the note. Then `missing_docs` lists
 //! the public functions, and `deprecated` lists the calls.
 //!
-//! The library has the features of the panic proof, so functions that need `alloc` are exempt. So are hidden and
-//! deprecated ones. A function in a trait or a macro counts once, however often it is implemented or expanded.
+//! The library has the features of the panic proof, so functions that need `alloc` are exempt. So are hidden ones.
+//! A function in a trait or a macro counts once, however often it is implemented or expanded.
 //! Implementations of other crates' traits, such as `Iterator` and `Debug`, are not tracked.
 
 use std::collections::BTreeSet;
@@ -23,8 +23,8 @@ const CALLBACKS: [&str; 6] = [
     "pub trait Handler",
 ];
 
-/// `compat` only forwards old names to functions that the proofs call. The client's proof says why it has no adapters.
-const EXEMPT: [&str; 3] = ["src/compat", "client/src/adapters", "client/src/blocking"];
+/// The client's proof says why it has no adapters.
+const EXEMPT: [&str; 2] = ["client/src/adapters", "client/src/blocking"];
 
 #[test]
 #[ignore = "needs another build of the library: .ci/run runs it"]

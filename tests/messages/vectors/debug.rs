@@ -467,8 +467,6 @@ fn public_types() -> BTreeSet<String> {
     fn sources(folder: &std::path::Path, all: &mut String) {
         for entry in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
             match entry.is_dir() {
-                // Deprecated and hidden.
-                _ if entry.file_stem().is_some_and(|name| name == "compat") => {}
                 true => sources(&entry, all),
                 false => *all += &std::fs::read_to_string(&entry).unwrap(),
             }

@@ -20,7 +20,7 @@
 //!
 //! - the code of `lz4_flex`, `miniz_oxide` and `twox-hash`, which `stubs/` replaces;
 //! - the features `alloc`, `zstd`, `crc-fast`, `defmt` and `embedded-io-async`;
-//! - deprecated functions, and generic functions with other type arguments than those used here;
+//! - generic functions with other type arguments than those used here;
 //! - the code for hosts with a `usize` of 32 bits;
 //! - the CRC-32 without a table, which microcontrollers use unless they have the feature `gzip`;
 //! - overflow checks and debug assertions, which a release build does not have, and stack overflow.
