@@ -18,7 +18,6 @@ use crate::messages::api_versions::ApiVersionsResponseView;
 use crate::messages::header::{
     PlainRequestHeader, RequestHeader, RequestHeaderView, RequestPreamble, ResponseHeader, ResponseHeaderView,
 };
-use crate::schema::{MessageKind, Schema};
 use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -219,19 +218,26 @@ fn read_header<'a, H>(
 /// # Ok::<(), kafka_view::EncodeError>(())
 /// ```
 ///
+/// A response does not compile in place of a request:
+///
+/// ```compile_fail,E0277
+/// use kafka_view::{frame::encode_request, messages::api_versions::ApiVersionsResponse};
+///
+/// encode_request(&ApiVersionsResponse::default(), 3, 7, None, &mut [0; 64]);
+/// ```
+///
 /// # Errors
 /// The errors of [`Encode::encode`] for the header and the body. [`BufferTooSmall`](EncodeErrorKind::BufferTooSmall)
 /// has the length of the whole frame, which [`request_len`] also returns. After an error, the content of `buf` is undefined.
-/// [`UnsupportedVersion`](EncodeErrorKind::UnsupportedVersion) if the value is not a [`Request`].
-pub fn encode_request(
-    request: &impl Encode,
+pub fn encode_request<R: Request>(
+    request: &R,
     version: i16,
     correlation_id: i32,
     client_id: Option<Str<'_>>,
     buf: &mut [u8],
 ) -> Result<usize, EncodeError> {
-    let api_key = request_api(request)?;
-    Frame::request(RequestPreamble { api_key, api_version: version, correlation_id }, client_id, buf).encode(request)
+    let preamble = RequestPreamble { api_key: R::API_KEY, api_version: version, correlation_id };
+    Frame::request(preamble, client_id, buf).encode(request)
 }
 
 /// Appends a request to `out`, ready to send, and returns its length. After an error, `out` is unchanged.
@@ -300,8 +306,8 @@ pub fn append_request_with_header(
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
-pub fn request_len(request: &impl Encode, version: i16, client_id: Option<Str<'_>>) -> Result<usize, EncodeError> {
-    let preamble = RequestPreamble { api_key: request_api(request)?, api_version: version, correlation_id: 0 };
+pub fn request_len<R: Request>(request: &R, version: i16, client_id: Option<Str<'_>>) -> Result<usize, EncodeError> {
+    let preamble = RequestPreamble { api_key: R::API_KEY, api_version: version, correlation_id: 0 };
     Frame::request(preamble, client_id, &mut []).count(request)
 }
 
@@ -385,13 +391,13 @@ pub fn decode_response<R: Request>(frame: &[u8], version: i16) -> Result<(i32, R
 ///
 /// # Errors
 /// The errors of [`encode_request`], where [`response_len`] returns the length of the frame.
-pub fn encode_response(
-    response: &impl Encode,
+pub fn encode_response<R: Response>(
+    response: &R,
     version: i16,
     correlation_id: i32,
     buf: &mut [u8],
 ) -> Result<usize, EncodeError> {
-    Frame::response(response_api(response)?, version, correlation_id, buf).encode(response)
+    Frame::response(R::API_KEY, version, correlation_id, buf).encode(response)
 }
 
 /// Appends a response to `out`, as [`append_request`] appends a request.
@@ -415,8 +421,8 @@ pub fn append_response(
 ///
 /// # Errors
 /// The errors of [`encode_response`], except for a buffer that is too small.
-pub fn response_len(response: &impl Response, version: i16) -> Result<usize, EncodeError> {
-    Frame::response(response_api(response)?, version, 0, &mut []).count(response)
+pub fn response_len<R: Response>(response: &R, version: i16) -> Result<usize, EncodeError> {
+    Frame::response(R::API_KEY, version, 0, &mut []).count(response)
 }
 
 /// Encodes a response without copying its records, as [`request_pieces`] encodes a request. The same applies to the size of
@@ -445,24 +451,6 @@ pub fn encode_raw(content: &[u8], buf: &mut [u8]) -> Result<usize, EncodeError> 
     let mut frame = Frame::new(buf, 0, false);
     frame.w.raw(content);
     frame.finish()
-}
-
-fn request_api<R: Encode>(_: &R) -> Result<ApiKey, EncodeError> {
-    const { api_of(R::SCHEMA, MessageKind::Request) }
-}
-
-fn response_api<R: Encode>(_: &R) -> Result<ApiKey, EncodeError> {
-    const { api_of(R::SCHEMA, MessageKind::Response) }
-}
-
-/// The API of a message. A message of another kind has no version that can be framed.
-///
-/// The functions of release 701ee05 take any [`Encode`], so their bounds cannot rule that out.
-const fn api_of(schema: &Schema, kind: MessageKind) -> Result<ApiKey, EncodeError> {
-    match schema.api_key {
-        Some(api_key) if schema.kind as u8 == kind as u8 => Ok(api_key),
-        _ => Err(EncodeError::unsupported_version()),
-    }
 }
 
 /// A frame that is being written. The code before and after the body is not generic, so all messages share it.
