@@ -14,7 +14,7 @@ fn main() {
     if EMBEDDED_SYSTEMS.contains(&os.as_str()) && pointer_width != "64" {
         println!("cargo::rustc-cfg=kafka_view_small");
     }
-    if cfg!(feature = "zstd-decode") && !cfg!(feature = "zstd") {
+    if cfg!(feature = "zstd-decode") && !cfg!(any(feature = "zstd", feature = "zstd-native")) {
         println!("cargo::rustc-cfg=kafka_view_zstd_heap_free");
     }
 }

@@ -72,7 +72,7 @@ impl Codec {
     pub const fn can_compress(self) -> bool {
         match self {
             Codec::Gzip => cfg!(all(feature = "gzip", feature = "alloc")),
-            Codec::Zstd => cfg!(feature = "zstd"),
+            Codec::Zstd => cfg!(any(feature = "zstd", feature = "zstd-native")),
             _ => self.can_decompress(),
         }
     }

@@ -132,5 +132,5 @@ pub use decompress_error::{DecompressError, DecompressErrorKind};
 #[cfg(feature = "alloc")]
 pub use decompressor::append_decompressed;
 pub(crate) use decompressor::decompress_growing;
-pub use decompressor::{Decompressor, decompress};
 pub(crate) use decompressor::decompress_with_magic;
+pub use decompressor::{Decompressor, decompress};

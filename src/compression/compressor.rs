@@ -8,7 +8,7 @@ use super::lz4;
 use super::sink::Sink;
 #[cfg(feature = "snappy")]
 use super::snappy;
-#[cfg(feature = "zstd")]
+#[cfg(any(feature = "zstd", feature = "zstd-native"))]
 use super::zstd;
 use crate::codec::Codec;
 
@@ -47,7 +47,7 @@ pub fn compress(codec: Codec, input: &[u8], output: &mut [u8]) -> Result<usize, 
         Codec::Snappy => snappy::compress(input, &mut sink),
         #[cfg(feature = "lz4")]
         Codec::Lz4 => lz4::compress(input, &mut sink),
-        #[cfg(feature = "zstd")]
+        #[cfg(any(feature = "zstd", feature = "zstd-native"))]
         Codec::Zstd => zstd::compress(input, &mut sink)?,
         codec => return Err(CompressError::Unavailable(codec)),
     }

@@ -183,7 +183,7 @@ impl<'w> Decompressor<'w> {
             State::Lz4(lz4) => lz4.fill(input, output),
             #[cfg(kafka_view_zstd_heap_free)]
             State::Zstd(zstd) => zstd.fill(self.tables.zstd(), input, output),
-            #[cfg(feature = "zstd")]
+            #[cfg(any(feature = "zstd", feature = "zstd-native"))]
             State::Zstd(zstd) => zstd.fill(input, output),
         };
         self.at = input.at();
@@ -343,7 +343,7 @@ pub(crate) fn decompress_with_magic<'o>(
             let mut zstd = Zstd::new();
             whole(|| Context::EMPTY, |context, input, output| zstd.fill(context, input, output), input, output)
         }
-        #[cfg(feature = "zstd")]
+        #[cfg(any(feature = "zstd", feature = "zstd-native"))]
         Codec::Zstd => whole(Zstd::new, Zstd::fill, input, output),
         #[allow(unreachable_patterns, reason = "only unknown codecs are left if all features are on")]
         codec => Err(DecompressError::new(Kind::Unavailable(codec), 0)),

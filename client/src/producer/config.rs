@@ -164,7 +164,7 @@ impl Compression {
         GZIP Gzip all(feature = "gzip", feature = "alloc"), "gzip, which needs a heap.";
         SNAPPY Snappy feature = "snappy", "Snappy.";
         LZ4 Lz4 feature = "lz4", "LZ4.";
-        ZSTD Zstd feature = "zstd", "Zstandard, which needs a heap.";
+        ZSTD Zstd any(feature = "zstd", feature = "native"), "Zstandard, which needs a heap.";
     }
 
     /// Your own compressor. It returns the length of its output, or `None` if that does not fit.

@@ -31,7 +31,7 @@ const CODECS: &[(&str, Option<Compression>)] = &[
     ("snappy", Some(Compression::SNAPPY)),
     #[cfg(feature = "lz4")]
     ("lz4", Some(Compression::LZ4)),
-    #[cfg(feature = "zstd")]
+    #[cfg(any(feature = "zstd", feature = "native"))]
     ("zstd", Some(Compression::ZSTD)),
 ];
 

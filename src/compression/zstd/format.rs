@@ -47,7 +47,7 @@ impl BlockHeader {
         Some(BlockHeader { is_last: bits & 1 != 0, block_type, size: (bits >> 3) as usize })
     }
 
-    #[cfg(feature = "zstd")]
+    #[cfg(any(feature = "zstd", feature = "zstd-native"))]
     pub(super) fn to_bytes(self) -> [u8; BLOCK_HEADER_SIZE] {
         let bits = self.size << 3 | (self.block_type as usize) << 1 | usize::from(self.is_last);
         let [a, b, c, ..] = bits.to_le_bytes();
@@ -64,7 +64,7 @@ impl BlockHeader {
 }
 
 /// The header of a frame with a window of at least `window_size` bytes. `window_size` must be at least [`MAX_BLOCK_SIZE`].
-#[cfg(feature = "zstd")]
+#[cfg(any(feature = "zstd", feature = "zstd-native"))]
 pub(super) fn header(checksum: u8, window_size: usize) -> [u8; 6] {
     let [a, b, c, d] = MAGIC;
     let exponent = window_size.next_power_of_two().trailing_zeros() - 10;
