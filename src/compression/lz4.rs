@@ -102,11 +102,12 @@ impl Frame {
         }
         let [_, _, _, _, flags, sizes] = input.peek_at(0)?;
         let mut end = 6;
-        let content_size = match flags & CONTENT_SIZE {
-            0 => None,
-            _ => Some(u64::from_le_bytes(input.peek_at(end)?)),
-        };
-        end += if content_size.is_some() { 8 } else { 0 };
+        let mut content_size = None;
+        if flags & CONTENT_SIZE != 0 {
+            // liblz4 takes a size of 0 as unknown.
+            content_size = Some(u64::from_le_bytes(input.peek_at(end)?)).filter(|&size| size > 0);
+            end += 8;
+        }
         end += if flags & DICTIONARY != 0 { 4 } else { 0 };
         let [checksum] = input.peek_at(end)?;
         if check {

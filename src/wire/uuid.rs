@@ -5,7 +5,8 @@ use core::{error::Error, fmt, str::FromStr};
 
 /// A UUID, such as the id of a topic or a directory.
 ///
-/// Prints and parses Kafka's form, 22 characters of unpadded base64url; `{:#}` prints the hyphenated hex form.
+/// Prints and parses Kafka's form, 22 characters of unpadded base64url; `{:#}` prints the hyphenated hex form. As in Kafka,
+/// parsing ignores padding and the last character's unused bits, so an ID may print differently from the text that you parsed.
 ///
 /// ```
 /// use kafka_view::Uuid;
@@ -63,13 +64,14 @@ impl FromStr for Uuid {
     type Err = ParseUuidError;
 
     fn from_str(text: &str) -> Result<Self, ParseUuidError> {
+        let text = text.strip_suffix("==").unwrap_or(text);
         let mut bits = 0u128;
         for (i, &character) in text.as_bytes().iter().enumerate() {
             let sextet = ALPHABET.iter().zip(0u128..).find(|(c, _)| **c == character).ok_or(ParseUuidError)?.1;
             bits = match i {
                 0..21 => bits << 6 | sextet,
-                // Only 2 bits of the last character count. If others were allowed, an id would have several spellings.
-                21 if sextet & 0xf == 0 => bits << 2 | sextet >> 4,
+                // Only 2 bits of the last character count. Kafka ignores the others.
+                21 => bits << 2 | sextet >> 4,
                 _ => return Err(ParseUuidError),
             };
         }
@@ -98,11 +100,14 @@ mod tests {
             assert_eq!(id.to_string().parse(), Ok(id));
         }
         assert_eq!(Uuid::ZERO.to_string(), "AAAAAAAAAAAAAAAAAAAAAA");
+        for spelling in ["MkU3OEVBNTcwNTJENDM2Qg", "MkU3OEVBNTcwNTJENDM2Qk", "MkU3OEVBNTcwNTJENDM2Qg=="] {
+            assert_eq!(spelling.parse(), Ok(Uuid(*b"2E78EA57052D436B")), "{spelling}");
+        }
         for bad in [
             "",
             "AAAAAAAAAAAAAAAAAAAAA",
             "AAAAAAAAAAAAAAAAAAAAAAA",
-            "AAAAAAAAAAAAAAAAAAAAAB",
+            "AAAAAAAAAAAAAAAAAAAAAA=",
             "AAAAAAAAAAAAAAAAAAAA==",
             "é",
         ] {

@@ -105,7 +105,7 @@ fn ways() -> Vec<Way> {
         add(format!("gzip {level}"), Codec::Gzip, 33 << 10, Box::new(move |bytes| gzip(level, bytes)));
     }
     add("snappy raw".to_owned(), Codec::Snappy, 8 << 20, Box::new(raw_snappy));
-    for (chunk, versions) in [(32 << 10, BIG), (1000, LITTLE)] {
+    for (chunk, versions) in [(32 << 10, BIG), (1000, LITTLE), (5000, [0; 8])] {
         let name = format!("snappy xerial {chunk}");
         add(name, Codec::Snappy, chunk, Box::new(move |bytes| xerial(chunk, versions, bytes)));
     }
@@ -507,7 +507,8 @@ fn snappy_frames() {
 
     let error = |input: &[u8]| whole(codec, input, 100).map_err(|error| (error.kind, error.offset as usize));
     let header = &one[..16];
-    assert_eq!(error(&xerial(10, [0; 8], b"x")), Err((Kind::InvalidHeader, 8)));
+    assert_eq!(error(&xerial(10, [0; 8], b"x")), Ok(b"x".to_vec()), "Kafka ignores the versions");
+    assert_eq!(error(&header[..12]), Err((Kind::Truncated, 12)));
     assert_eq!(error(&[header, &[0xff; 4]].concat()), Err((Kind::InvalidHeader, 16)));
     assert_eq!(error(&[header, &[0x7f, 0xff, 0xff, 0xff]].concat()), Err((Kind::Truncated, 20)));
     assert_eq!(error(&[header, &[0, 0, 0, 0], &[0, 0, 0, 1, 0]].concat()), Err((Kind::InvalidHeader, 20)));
@@ -622,6 +623,7 @@ fn lz4_frames() {
     assert_eq!(error(&lz4_frame(0x60, 0x30, b"", &[])), Err((Kind::InvalidHeader, 5)));
     assert_eq!(error(&lz4_frame(0x60, 0xc0, b"", &[])), Err((Kind::InvalidHeader, 5)));
     assert_eq!(error(&lz4_frame(0x61, 0x40, &[1, 2, 3, 4], &[])), Err((Kind::Unsupported, 4)));
+    assert_eq!(error(&lz4_frame(0x68, 0x40, &[0; 8], &[b"three"])), Ok(b"three".to_vec()), "a size of 0 is unknown");
     // False content sizes: too large, too small, impossible, above the limit.
     assert_eq!(error(&lz4_frame(0x68, 0x40, &6u64.to_le_bytes(), &[b"three"])).unwrap_err().0, Kind::SizeMismatch);
     assert_eq!(error(&lz4_frame(0x68, 0x40, &4u64.to_le_bytes(), &[b"three"])).unwrap_err().0, Kind::SizeMismatch);
@@ -894,7 +896,7 @@ fn payload(lengths: impl IntoIterator<Item = usize>) -> (Vec<u8>, i32) {
     (payload, count)
 }
 
-/// A batch with this payload. The CRC is wrong.
+/// A batch with this payload.
 fn batch(codec: Codec, count: i32, payload: &[u8]) -> Vec<u8> {
     let mut batch = vec![0; 8];
     batch.extend((49 + payload.len() as i32).to_be_bytes());
@@ -904,6 +906,8 @@ fn batch(codec: Codec, count: i32, payload: &[u8]) -> Vec<u8> {
     batch.extend([0xff; 14]);
     batch.extend(count.to_be_bytes());
     batch.extend(payload);
+    let crc = kafka_view::records::crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
     batch
 }
 
