@@ -72,16 +72,17 @@ fn every_code_outside_of_a_transaction() {
         (ApiKey::HEARTBEAT, &[]),
         // `FetchCollector`, `ShareFetchCollector` and `OffsetFetcherUtils`.
         (ApiKey::FETCH, &[(Retry, &[-1]), (GiveUp, &[2]), (RefreshMetadata, &[78])]),
-        (ApiKey::SHARE_FETCH, &[(Retry, &[-1, 15]), (GiveUp, &[2, 35]), (RefreshMetadata, &[78])]),
-        (ApiKey::LIST_OFFSETS, &[(Retry, &[-1])]),
+        // Our own rules: -1 and 89 of ShareFetch, where a retry loses records, and 2 of ListOffsets, as for Fetch.
+        (ApiKey::SHARE_FETCH, &[(Retry, &[15]), (GiveUp, &[2, 35, 89]), (RefreshMetadata, &[-1, 78])]),
+        (ApiKey::LIST_OFFSETS, &[(Retry, &[-1]), (GiveUp, &[2])]),
         // `CommitRequestManager`.
         (ApiKey::OFFSET_COMMIT, &[(FindCoordinator, &[7]), (Retry, &[3, 100])]),
         (ApiKey::OFFSET_FETCH, &[(Retry, &[3, 100])]),
         // `ShareConsumeRequestManager`.
         (ApiKey::SHARE_ACKNOWLEDGE, &[(Retry, &[15]), (GiveUp, &[3, 6, 35, 74, 100])]),
-        // `ConsumerHeartbeatRequestManager` and `ShareHeartbeatRequestManager`.
-        (ApiKey::CONSUMER_GROUP_HEARTBEAT, &[(GiveUp, &[35])]),
-        (ApiKey::SHARE_GROUP_HEARTBEAT, &[(GiveUp, &[35])]),
+        // `ConsumerHeartbeatRequestManager` and `ShareHeartbeatRequestManager`. The rules for -1 and 2 are our own.
+        (ApiKey::CONSUMER_GROUP_HEARTBEAT, &[(Retry, &[-1]), (GiveUp, &[35])]),
+        (ApiKey::SHARE_GROUP_HEARTBEAT, &[(Retry, &[-1]), (GiveUp, &[2, 35])]),
     ];
     for (api, rules) in apis {
         for &code in ErrorCode::ALL {

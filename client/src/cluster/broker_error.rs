@@ -14,20 +14,10 @@ pub(crate) struct BrokerError {
 }
 
 impl BrokerError {
-    /// Classifies a code as the protocol library does, with two exceptions.
     #[inline(always)] // The API is a constant, so a program links only the rules for its own requests.
     pub fn new(api: ApiKey, code: ErrorCode) -> Self {
         debug_assert!(!code.is_ok());
-        let action = match (api, code) {
-            // A group member must not stop because of an internal error of its coordinator.
-            (ApiKey::SHARE_GROUP_HEARTBEAT | ApiKey::CONSUMER_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => {
-                ErrorAction::Retry
-            }
-            // As with Fetch, asking again does not repair a damaged log.
-            (ApiKey::LIST_OFFSETS | ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::CORRUPT_MESSAGE) => ErrorAction::GiveUp,
-            _ => code.action_for(api),
-        };
-        BrokerError { api, code, action }
+        BrokerError { api, code, action: code.action_for(api) }
     }
 
     pub fn error(self) -> Error {
