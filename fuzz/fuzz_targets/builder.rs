@@ -66,6 +66,7 @@ fn build(data: &[u8]) {
             match builder.push(&record) {
                 Ok(()) => {
                     assert_eq!((with, builder.count()), (Ok(builder.size()), before.1 + 1));
+                    assert!(record.timestamp >= -1 || record.offset.is_some(), "a new record has a time before 1970");
                     accepted.push(record);
                 }
                 Err(error) => {

@@ -24,7 +24,7 @@ pub enum BuildError {
     OffsetOrder,
     /// An offset that exceeds the base offset by 2^31 or more, the last offset in the settings, or 64 bits.
     OffsetRange,
-    /// A maximum timestamp or delete horizon below -1, log append time without a maximum, or
+    /// A new record's timestamp, a maximum timestamp or a delete horizon below -1, log append time without a maximum, or
     /// [`TimestampType::None`](super::TimestampType::None).
     Timestamp,
     /// A transaction, its end, an epoch or a sequence without a producer ID, or a producer ID below -1.

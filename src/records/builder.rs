@@ -183,7 +183,7 @@ impl BatchSettings {
 
 /// Writes a batch of magic 2 into a buffer: first the records, one at a time, and finally the header in front of them.
 ///
-/// It rejects what Kafka's `MemoryRecordsBuilder` rejects, except for timestamps before 1970. A record that is rejected or does
+/// It rejects what Kafka's `MemoryRecordsBuilder` rejects. A record that is rejected or does
 /// not fit leaves the batch unchanged, so you can finish it and push the record into the next one. To collect records over time,
 /// [`suspend`](Self::suspend) the builder.
 ///
@@ -662,6 +662,9 @@ impl Totals {
         value: impl Field,
     ) -> Result<(Deltas, Self), BuildError> {
         settings.check_key(record.key)?;
+        if record.timestamp < -1 && record.offset.is_none() {
+            return Err(BuildError::Timestamp);
+        }
         let next = match self.last_offset {
             None => self.base_offset.or(record.offset).unwrap_or(0),
             Some(last) => last.checked_add(1).ok_or(BuildError::OffsetRange)?,

@@ -19,8 +19,8 @@ pub struct NewRecord<'a> {
     /// The offset. `None` continues after the previous record; the first record gets the base offset, or 0. Gaps are valid, but
     /// only brokers write them.
     pub offset: Option<i64>,
-    /// Milliseconds since the Unix epoch; -1 for none. Times before 1970 are negative: Kafka's Java producer refuses them,
-    /// but brokers store them.
+    /// Milliseconds since the Unix epoch; -1 for none. A lower value is refused, because it would keep a broker from
+    /// compacting the partition. Only the copy of a stored record, which has an [`offset`](Self::offset), may have one.
     pub timestamp: i64,
     /// The key. Null and empty are distinct.
     pub key: Option<&'a [u8]>,

@@ -7,8 +7,8 @@ use kafka_view::compression::{Codec, CompressError};
 use kafka_view::messages::control_record::{EndTxnMarker, KRaftVersionRecord, SnapshotFooterRecord};
 use kafka_view::messages::leader_change_message::LeaderChangeMessage;
 use kafka_view::records::{
-    BatchSettings, Batches, BuildError, ControlRecord, NewRecord, RecordBatch, RecordBatchBuilder, RecordBatchMut,
-    RecordHeader, TimestampType, crc32c,
+    BatchSettings, Batches, BuildError, ControlRecord, NewRecord, Recipient, RecordBatch, RecordBatchBuilder,
+    RecordBatchMut, RecordHeader, TimestampType, crc32c,
 };
 use kafka_view::{DecodeErrorKind as Kind, EncodeErrorKind};
 use proptest::prelude::*;
@@ -209,9 +209,10 @@ fn refuses_what_kafka_refuses() {
         (fine, at(max), NewRecord::default(), Some(BuildError::OffsetRange)),
         (based(i64::MAX), at(i64::MAX), NewRecord::default(), Some(BuildError::OffsetRange)),
         (based(i64::MIN), at(i64::MIN), at(i64::MAX), Some(BuildError::OffsetRange)),
-        (fine, timed(-1), timed(-2), None),
+        (fine, timed(-1), timed(-2), Some(BuildError::Timestamp)),
         (fine, timed(i64::MAX), timed(-1), None),
-        (fine, NewRecord::default(), timed(i64::MIN), None),
+        (fine, NewRecord::default(), timed(i64::MIN), Some(BuildError::Timestamp)),
+        (fine, NewRecord::default(), NewRecord { timestamp: i64::MIN, ..at(1) }, None),
         (up_to(5), timed(5), timed(-1), None),
         (up_to(5), timed(4), timed(6), None),
         (up_to(-1), timed(-1), timed(0), None),
@@ -811,7 +812,7 @@ fn settings_of_real_producers() {
         let batch = Batches::new(&bytes).next().unwrap().unwrap();
         let payload = decompressed(&batch).unwrap();
         let records: Vec<NewRecord<'_>> =
-            batch.records_in(&payload).unwrap().map(|record| record.unwrap().into()).collect();
+            batch.assume_intact().records_in(&payload).unwrap().map(|record| record.unwrap().into()).collect();
         let again = built(BatchSettings::of(&batch), &records).unwrap();
         let again = Batches::new(&again).next().unwrap().unwrap();
         assert_eq!(
@@ -819,5 +820,22 @@ fn settings_of_real_producers() {
             (0, 2, 1002),
             "{offset} {timestamp}"
         );
+    }
+}
+
+#[test]
+fn only_a_stored_record_may_have_a_time_before_1970() {
+    let mut buf = [0; 256];
+    let mut builder = RecordBatchBuilder::new(&mut buf, BatchSettings::default()).unwrap();
+    let new = NewRecord { timestamp: -2, ..Default::default() };
+    assert_eq!(builder.push(&new), Err(BuildError::Timestamp));
+    assert_eq!(RecordBatchBuilder::size_of(BatchSettings::default(), [new]), Err(BuildError::Timestamp));
+    builder.push(&NewRecord { timestamp: -1, ..new }).unwrap();
+    builder.push(&NewRecord { offset: Some(1), ..new }).unwrap();
+    let stored = builder.finish().unwrap();
+    for recipient in [Recipient::Consumer, Recipient::Broker] {
+        let mut out = [0; 256];
+        let rebuilt = stored.rebuild(recipient, &mut [], &mut out, |record, batch| batch.push(&record.into())).unwrap();
+        assert!(rebuilt.records().unwrap().map(|record| record.unwrap().timestamp).eq([-1, -2]));
     }
 }

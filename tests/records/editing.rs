@@ -22,8 +22,10 @@ fn first(bytes: &[u8]) -> RecordBatch<'_> {
 fn batch(settings: BatchSettings, codec: Codec, timestamps: &[i64]) -> Vec<u8> {
     let (mut plain, value) = (Vec::new(), b"amount=100;".repeat(10));
     let mut builder = RecordBatchBuilder::appending(&mut plain, settings, LIMIT).unwrap();
-    for &timestamp in timestamps {
-        builder.push(&NewRecord { timestamp, value: Some(&value), ..Default::default() }).unwrap();
+    for (offset, &timestamp) in (settings.base_offset.unwrap_or(0)..).zip(timestamps) {
+        builder
+            .push(&NewRecord { offset: Some(offset), timestamp, value: Some(&value), ..Default::default() })
+            .unwrap();
     }
     let plain = builder.finish().unwrap();
     plain.compress(codec, &mut vec![0; plain.size()]).unwrap().as_bytes().to_vec()
