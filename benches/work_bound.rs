@@ -154,7 +154,7 @@ fn cases() -> &'static [Case] {
         ("messages in a wrapper", messages, 500, |bytes, _| {
             let wrapper = wrapper();
             let batch = Batches::new(&wrapper).next().unwrap().unwrap();
-            count(batch.records_in(bytes).unwrap())
+            count(batch.assume_intact().records_in(bytes).unwrap())
         }),
         ("builder", zeros, 2000, |bytes, buffers| {
             let mut builder = RecordBatchBuilder::new(&mut buffers.out, BatchSettings::default()).unwrap();

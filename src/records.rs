@@ -2,7 +2,8 @@
 //!
 //! A message keeps its records as bytes. [`Records::batches`](crate::Records::batches) iterates over the batches,
 //! [`RecordBatch::records`] over the records of a batch, and [`Record::headers`] over the headers of a record. Everything
-//! borrows from the bytes and is decoded on demand: reading a batch header is free, and a record takes one pass over its bytes.
+//! borrows from the bytes and is decoded on demand: reading a batch header is free, and the records take one pass after
+//! that of the checksum.
 //!
 //! ```
 //! use kafka_view::Records;
@@ -19,7 +20,6 @@
 //!         Err(error) if error.is_incomplete() => break, // truncated by max_bytes
 //!         batch => batch?,
 //!     };
-//!     batch.verify_crc()?;
 //!     assert_eq!((batch.base_offset(), batch.next_offset()), (100, 101));
 //!     assert_eq!(batch.codec(), Codec::None);
 //!     for record in batch.records()? {
@@ -49,11 +49,15 @@
 //!
 //! Errors inside a complete batch are never [`Incomplete`](crate::DecodeErrorKind::Incomplete), because more bytes cannot help.
 //!
-//! # Checksums and compression
+//! # Checksums
 //!
-//! Both are up to you. [`RecordBatch::verify_crc`] verifies the checksum. For a compressed batch, [`RecordBatch::records`]
-//! returns the error [`Compressed`](crate::DecodeErrorKind::Compressed) with the codec. If the codec's feature is enabled,
-//! there are two ways to continue:
+//! Reading the records of a batch first verifies its checksum. Reading its header does not. To use a hardware CRC unit, or to
+//! salvage a damaged log, see [`RecordBatch::assume_intact`].
+//!
+//! # Compression
+//!
+//! For a compressed batch, [`RecordBatch::records`] returns the error [`Compressed`](crate::DecodeErrorKind::Compressed) with the
+//! codec. If the codec's feature is enabled, there are two ways to continue:
 //!
 //! - [`RecordBatch::decompress`] the batch into a buffer, and iterate over [`RecordBatch::records_in`] that buffer.
 //! - Read one record at a time with a [`RecordReader`], for batches larger than memory.

@@ -29,6 +29,7 @@
 //! # Ok::<(), kafka_view::DecodeError>(())
 //! ```
 
+use crate::checksum::crc32c;
 use crate::error::{DecodeError, DecodeErrorKind as Kind, EncodeError};
 use crate::message::{Decode, Encode};
 use crate::messages::Message;
@@ -199,11 +200,12 @@ impl Topic {
 
 /// Decodes a snapshot of a partition's producers, a file with the extension `.snapshot`.
 ///
-/// Layout: int16 version, body. The body has a checksum, the CRC-32C of all bytes after it, which is not verified.
+/// Layout: int16 version, body. The body starts with a checksum, the CRC-32C of all bytes after it. To salvage a damaged
+/// snapshot, decode its body as a [`ProducerSnapshotView`].
 ///
 /// # Errors
-/// The errors of [`Decode::decode`], but bytes that end too early are
-/// [`InvalidLength`](Kind::InvalidLength), because a file cannot grow.
+/// [`CrcMismatch`](Kind::CrcMismatch) at the checksum, byte 2. Otherwise the errors of [`Decode::decode`], but bytes that end too
+/// early are [`InvalidLength`](Kind::InvalidLength), because a file cannot grow.
 ///
 /// ```
 /// use kafka_view::storage::producer_snapshot;
@@ -213,11 +215,17 @@ impl Topic {
 /// # Ok::<(), kafka_view::DecodeError>(())
 /// ```
 pub fn producer_snapshot(bytes: &[u8]) -> Result<ProducerSnapshotView<'_>, DecodeError> {
+    const CRC_AT: usize = 2;
+    const CRC_END: usize = 6;
     let (version, _) = split_int16(bytes)?;
     if !ProducerSnapshotView::SCHEMA.has_version(version) {
         return Err(DecodeError::new(Kind::UnsupportedVersion, 0));
     }
-    body(bytes, 2, version)
+    let snapshot: ProducerSnapshotView<'_> = body(bytes, CRC_AT, version)?;
+    if crc32c(bytes.get(CRC_END..).unwrap_or_default()) != snapshot.crc {
+        return Err(DecodeError::new(Kind::CrcMismatch, CRC_AT));
+    }
+    Ok(snapshot)
 }
 
 stored! { ProducerSnapshot Preamble::Value; }

@@ -58,7 +58,6 @@ fn committed_records(partition: &PartitionDataView<'_>) -> u64 {
     let mut filter = ReadCommitted::new(partition.aborted_transactions.unwrap_or_default(), &mut table).unwrap();
     for batch in partition.records.unwrap().batches() {
         let batch = batch.unwrap();
-        records::verify_crc(&batch);
         if filter.admits(&batch).unwrap() {
             for record in batch.records().unwrap() {
                 sum += records::of_record(&record.unwrap());

@@ -55,7 +55,7 @@ pub fn batch_of(offsets: Range<i64>, headers: usize, delay: fn(i64) -> i64) -> V
 /// The timestamps and values that "write records" puts into a batch, and the size of that batch.
 pub fn readings() -> (&'static [(i64, &'static [u8])], usize) {
     let batch = Records::from(leak(batch(100, 0))).batches().next().unwrap().unwrap();
-    let mut records = allocations::forbid(|| batch.records()).unwrap();
+    let mut records = allocations::forbid(|| batch.assume_intact().records()).unwrap();
     let records = std::iter::from_fn(|| allocations::forbid(|| records.next())).map(Result::unwrap);
     (leak(records.map(|record| (record.timestamp, record.value.unwrap()))), batch.size())
 }
@@ -73,7 +73,7 @@ fn build(readings: &[(i64, &[u8])], buf: &mut [u8]) -> usize {
 fn header_lengths(bytes: &[u8]) -> u64 {
     let mut sum = 0;
     for batch in Records::from(bytes).batches() {
-        for record in batch.unwrap().records().unwrap() {
+        for record in batch.unwrap().assume_intact().records().unwrap() {
             for header in record.unwrap().headers {
                 sum += header.key.len() + header.value.map_or(0, <[u8]>::len);
             }
@@ -87,7 +87,6 @@ pub fn by_reader(records: Records<'_>, decompressor: &mut Decompressor<'_>) -> u
     let mut sum = 0u64;
     for batch in records.batches() {
         let batch = batch.unwrap();
-        verify_crc(&batch);
         let mut reader = RecordReader::new(&batch, decompressor).unwrap();
         while let Some(record) = reader.next_record().unwrap() {
             sum = sum.wrapping_add(of_record(&record));
@@ -122,7 +121,7 @@ pub fn every_record(records: Records<'_>, check: impl Fn(&RecordBatch<'_>)) -> u
     for batch in records.batches() {
         let batch = batch.unwrap();
         check(&batch);
-        for record in batch.records().unwrap() {
+        for record in batch.assume_intact().records().unwrap() {
             sum = sum.wrapping_add(of_record(&record.unwrap()));
         }
     }
@@ -152,7 +151,7 @@ pub fn value_lengths(bytes: &[u8], check: impl Fn(&RecordBatch<'_>)) -> u64 {
     for batch in Records::from(bytes).batches() {
         let batch = batch.unwrap();
         check(&batch);
-        for record in batch.records().unwrap() {
+        for record in batch.assume_intact().records().unwrap() {
             sum += record.unwrap().value.map_or(0, <[u8]>::len) as u64;
         }
     }

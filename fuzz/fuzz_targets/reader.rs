@@ -28,7 +28,8 @@ fn read(data: &[u8]) {
             .copy_from_slice(&i32::try_from(HEADER_LEN + payload.len() - 12).expect("inputs are small").to_be_bytes());
         bytes[22] = codec % 5;
         bytes[60] = count;
-        let batch = Batches::new(bytes).next().expect("there is one batch").expect("the batch is complete");
+        let batch =
+            Batches::new(bytes).next().expect("there is one batch").expect("the batch is complete").assume_intact();
         let window = &mut memory[..usize::from(window) << 8];
         let mut decompressor = Decompressor::new(window, LIMIT as u64);
         let mut reader = RecordReader::new(&batch, &mut decompressor).expect("codec and count are valid");

@@ -27,8 +27,12 @@ fn records(data: &[u8]) {
         at = batches.consumed();
         assert_eq!(batch.verify_crc().is_ok(), batch.crc() == batch.compute_crc());
         assert_bounded(batch);
-        held += records_of(&batch);
-        check_inner(&batch, data);
+        if let Err(error) = batch.verify_crc() {
+            assert!(batch.records().is_err());
+            assert_eq!(batch.records_in(data).err(), Some(error));
+        }
+        held += records_of(&batch.assume_intact());
+        check_inner(&batch.assume_intact(), data);
     }
     assert_eq!(data[at..], *batches.rest());
     assert!(held <= data.len(), "{held} records and headers in {} bytes", data.len());
@@ -87,8 +91,12 @@ fn check_inner(batch: &RecordBatch<'_>, decompressed: &[u8]) {
     let alone = Batches::new(decompressed);
     for (record, alone) in records.zip(alone) {
         let Ok(record) = record else { return };
-        let alone =
-            alone.expect("`records_in` has read it").records().expect("inner messages are not compressed").next();
+        let alone = alone
+            .expect("`records_in` has read it")
+            .assume_intact()
+            .records()
+            .expect("inner messages are not compressed")
+            .next();
         let alone = alone.expect("a message is a record").expect("`records_in` has read it");
         assert_eq!((record.key, record.value), (alone.key, alone.value));
     }

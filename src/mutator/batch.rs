@@ -119,6 +119,7 @@ struct OwnedBatch {
 
 impl OwnedBatch {
     fn decode(batch: &RecordBatch<'_>) -> Option<Self> {
+        let batch = &batch.assume_intact(); // `encode` writes a correct checksum
         let mut decompressed = Vec::new();
         let records = match batch.records() {
             Ok(records) => records,

@@ -24,7 +24,8 @@ use {
 /// counts as a batch of one record, and a compressed message as a batch of all messages inside it.
 ///
 /// All bytes of the batch are present. Everything else is checked when it is read, so the header is readable even if the
-/// checksum, the codec or the records are invalid.
+/// checksum, the codec or the records are invalid. [`records`](Self::records), [`records_in`](Self::records_in) and a
+/// [`RecordReader`](super::RecordReader) verify the checksum before they return any record.
 ///
 /// | at | size | field of magic 2 | |
 /// |---|---|---|---|
@@ -57,18 +58,20 @@ use {
 /// | | | value | in a compressed message the [`payload`](Self::payload): a sequence of messages |
 ///
 /// Batches are equal if their bytes are equal, regardless of where they [start](BatchHeader::start).
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub struct RecordBatch<'a> {
     header: BatchHeader<'a>,
+    /// Whether its records are read without verifying the checksum.
+    is_assumed_intact: bool,
 }
 
-const _: () = assert!(size_of::<RecordBatch<'_>>() <= 4 * size_of::<usize>());
+const _: () = assert!(size_of::<RecordBatch<'_>>() <= 5 * size_of::<usize>());
 
 impl<'a> RecordBatch<'a> {
     /// The complete entry in `bytes`, which begins at position `start` of the records field.
     #[inline]
     pub(super) fn new(bytes: &'a [u8], start: usize) -> Self {
-        RecordBatch { header: BatchHeader::new(bytes, start) }
+        RecordBatch { header: BatchHeader::new(bytes, start), is_assumed_intact: false }
     }
 
     /// The header, without the records.
@@ -111,7 +114,8 @@ impl<'a> RecordBatch<'a> {
         if self.header.fields.is_some() { crc32c(self.crc_bytes()) } else { crc32(self.crc_bytes()) }
     }
 
-    /// Verifies the checksum in one pass over the batch.
+    /// Verifies the checksum in one pass over the batch. Reading the records does that too, so you need this call only for a batch
+    /// that you store or forward unread.
     ///
     /// # Errors
     /// [`CrcMismatch`](Kind::CrcMismatch) at the checksum: byte 17 of the batch, or byte 12 below magic 2.
@@ -121,7 +125,8 @@ impl<'a> RecordBatch<'a> {
     }
 
     /// Verifies the checksum with your own function, which may use a peripheral. It receives [`crc_bytes`](Self::crc_bytes) and
-    /// returns their CRC-32C, or below [magic](BatchHeader::magic) 2 their CRC-32 (IEEE 802.3).
+    /// returns their CRC-32C, or below [magic](BatchHeader::magic) 2 their CRC-32 (IEEE 802.3). Then read the records
+    /// through [`assume_intact`](Self::assume_intact).
     ///
     /// # Errors
     /// As [`verify_crc`](Self::verify_crc).
@@ -134,12 +139,43 @@ impl<'a> RecordBatch<'a> {
         Err(self.error(Kind::CrcMismatch, at))
     }
 
-    /// Iterates over the records.
+    /// Returns the same batch, whose records are read without verifying the checksum. If it is damaged, **they can be wrong**.
+    ///
+    /// Use it after you have verified the checksum yourself, or to salvage records from a damaged log. Functions that write a new
+    /// checksum, such as [`rebuild`](Self::rebuild), still verify the old one.
+    ///
+    /// ```
+    /// use kafka_view::{DecodeError, records::RecordBatch};
+    ///
+    /// fn print(batch: RecordBatch<'_>, crc_unit: impl FnOnce(&[u8]) -> u32) -> Result<(), DecodeError> {
+    ///     batch.verify_crc_with(crc_unit)?;
+    ///     for record in batch.assume_intact().records()? {
+    ///         println!("{:?}", record?.value);
+    ///     }
+    ///     Ok(())
+    /// }
+    /// ```
+    #[must_use]
+    #[inline]
+    pub const fn assume_intact(self) -> Self {
+        RecordBatch { is_assumed_intact: true, ..self }
+    }
+
+    /// Verifies the checksum, unless the batch is assumed intact.
+    ///
+    /// Inlining keeps the CRC's code out of a program that assumes all of its batches intact.
+    #[inline(always)]
+    pub(super) fn ensure_intact(&self) -> Result<(), DecodeError> {
+        if self.is_assumed_intact { Ok(()) } else { self.verify_crc() }
+    }
+
+    /// Verifies the checksum, and iterates over the records.
     ///
     /// A batch that compaction has emptied keeps its codec in the attributes, but there is nothing to decompress. Its iterator
     /// is empty, as in Kafka's `DefaultRecordBatch`.
     ///
     /// # Errors
+    /// - [`CrcMismatch`](Kind::CrcMismatch), as for [`verify_crc`](Self::verify_crc).
     /// - [`RecordCount`](Kind::RecordCount) at the count, byte 57, if it is negative or exceeds the number of payload bytes.
     /// - [`Compressed`](Kind::Compressed) with the codec, at the attributes: byte 21 of the batch, or byte 17 below magic 2.
     ///   Use [`decompress`](Self::decompress) or a [`RecordReader`](super::RecordReader) for such a batch.
@@ -148,9 +184,18 @@ impl<'a> RecordBatch<'a> {
     ///   null value, and the errors of a record if key and value do not fill it.
     ///
     /// The iterator itself also returns errors: see [`RecordIter`].
+    #[inline(always)]
+    pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
+        // A compressed batch only yields an error here. The call that reads it verifies it.
+        if !self.is_assumed_intact && self.payload_codec() == Codec::None {
+            self.verify_crc()?;
+        }
+        self.plain_records()
+    }
+
     #[cfg_attr(not(kafka_view_small), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
-    pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
+    fn plain_records(&self) -> Result<RecordIter<'a>, DecodeError> {
         let Some(fields) = self.header.fields else { return self.message_records() };
         let codec = self.payload_codec();
         if codec != Codec::None {
@@ -165,8 +210,8 @@ impl<'a> RecordBatch<'a> {
         records_of(fields, payload, self.start().wrapping_add(HEADER_LEN), self.start().wrapping_add(COUNT_AT))
     }
 
-    /// Decompresses the [payload](Self::payload) into `output`, for [`records_in`](Self::records_in), and returns the written
-    /// part. The length of `output` is the limit. An uncompressed payload is copied.
+    /// Decompresses the [payload](Self::payload) into `output`, and returns the written part. The length of `output` is the limit.
+    /// An uncompressed payload is copied. Pass the result to [`records_in`](Self::records_in), which verifies the checksum.
     ///
     /// # Errors
     /// Same as [`decompress`](crate::compression::decompress). Offsets count from the start of the payload.
@@ -187,8 +232,8 @@ impl<'a> RecordBatch<'a> {
         })
     }
 
-    /// Iterates over the records in the decompressed [payload](Self::payload), from [`decompress`](Self::decompress) or another
-    /// decompressor.
+    /// Verifies the batch's checksum, and iterates over the records in its decompressed [payload](Self::payload), from
+    /// [`decompress`](Self::decompress) or another decompressor.
     ///
     /// The iterator borrows only from `decompressed`, and the offsets of its errors count from there.
     ///
@@ -199,6 +244,7 @@ impl<'a> RecordBatch<'a> {
     /// truncated last message is dropped.
     ///
     /// # Errors
+    /// - [`CrcMismatch`](Kind::CrcMismatch), as for [`verify_crc`](Self::verify_crc). Only this offset is one in the records field.
     /// - [`RecordCount`](Kind::RecordCount) at the end, if the count in the header is negative or exceeds the number of bytes.
     ///   The [iterator](RecordIter) can also return this error at the end.
     /// - [`NoMessages`](Kind::NoMessages) at the end, if a compressed message contains no messages.
@@ -224,8 +270,14 @@ impl<'a> RecordBatch<'a> {
     /// # }
     /// # Ok::<(), kafka_view::ReadError>(())
     /// ```
-    #[inline]
+    #[inline(always)]
     pub fn records_in<'d>(&self, decompressed: &'d [u8]) -> Result<RecordIter<'d>, DecodeError> {
+        self.ensure_intact()?;
+        self.decompressed_records(decompressed)
+    }
+
+    #[inline]
+    fn decompressed_records<'d>(&self, decompressed: &'d [u8]) -> Result<RecordIter<'d>, DecodeError> {
         if let Some(fields) = self.header.fields {
             return records_of(fields, decompressed, 0, decompressed.len());
         }
@@ -277,6 +329,14 @@ fn records_of<'p>(
         _ => Err(DecodeError::new(Kind::RecordCount, count_at)),
     }
 }
+
+impl PartialEq for RecordBatch<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.header == other.header
+    }
+}
+
+impl Eq for RecordBatch<'_> {}
 
 impl<'a> Deref for RecordBatch<'a> {
     type Target = BatchHeader<'a>;

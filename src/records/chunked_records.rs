@@ -283,8 +283,9 @@ impl ChunkedRecords {
         let size = self.end - self.start;
         let batch = RecordBatch::new(front(size, input)?, self.start);
         input.advance(size);
-        self.state = State::Checked(batch.verify_crc());
-        Ok(batch)
+        let checked = batch.verify_crc();
+        self.state = State::Checked(checked);
+        Ok(if checked.is_ok() { batch.assume_intact() } else { batch })
     }
 
     /// Reads a record, or the numbers of a record that is larger than the window.

@@ -7,7 +7,7 @@ use super::record::Record;
 use crate::error::DecodeError;
 use crate::messages::fetch::{AbortedTransaction, AbortedTransactionView};
 use crate::show::padded;
-use crate::wire::Items;
+use crate::wire::{Array, Items, Read, Reader, Write, Writer};
 use core::fmt;
 
 /// Filters the batches of a fetched partition for a consumer with the isolation level `read_committed` (KIP-98).
@@ -54,7 +54,7 @@ use core::fmt;
 /// When reading in chunks, collect the list from its events. Call [`admits_header`](Self::admits_header) when a batch begins,
 /// and [`read_marker`](Self::read_marker) for the records of control batches.
 pub struct ReadCommitted<'a, 't> {
-    aborted: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>,
+    aborted: AbortedTransactions<'a, 't>,
     /// One bit per transaction: whether it has ended.
     ended: &'t mut [u8],
     /// The producer and last offset of the current control batch, until its marker is read.
@@ -64,31 +64,43 @@ pub struct ReadCommitted<'a, 't> {
 impl<'a, 't> ReadCommitted<'a, 't> {
     /// Creates a filter for the aborted transactions of a partition, from a response or a slice.
     ///
+    /// A [generated](Items#generated-elements) list is copied into `table`, which takes 4 more bytes, and 16 for each transaction.
+    ///
     /// # Errors
-    /// If `table` has less than one bit for each transaction.
+    /// If `table` has less than one bit for each transaction, or no room for the copy of a generated list. That is also the
+    /// error for a generated list that changes its length.
     pub fn new(
         aborted: impl Into<Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>>,
         table: &'t mut [u8],
     ) -> Result<Self, TableTooSmall> {
-        let aborted = aborted.into();
-        let needed = aborted.iter().count().div_ceil(8);
-        let ended = table.get_mut(..needed).ok_or(TableTooSmall { needed })?;
+        let listed = aborted.into();
+        let ended_len = listed.len().div_ceil(8);
+        let copy_len = AbortedTransactions::copy_len(listed);
+        let too_small = TableTooSmall { needed: ended_len.saturating_add(copy_len) };
+        let (ended, rest) = table.split_at_mut_checked(ended_len).ok_or(too_small)?;
+        let aborted = AbortedTransactions::new(listed, rest.get_mut(..copy_len).ok_or(too_small)?).ok_or(too_small)?;
         ended.fill(0);
         Ok(ReadCommitted { aborted, ended, marker: None })
     }
 
     /// Returns whether the next batch is for the application: `false` for control batches and batches of aborted transactions.
     ///
+    /// It verifies the checksum of each batch that it leaves out. The others are verified when you read their records.
+    ///
     /// # Errors
-    /// If the marker in a control batch is invalid. The filter needs it for later batches.
+    /// If such a batch is damaged, or its marker is invalid. Do not read on in the partition, because the filter needs every
+    /// marker for the batches after it.
     pub fn admits(&mut self, batch: &RecordBatch<'_>) -> Result<bool, DecodeError> {
-        let is_admitted = self.admits_header(batch);
+        if self.admits_header(batch) {
+            return Ok(true);
+        }
+        batch.ensure_intact()?;
         if self.marker.is_some() {
-            if let Some(record) = batch.records()?.next() {
+            if let Some(record) = batch.assume_intact().records()?.next() {
                 self.read_marker(&record?)?;
             }
         }
-        Ok(is_admitted)
+        Ok(false)
     }
 
     /// Same as [`admits`](Self::admits), before the records are available. Pass the records of a control batch to
@@ -100,7 +112,9 @@ impl<'a, 't> ReadCommitted<'a, 't> {
         let (producer_id, last_offset) = (batch.producer_id(), batch.last_offset());
         self.marker = (batch.is_control() && producer_id >= 0).then_some((producer_id, last_offset));
         let is_void = batch.is_transactional()
-            && transactions(self.aborted, producer_id, last_offset)
+            && self
+                .aborted
+                .of_producer(producer_id, last_offset)
                 .any(|i| self.ended.get(i / 8).is_some_and(|bits| bits & bit(i) == 0));
         !batch.is_control() && !is_void
     }
@@ -113,7 +127,7 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     pub fn read_marker(&mut self, record: &Record<'_>) -> Result<(), DecodeError> {
         let Some((producer_id, last_offset)) = self.marker.take() else { return Ok(()) };
         if ControlType::of_key(record.key)?.0 == ControlType::ABORT {
-            for i in transactions(self.aborted, producer_id, last_offset) {
+            for i in self.aborted.of_producer(producer_id, last_offset) {
                 if let Some(bits) = self.ended.get_mut(i / 8) {
                     *bits |= bit(i);
                 }
@@ -123,16 +137,43 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     }
 }
 
-/// The indexes of a producer's transactions that began at or before an offset.
-fn transactions<'a>(
-    aborted: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>,
-    producer_id: i64,
-    last_offset: i64,
-) -> impl Iterator<Item = usize> {
-    let is_of = move |aborted: &AbortedTransaction<'_>| {
-        aborted.producer_id == producer_id && aborted.first_offset <= last_offset
-    };
-    aborted.iter().enumerate().filter(move |(_, aborted)| is_of(aborted)).map(|(i, _)| i)
+/// The list of a filter. One of its two fields is empty.
+#[derive(Clone, Copy)]
+struct AbortedTransactions<'a, 't> {
+    listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>,
+    /// The elements that `listed` generates, which its `iter` omits.
+    copied: Array<'t, AbortedTransactionView<'t>>,
+}
+
+impl<'a, 't> AbortedTransactions<'a, 't> {
+    /// The first version of Fetch with such a list, where it is an int32 count and two int64 for each transaction.
+    const VERSION: i16 = 4;
+
+    /// The number of bytes that the copy of a list takes: none unless the list is generated.
+    fn copy_len(listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>) -> usize {
+        let is_generated = !listed.is_empty() && listed.iter().next().is_none();
+        if is_generated { listed.len().saturating_mul(16).saturating_add(4) } else { 0 }
+    }
+
+    /// `None` if a generated list does not fill `room`.
+    fn new(listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>, room: &'t mut [u8]) -> Option<Self> {
+        if room.is_empty() {
+            return Some(AbortedTransactions { listed, copied: Array::default() });
+        }
+        let mut w = Writer::new(room, Self::VERSION, false);
+        listed.write(&mut w);
+        w.finish().ok()?;
+        let copied = Array::read(&mut Reader::new(room, Self::VERSION, false));
+        Some(AbortedTransactions { listed, copied })
+    }
+
+    /// The indexes of a producer's transactions that began at or before an offset.
+    fn of_producer(self, producer_id: i64, last_offset: i64) -> impl Iterator<Item = usize> {
+        let listed = self.listed.iter().map(|aborted| (aborted.producer_id, aborted.first_offset));
+        let copied = self.copied.iter().map(|aborted| (aborted.producer_id, aborted.first_offset));
+        let has_begun = move |&(id, first_offset): &(i64, i64)| id == producer_id && first_offset <= last_offset;
+        listed.chain(copied).enumerate().filter(move |(_, aborted)| has_begun(aborted)).map(|(i, _)| i)
+    }
 }
 
 /// The bit of a transaction in its byte.
@@ -140,9 +181,9 @@ const fn bit(i: usize) -> u8 {
     1 << (i % 8)
 }
 
-show!(ReadCommitted<'_, '_>, |filter| { aborted: filter.aborted.iter().count() });
+show!(ReadCommitted<'_, '_>, |filter| { aborted: filter.aborted.listed.len() });
 
-/// The table of a [`ReadCommitted`] has fewer bits than there are aborted transactions.
+/// The table of a [`ReadCommitted`] is too small for the aborted transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]

@@ -139,7 +139,7 @@ impl<'a> Record<'a> {
     ///   value is truncated, and the errors of [`Decode::decode_prefix`].
     ///
     /// ```
-    /// # let bytes = b"\0\0\0\0\0\0\0\x07\0\0\0\x42\0\0\0\0\x02\0\0\0\0\0\x30\0\0\0\0\0\0\0\0\0\0\x03\xe8\0\0\0\0\0\0\x07\xd0\
+    /// # let bytes = b"\0\0\0\0\0\0\0\x07\0\0\0\x42\0\0\0\0\x02\x0f\xa8\x3c\x97\0\x30\0\0\0\0\0\0\0\0\0\0\x03\xe8\0\0\0\0\0\0\x07\xd0\
     /// #     \0\0\0\0\0\0\0\x05\0\0\xff\xff\xff\xff\0\0\0\x01\x20\0\0\0\x08\0\0\0\x01\x0c\0\0\0\0\0\x09\0";
     /// use kafka_view::records::{Batches, ControlRecordView};
     ///

@@ -106,11 +106,11 @@ impl RecordBatch<'_> {
         }?;
         let codec = self.payload_codec();
         let records = if codec == Codec::None {
-            self.records()
+            self.assume_intact().records()
         } else {
             let len = decompress_growing(self.magic(), codec, self.payload(), scratch);
             let len = len.map_err(|error| BuildError::Decompress(error.kind))?;
-            self.records_in(scratch.bytes().get(..len).unwrap_or_default())
+            self.assume_intact().records_in(scratch.bytes().get(..len).unwrap_or_default())
         };
         for record in records.map_err(BuildError::Decode)? {
             edit(record.map_err(BuildError::Decode)?, &mut builder)?;

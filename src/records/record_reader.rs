@@ -47,14 +47,17 @@ pub struct RecordReader<'a, 'w> {
 }
 
 impl<'a, 'w> RecordReader<'a, 'w> {
-    /// Reads the records of `batch` through `decompressor`.
+    /// Verifies the checksum of `batch`, and reads its records through `decompressor`.
     ///
     /// # Errors
+    /// - [`CrcMismatch`](Kind::CrcMismatch), as for [`RecordBatch::verify_crc`].
     /// - [`Unavailable`](DecompressErrorKind::Unavailable) if the codec is unknown or its feature is disabled.
     /// - [`RecordCount`](Kind::RecordCount) if the count is negative.
     /// - [`UnsupportedMagic`](Kind::UnsupportedMagic) below magic 2, where the offsets depend on the last message. Use
     ///   [`RecordBatch::decompress`] instead.
+    #[inline]
     pub fn new(batch: &RecordBatch<'a>, decompressor: &'a mut Decompressor<'w>) -> Result<Self, ReadError> {
+        batch.ensure_intact()?;
         let mut reader = Self::idle(decompressor);
         reader.start(batch)?;
         Ok(reader)
@@ -67,7 +70,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
         RecordReader { payload: Input::new(&[], 0), records, decompressor, has_failed: true }
     }
 
-    /// Moves on to another batch.
+    /// Moves on to another batch, whose checksum the caller has verified.
     pub(crate) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
         self.records = RecordsToCome::of_batch(batch)?;
         self.records.payload = self.decompressor.start_payload(batch.payload_codec())?;

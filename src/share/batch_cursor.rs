@@ -42,9 +42,10 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
         self.source = Source::Empty;
     }
 
+    /// Starts a batch whose checksum the caller has verified.
     #[inline]
     pub(super) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
-        match batch.records() {
+        match batch.assume_intact().records() {
             Ok(records) => self.source = Source::Plain { records, peeked: None },
             Err(error) if matches!(error.kind, Kind::Compressed(_)) => self.start_compressed(*batch)?,
             Err(error) => return Err(error.into()),
@@ -63,7 +64,7 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
         let mut payload = batch.payload();
         decompressor.start_with_magic(batch.magic(), batch.codec())?;
         while decompressor.fill(&mut payload)? {}
-        let records = batch.records_in(decompressor.unread()).map_err(ReadError::Decompressed)?;
+        let records = batch.assume_intact().records_in(decompressor.unread()).map_err(ReadError::Decompressed)?;
         self.source = Source::Legacy { position: records.with_bytes(&[]), len: records.rest().len() };
         Ok(())
     }

@@ -106,10 +106,18 @@ fn kafkas_bytes_both_ways() {
         let what = format!("{} {}", v.message, hex::encode(&v.framed));
         tried += 1;
         let Some(topic) = v.topic else {
-            let view = producer_snapshot(&v.framed).unwrap();
-            let mut buf = vec![0; v.framed.len()];
+            // Kafka's serializer writes any number as the checksum.
+            let mut sealed = v.framed.clone();
+            sealed[2..6].copy_from_slice(&kafka_view::records::crc32c(&v.framed[6..]).to_be_bytes());
+            let view = producer_snapshot(&sealed).unwrap();
+            let mut buf = vec![0; sealed.len()];
             assert_eq!(ProducerSnapshot::from(view).store(1, &mut buf), Ok(buf.len()), "{what}");
-            assert_eq!(buf, v.framed, "{what}");
+            assert_eq!(buf, sealed, "{what}");
+            for at in 2..buf.len() {
+                buf[at] ^= 1;
+                assert!(producer_snapshot(&buf).is_err(), "{what} with damage at {at}");
+                buf[at] ^= 1;
+            }
             continue;
         };
         let (is_key, record_type) = (v.message.ends_with("Key"), v.record_type.unwrap());

@@ -270,6 +270,7 @@ fn read_all(bytes: &[u8]) {
     while let Some(result) = batches.next() {
         match result {
             Ok(batch) => {
+                let batch = batch.assume_intact(); // so that the damage reaches the parser
                 let end = batch.start() + batch.size();
                 assert_eq!(batch.as_bytes(), &bytes[batch.start()..end]);
                 assert_eq!(batches.consumed(), end);
@@ -1061,7 +1062,7 @@ fn a_wrong_checksum_hides_nothing_else() {
     let batch = Batches::new(&field).nth(1).unwrap().unwrap();
     assert_eq!(batch.verify_crc(), Err(error(Kind::CrcMismatch, 61 + 17)));
     assert_eq!(batch.compute_crc(), batch.crc() ^ 0x8000_0000);
-    assert_eq!(records_of(&batch).0.len(), 1);
+    assert_eq!(records_of(&batch.assume_intact()).0.len(), 1);
 }
 
 #[test]
@@ -1279,7 +1280,7 @@ fn faults_in_a_message() {
             ] {
                 let batch = Batches::new(&bytes).nth(1).unwrap().unwrap();
                 assert_eq!(batch.verify_crc(), Err(error(Kind::CrcMismatch, 61 + 12)));
-                assert_eq!(records_of(&batch), (vec![], Some(fault)), "{magic} {codec}");
+                assert_eq!(records_of(&batch.assume_intact()), (vec![], Some(fault)), "{magic} {codec}");
                 assert_eq!(batch.payload().is_empty(), codec == 1);
             }
             let null = Message { value: None, ..message.clone() }.bytes();
@@ -1309,7 +1310,7 @@ fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>
             let batch = Batch { base_offset: offset, attributes, last_offset_delta, ..Batch::of(&payload) };
             offset += i64::from(last_offset_delta) + 1;
             let mut bytes = batch.bytes();
-            bytes[43..51].copy_from_slice(&producer_id.to_be_bytes());
+            set_producer_id(&mut bytes, producer_id);
             field.extend(bytes);
         }
         let aborted = aborted.into_iter().map(|(producer_id, at)| AbortedTransaction {
@@ -1385,11 +1386,18 @@ fn read_committed() {
     assert!(shown.get() > 5000 && hidden.get() > 5000, "{shown:?} {hidden:?}");
 }
 
+fn set_producer_id(batch: &mut [u8], producer_id: i64) {
+    batch[43..51].copy_from_slice(&producer_id.to_be_bytes());
+    let crc = kafka_view::records::crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+}
+
 #[test]
 fn a_marker_without_a_type_is_an_error() {
     let bytes = Batch { attributes: 0x30, ..Batch::of(&[0, 0, 0, 1, 1, 0]) }.bytes();
-    let mut bytes = [bytes.clone(), bytes].concat();
-    bytes[43..51].copy_from_slice(&7i64.to_be_bytes());
+    let mut of_producer = bytes.clone();
+    set_producer_id(&mut of_producer, 7);
+    let bytes = [of_producer, bytes].concat();
     let batches: Vec<_> = Batches::new(&bytes).map(Result::unwrap).collect();
     let none: [AbortedTransaction<'_>; 0] = [];
     let mut filter = ReadCommitted::new(&none, &mut []).unwrap();

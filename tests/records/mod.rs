@@ -2,6 +2,7 @@
 
 pub mod batches;
 mod builder;
+mod checksums;
 mod compress;
 mod compression;
 pub mod delivery;

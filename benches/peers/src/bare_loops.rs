@@ -38,7 +38,6 @@ fn consume(
             member.start(partition.acquired_records.iter().map(|range| (range.first_offset, range.last_offset)));
             for batch in partition.records.unwrap_or_default().batches() {
                 let batch = batch.unwrap();
-                records::verify_crc(&batch);
                 sum += read_batch(&batch, &mut member);
             }
             sum += member.finish();

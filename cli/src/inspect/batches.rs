@@ -169,7 +169,7 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
         rows.faults.push(place.wrong_crc(error, crc));
     }
     let mut cursor = Cursor::new(payload, span.start.saturating_add(HEADER_LEN));
-    let fault = match batch.records() {
+    let fault = match batch.assume_intact().records() {
         Ok(records) => add_records(rows, batch, records, &mut cursor, place),
         Err(error) if matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
             add_compressed(rows, batch, cursor.at..span.end, place);
@@ -233,7 +233,7 @@ fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, 
     rows.open(row.about(format!("Decompresses to {size}, whose offsets begin at +0000.")));
     rows.decompressed = true;
     let inner_place = FaultLocation { wrapper: Some((batch, &payload)), ..place };
-    let (fault, end) = match batch.records_in(&payload) {
+    let (fault, end) = match batch.assume_intact().records_in(&payload) {
         Ok(records) if batch.magic() < 2 => {
             let end = add_inner_messages(rows, &payload, inner_place);
             let invalid = records.enumerate().find_map(|(i, record)| Some((i, record.err()?)));
@@ -361,7 +361,7 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, pla
     if let Err(error) = batch.verify_crc_with(|_| crc) {
         rows.faults.push(place.wrong_crc(error, crc));
     }
-    match batch.records().and_then(|mut records| records.next().transpose()) {
+    match batch.assume_intact().records().and_then(|mut records| records.next().transpose()) {
         Err(error) if !matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
             rows.add(Row::opaque("unread", "bytes", from..span.end));
             rows.faults.push(place.message_fault(batch, error));

@@ -6,8 +6,10 @@ use crate::input::folder::IndexKind;
 use crate::value::count;
 use kafka_view::Decode;
 use kafka_view::messages::aborted_txn::AbortedTxnView;
+use kafka_view::messages::producer_snapshot::ProducerSnapshotView;
 use kafka_view::records::{HEADER_LEN, crc32c};
 use kafka_view::storage::producer_snapshot;
+use kafka_view::{Decode, DecodeError, DecodeErrorKind};
 use std::io::{self, BufReader, Read, Seek};
 
 /// The entries of a file, as a table of numbers.
@@ -98,17 +100,14 @@ impl Index {
     }
 
     fn read_producers(&mut self, bytes: &[u8]) {
-        /// The checksum covers what follows the version and itself.
-        const CHECKED_FROM: usize = 6;
         let snapshot = match producer_snapshot(bytes) {
+            Err(error) if error.kind == DecodeErrorKind::CrcMismatch => self.salvage_producers(bytes),
+            result => result,
+        };
+        let snapshot = match snapshot {
             Ok(snapshot) => snapshot,
             Err(error) => return self.faults.add(|| format!("{error} of the producer snapshot")),
         };
-        let crc = crc32c(bytes.get(CHECKED_FROM..).unwrap_or_default());
-        if crc != snapshot.crc {
-            self.faults
-                .add(|| format!("the checksum of the producer snapshot is {}, but should be {crc}", snapshot.crc));
-        }
         for it in snapshot.producer_entries {
             self.numbers.extend([
                 it.producer_id,
@@ -118,6 +117,15 @@ impl Index {
             ]);
             self.numbers.extend([it.last_sequence.into(), it.last_offset, it.offset_delta.into(), it.timestamp]);
         }
+    }
+
+    /// Reports the wrong checksum of a snapshot, and decodes the snapshot anyway.
+    fn salvage_producers<'a>(&mut self, bytes: &'a [u8]) -> Result<ProducerSnapshotView<'a>, DecodeError> {
+        let (version, body) = bytes.split_first_chunk().unwrap_or((&[0; 2], &[]));
+        let snapshot = ProducerSnapshotView::decode(body, i16::from_be_bytes(*version))?;
+        let crc = crc32c(body.get(size_of_val(&snapshot.crc)..).unwrap_or_default());
+        self.faults.add(|| format!("the checksum of the producer snapshot is {}, but should be {crc}", snapshot.crc));
+        Ok(snapshot)
     }
 
     fn check_order(&mut self) {

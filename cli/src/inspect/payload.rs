@@ -8,7 +8,7 @@ use kafka_view::records::{Batches, Record, RecordBatch};
 use kafka_view::{DecodeError, DecodeErrorKind};
 
 /// Calls `see` with each record of a batch, up to the first invalid one. Offsets in the error are relative to the same
-/// start as those of the batch.
+/// start as those of the batch. The caller verifies the batch's checksum, and decides whether to show a damaged batch.
 ///
 /// Returns the number of bytes after the last message in an old compressed batch. Kafka's clients ignore them.
 pub(crate) fn each_record(
@@ -16,6 +16,7 @@ pub(crate) fn each_record(
     budget: &Budget,
     mut see: impl FnMut(&Record<'_>),
 ) -> Result<usize, Fault> {
+    let batch = &batch.assume_intact();
     match batch.records() {
         Ok(records) => {
             for (index, record) in records.enumerate() {

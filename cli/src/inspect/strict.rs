@@ -81,7 +81,7 @@ fn check_batch(
     payload: &[u8],
     report: &mut dyn FnMut(&'static str, usize, usize),
 ) {
-    let Ok(records) = batch.records_in(payload) else { return };
+    let Ok(records) = batch.assume_intact().records_in(payload) else { return };
     for (i, _) in records.map_while(Result::ok).enumerate() {
         check_record(&mut cursor, &mut |what, at| report(what, at, i));
     }

@@ -33,7 +33,9 @@ pub(super) fn store_message(
     progress: &mut FetchProgress,
 ) -> Result<LegacyStoreOutcome, Unreadable> {
     let message = Batches::new(message).next().ok_or(Unreadable::Inconsistent)??;
+    // Damage must not pass for a lack of memory or of a codec, so the checksum comes first.
     message.verify_crc()?;
+    let message = message.assume_intact();
     let records = match (message.codec(), decompressor) {
         (Codec::None, _) => message.records()?,
         (_, Some(decompressor)) => {
@@ -50,8 +52,7 @@ pub(super) fn store_message(
         progress.leader_epoch = -1;
         let next_offset = record.offset.checked_add(1).ok_or(Unreadable::Inconsistent)?;
         let settings = BatchSettings { base_offset: Some(record.offset), ..Default::default() };
-        let new = NewRecord { timestamp: record.timestamp, key: record.key, value: record.value, ..Default::default() };
-        match write_single_record_batch(buffer.next_entry_space(), settings, &new) {
+        match write_single_record_batch(buffer.next_entry_space(), settings, &record.into()) {
             Ok(size) => buffer.push_entry(slot, size.saturating_sub(HEADER_LEN)),
             Err(BuildError::BufferTooSmall { .. }) if buffer.next_record_partition().is_some() => {
                 return Ok(LegacyStoreOutcome::UntilBufferFull);

@@ -352,7 +352,7 @@ fn validate_batch(request: &AppendRequest) -> Result<RecordBatch<'_>, Refusal> {
         TimestampType::LogAppend => {
             Err(Refusal::new(ErrorCode::INVALID_TIMESTAMP, "Only a broker sets LogAppendTime."))
         }
-        _ => Ok(batch),
+        _ => Ok(batch.assume_intact()),
     }
 }
 

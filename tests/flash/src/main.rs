@@ -240,8 +240,8 @@ mod log {
 fn records() {
     for batch in kafka_view::Records::from(input()).batches() {
         let Ok(batch) = batch else { continue };
-        #[cfg(feature = "crc")]
-        output(batch.verify_crc());
+        #[cfg(not(feature = "crc"))]
+        let batch = batch.assume_intact();
         for record in batch.records().into_iter().flatten() {
             output(record);
             if let Ok(record) = record {

@@ -535,7 +535,7 @@ fn sizes_of_others() {
         ("Events", size_of::<Events<'_, CreateTopicsRequestView<'_>>>()),
         ("InFlight<64>", size_of::<InFlight<64>>()),
     ];
-    let most = [12, 24, 16, 16, 24, 24, 32, 96, 480, 640, 96, 544];
+    let most = [12, 24, 16, 16, 24, 24, 40, 96, 480, 640, 96, 544];
     for ((name, size), most) in sizes.into_iter().zip(most) {
         println!("{name}: {size} bytes");
         assert!(size <= most, "{name}: {size} bytes");

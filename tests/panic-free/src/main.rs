@@ -131,7 +131,7 @@ fn records(field: Records<'_>) {
     for batch in batches.by_ref() {
         show(batch);
         let Ok(batch) = batch else { continue };
-        output(batch.verify_crc());
+        output((batch.verify_crc(), batch.assume_intact()));
         output((batch.verify_crc_with(|bytes| bytes.len() as u32), batch.payload(), BatchSettings::of(&batch)));
         if let Ok(records) = batch.records() {
             read(records);

@@ -312,6 +312,8 @@ pub fn seen_at_once(field: &[u8], codecs: Option<usize>) -> Vec<Seen> {
         if batch.magic() == 2 {
             seen.push(Seen::Begin(batch.base_offset(), batch.size()));
         }
+        // In chunks, the records come before the verdict on the checksum.
+        let batch = batch.assume_intact();
         match batch.records() {
             _ if batch.magic() < 2 => seen.push(Seen::Whole(batch.as_bytes().to_vec())),
             Err(DecodeError { kind: Kind::Compressed(codec), .. }) => match codecs {

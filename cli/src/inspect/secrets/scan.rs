@@ -278,7 +278,7 @@ impl<'a> Found<'a> {
         for batch in Batches::new(self.bytes(span.clone())).map_while(Result::ok).take_while(|it| it.magic() == 2) {
             let (end, before) = (at + batch.size(), self.count());
             let mut cursor = Cursor::new(batch.payload(), at + HEADER_LEN);
-            for record in batch.records().into_iter().flatten().map_while(Result::ok) {
+            for record in batch.assume_intact().records().into_iter().flatten().map_while(Result::ok) {
                 cursor.skip_record();
                 if let Some(value) = record.value.filter(|value| !value.is_empty() && !batch.is_control()) {
                     let start = value.as_ptr().addr() - self.input.as_ptr().addr();

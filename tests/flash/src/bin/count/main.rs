@@ -53,7 +53,7 @@ fn region(what: &str, per: usize, run: impl FnOnce() -> usize) {
 fn read_records(bytes: &[u8]) -> Result<usize, DecodeError> {
     let mut count = 0;
     for batch in Records::from(bytes).batches() {
-        for record in batch?.records()? {
+        for record in batch?.assume_intact().records()? {
             let record = record?;
             black_box((record.offset, record.timestamp, record.key, record.value, record.headers.len()));
             count += 1;
@@ -108,7 +108,11 @@ fn main() -> ! {
     region("a record: for loop, without checksum", RECORDS, || read_records(batch).unwrap_or(0));
     region("a record: flat_map, without checksum", RECORDS, || {
         let mut count = 0;
-        for record in Records::from(batch).batches().flatten().flat_map(|batch| batch.records().into_iter().flatten()) {
+        for record in Records::from(batch)
+            .batches()
+            .flatten()
+            .flat_map(|batch| batch.assume_intact().records().into_iter().flatten())
+        {
             count += usize::from(black_box(record).is_ok());
         }
         count
