@@ -36,6 +36,12 @@ pub enum ErrorScope {
     },
     /// The lookup of one coordinator.
     Coordinator,
+    /// A ShareFetch that exceeded a quota: see [`ShareError::Throttled`](crate::share::ShareError::Throttled). The response has no
+    /// error code, so the error's is [`THROTTLING_QUOTA_EXCEEDED`](ErrorCode::THROTTLING_QUOTA_EXCEEDED).
+    ThrottledFetch {
+        /// The throttle time in milliseconds.
+        throttle_time_ms: i32,
+    },
 }
 
 impl ErrorScope {
@@ -54,6 +60,7 @@ impl fmt::Display for BrokerError {
                 ErrorScope::Group { position } => write!(f, "groups[{position}]"),
                 ErrorScope::Partition { index } => write!(f, "partition {index}"),
                 ErrorScope::Coordinator => f.write_str("the coordinator lookup"),
+                ErrorScope::ThrottledFetch { throttle_time_ms } => return write_throttle(f, throttle_time_ms),
             }?;
             write!(f, " failed with {}", self.code)
         })
@@ -61,3 +68,7 @@ impl fmt::Display for BrokerError {
 }
 
 impl core::error::Error for BrokerError {}
+
+pub(crate) fn write_throttle(f: &mut fmt::Formatter<'_>, throttle_time_ms: i32) -> fmt::Result {
+    write!(f, "the fetch exceeded a quota: the broker dropped its records, and throttles it for {throttle_time_ms} ms")
+}

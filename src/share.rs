@@ -51,10 +51,6 @@
 //! send the acknowledgements when they have no [room](Acknowledgements::has_room), and send them before you stop. The broker has
 //! already counted a delivery for every acquired record in the response.
 //!
-//! **Check each response's [`throttle_time_ms`](crate::messages::share_fetch::ShareFetchResponseView::throttle_time_ms)**, which
-//! none of these types reports. Over a fetch quota, the broker acquires records and counts their delivery, but sends an empty
-//! response. Waiting for the throttle time is not enough: "Lost deliveries" in the manual's `docs/reading.md` has the rule for pacing.
-//!
 //! # Offsets without a record
 //!
 //! Both readers acknowledge the acquired offsets that they do not return:

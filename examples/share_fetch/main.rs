@@ -52,12 +52,8 @@ fn run(args: &[String]) -> Result<(), String> {
 fn print_records(received: &[u8], version: i16) -> Result<(), String> {
     let (response, rest) = frame::split(received, FrameKind::Response, MAX_RESPONSE_LEN)
         .map_err(|error| format!("expected a four-byte length and a whole response: {error}\n{HINT}"))?;
-    let (_correlation_id, view) = frame::decode_response::<ShareFetchRequest>(response, version)
+    frame::decode_response::<ShareFetchRequest>(response, version)
         .map_err(|error| format!("not a ShareFetch response of version {version}: {error}"))?;
-    let is_throttled = view.throttle_time_ms > 0; // `work` does not check this
-    if is_throttled {
-        println!("the response was throttled for {} ms", view.throttle_time_ms);
-    }
     let mut memory = vec![0; MEMORY_LEN]; // only for compressed batches
     let mut decompressor = Decompressor::new(&mut memory, BATCH_LIMIT);
     let mut has_records = false;
@@ -77,7 +73,6 @@ fn print_records(received: &[u8], version: i16) -> Result<(), String> {
         Ok(()) if has_failed => Err("a part of the response has failed".into()),
         Ok(()) if !rest.is_empty() => Err(format!("{} unread bytes follow the response", rest.len())),
         Ok(()) if has_records => Ok(()),
-        Ok(()) if is_throttled => Err("Kafka omits a throttled response's records, but counts their delivery".into()),
         Ok(()) => {
             println!("the response has no records for this member");
             Ok(())
@@ -151,7 +146,7 @@ mod tests {
             print_records(&buffer[..len], 1)
         };
         assert_eq!(print_empty(0), Ok(()));
-        assert_fails(print_empty(2500), "throttled");
+        assert_fails(print_empty(2500), "throttles it for 2500 ms");
     }
 
     /// The gateway throttles in this way.

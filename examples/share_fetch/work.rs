@@ -6,8 +6,7 @@ use kafka_view::share::{AcknowledgeType, AcquiredRecord, ShareDelivery, ShareErr
 use kafka_view::{Uuid, compression::Decompressor, frame};
 
 /// Works through a ShareFetch response, which comes without its four-byte length.
-/// Check `throttle_time_ms` yourself: if throttled, this returns `Ok`, as for an idle topic.
-/// Stop fetching after an error that `is_configuration`, such as a missing codec, and do not restart automatically.
+/// Stop fetching after an error that `is_configuration`, such as a missing codec or an exceeded quota, and do not restart automatically.
 /// After `MemoryTooSmall`, restart with at least the largest size that `report` received. The returned error has only the first size.
 pub fn work(
     response: &[u8],

@@ -6,7 +6,10 @@ use super::share_error::ShareError;
 use crate::broker_error::ErrorScope;
 use crate::error::DecodeErrorKind as Kind;
 use crate::events::{ChunkedEvents, Next};
-use crate::messages::share_fetch::{AcknowledgeType, ShareFetchResponseEvent as Event, ShareFetchResponseView};
+use crate::message::Part;
+use crate::messages::share_fetch::{
+    AcknowledgeType, PartitionDataView, ShareFetchResponseEvent as Event, ShareFetchResponseView, check_outcome,
+};
 use crate::read_error::ReadError;
 use crate::records::{BatchEvent, BatchHeader};
 use crate::wire::Uuid;
@@ -55,11 +58,6 @@ use core::ops::RangeInclusive;
 ///         Err(error) if error.is_configuration() => failure = Some(error),
 ///         Err(error) => eprintln!("partition {}: {error}", acquired.partition_index()),
 ///     }
-///     if let Next::Event(Event::PartitionData(partition)) = &next {
-///         if let Some(code) = partition.acknowledge_error_code().filter(|code| !code.is_ok()) {
-///             eprintln!("acknowledging partition {} failed with {code}", acquired.partition_index());
-///         }
-///     }
 ///     while let Some(range) = acquired.next_range(&mut acks) {
 ///         for (offset, timestamp) in timestamps.range(range.offsets()) {
 ///             println!("{offset}, delivery {}: {timestamp}", range.delivery_count);
@@ -94,8 +92,7 @@ use core::ops::RangeInclusive;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// After a configuration error, do not restart automatically. Also check the `throttle_time_ms` in the response's first event,
-/// because a [throttled response](crate::share) looks like an idle topic.
+/// After a configuration error, do not restart automatically.
 ///
 /// A partition may be queued several times. Join its ranges, because Kafka ignores all but its last entry in a request.
 ///
@@ -178,8 +175,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
     ///
     /// # Errors
-    /// Any [`ShareError`] but `Full`, `Decode` and `Acknowledge`, so check each partition's `acknowledge_error_code` yourself.
-    /// You can continue with the next event after each, but see
+    /// Any [`ShareError`] but `Full` and `Decode`. You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(kafka_view_small, inline(never))]
     #[cfg_attr(not(kafka_view_small), inline(always))]
@@ -190,17 +186,16 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     ) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match next {
             Next::Event(Event::ShareFetchResponse(response)) => {
-                ErrorScope::Request.check(response.error_code().unwrap_or_default())?;
+                if let (Some(code), Some(throttle_time_ms), Some(topic_count)) =
+                    (response.error_code(), response.throttle_time_ms(), response.responses())
+                {
+                    check_outcome(code, throttle_time_ms, topic_count)?;
+                }
             }
             Next::Event(Event::ShareFetchableTopicResponse(topic)) => {
                 self.topic_id = topic.topic_id().unwrap_or(self.topic_id);
             }
-            Next::Event(Event::PartitionData(partition)) => {
-                if let (Some(partition_index), Some(code)) = (partition.partition_index(), partition.error_code()) {
-                    *self = ChunkedAcquiredReader { topic_id: self.topic_id, partition_index, ..Self::new() };
-                    ErrorScope::Partition { index: partition_index }.check(code)?;
-                }
-            }
+            Next::Event(Event::PartitionData(partition)) => self.partition_event(partition)?,
             Next::Event(Event::AcquiredRecords(range)) => {
                 self.rewind(self.verified);
                 self.range.start(&range.fields)?;
@@ -240,6 +235,23 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         }
     }
 
+    /// Starts a partition, if this is its first event.
+    #[inline]
+    fn partition_event(&mut self, partition: &Part<PartitionDataView<'_>>) -> Result<(), ShareError> {
+        let (Some(partition_index), Some(error_code), Some(acknowledge_error_code)) =
+            (partition.partition_index(), partition.error_code(), partition.acknowledge_error_code())
+        else {
+            return Ok(());
+        };
+        *self = ChunkedAcquiredReader { topic_id: self.topic_id, partition_index, ..Self::new() };
+        if !error_code.is_ok() && !acknowledge_error_code.is_ok() {
+            return Err(ShareError::FetchAndAcknowledge { partition_index, error_code, acknowledge_error_code });
+        }
+        let scope = ErrorScope::Partition { index: partition_index };
+        scope.check(acknowledge_error_code).map_err(ShareError::Acknowledge)?;
+        scope.check(error_code).map_err(ShareError::Broker)
+    }
+
     #[cfg_attr(not(kafka_view_small), inline(always))]
     fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         if let BatchEvent::Whole(batch) = event {
@@ -247,7 +259,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
             if batch.magic() < 2 {
                 self.begin_batch(&batch)?;
             }
-            let record = batch.records().and_then(|mut records| records.next().transpose());
+            // As for any candidate, the event after it reports a wrong checksum.
+            let record = batch.assume_intact().records().and_then(|mut records| records.next().transpose());
             let Some(record) = record.map_err(|error| self.fail(error.into()))? else { return Ok(None) };
             event = BatchEvent::Record(record);
         }

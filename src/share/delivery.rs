@@ -5,7 +5,7 @@ use super::acquired_reader::{AcquiredReader, AcquiredRecord, Progress};
 use super::share_error::ShareError;
 use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::Decompressor;
-use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView};
+use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView, check_outcome};
 use crate::wire::{Array, Uuid};
 use core::mem;
 use core::ops::RangeInclusive;
@@ -89,7 +89,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
         #[must_use]
         pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
             const { assert!(N >= 2, "a record and the gap before it take two ranges") };
-            let failure = ErrorScope::Request.check(response.error_code).err();
+            let failure = check_outcome(response.error_code, response.throttle_time_ms, response.responses.len()).err();
             let topics = if failure.is_none() { response.responses } else { Array::default() };
             ShareDelivery {
                 partitions: Partitions::new(topics),
@@ -97,7 +97,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 partition_index: -1,
                 reader: AcquiredReader::idle(decompressor),
                 pending: Pending::Nothing,
-                failure: failure.map(ShareError::Broker),
+                failure: failure.map(ShareError::from),
                 send_at: Self::FULL,
                 acks: Acknowledgements::new(),
             }
@@ -112,9 +112,9 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     /// An error comes only in place of `None`, so it drops no record and no acknowledgement.
     ///
     /// - [`Broker`](ShareError::Broker) if the whole request has failed.
-    /// - The first reported [configuration error](ShareError::is_configuration). Stop fetching, and do not restart
-    ///   automatically, because each further delivery would fail too. A later [`Report`](Step::Report) may have asked for more
-    ///   memory than this error does.
+    /// - [`Throttled`](ShareError::Throttled) if the fetch has exceeded a quota, or else the first reported
+    ///   [configuration error](ShareError::is_configuration). Stop fetching, and do not restart automatically, because each
+    ///   further delivery would fail too. A later [`Report`](Step::Report) may have asked for more memory than this error does.
     #[inline(always)]
     pub fn next_step(&mut self) -> Result<Option<(Uuid, i32, Step<'_, N>)>, ShareError> {
         let record = loop {
@@ -191,7 +191,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 self.acks.clear();
                 self.send_at = Self::FULL;
             }
-            Pending::Report(error) => return Next::Report(error.into()),
+            Pending::Report(error) => return Next::Report(ShareError::Broker(error)),
             Pending::Nothing | Pending::Acknowledge(_) => {}
         }
         while self.acks.len() < self.send_at {

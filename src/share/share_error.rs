@@ -1,8 +1,9 @@
 //! Errors of a share consumer.
 
-use crate::broker_error::BrokerError;
+use crate::broker_error::{BrokerError, ErrorScope, write_throttle};
 use crate::error::DecodeError;
 use crate::error::DecodeErrorKind::{Compressed, FrameTooLarge};
+use crate::error_code::ErrorCode;
 use crate::read_error::ReadError;
 use crate::show::padded;
 use core::fmt;
@@ -27,10 +28,30 @@ pub enum ShareError {
     Decode(DecodeError),
     /// The broker refused the acknowledgements that the request carried for a partition, so their records may come again.
     Acknowledge(BrokerError),
+    /// The broker refused both the fetch from a partition and its acknowledgements, as after a change of leader. Only a
+    /// [`ChunkedAcquiredReader`](super::ChunkedAcquiredReader) joins the two, because it returns one error for each event.
+    FetchAndAcknowledge {
+        /// The partition index.
+        partition_index: i32,
+        /// The error of the fetch.
+        error_code: ErrorCode,
+        /// The error of the acknowledgements.
+        acknowledge_error_code: ErrorCode,
+    },
+    /// The fetch exceeded a quota. Kafka has acquired records and counted their delivery, but has sent only a throttle time. The
+    /// acknowledgements that the fetch carried may or may not have succeeded.
+    ///
+    /// This is an error of [configuration](Self::is_configuration). Waiting for the throttle time does not help, because the next
+    /// fetch exceeds the quota again. Raise the quota, or use the share consumer of `kafka-view-client`, which paces its fetches.
+    Throttled {
+        /// The throttle time in milliseconds.
+        throttle_time_ms: i32,
+    },
 }
 
 impl ShareError {
-    /// Whether this member lacks the memory, limit or codec for a response or a batch, as opposed to the data being corrupt.
+    /// Whether this member lacks the memory, limit, codec or quota for a response or a batch, as opposed to the data being
+    /// corrupt.
     ///
     /// Stop consuming, and correct the configuration before the member starts again. Otherwise every delivery fails in the same
     /// way, until the broker archives the records. So do not restart automatically. When reading in chunks, corruption can also
@@ -44,13 +65,14 @@ impl ShareError {
             ShareError::Batch(ReadError::Decompress(error)) => error.kind.is_configuration(),
             ShareError::Batch(ReadError::Decode(error)) => matches!(error.kind, Compressed(_) | FrameTooLarge),
             ShareError::Decode(error) => matches!(error.kind, FrameTooLarge),
-            ShareError::Batch(ReadError::WindowTooSmall { .. }) => true,
+            ShareError::Batch(ReadError::WindowTooSmall { .. }) | ShareError::Throttled { .. } => true,
             ShareError::Batch(ReadError::Decompressed(_))
             | ShareError::Broker(_)
             | ShareError::BatchOrder
             | ShareError::InvalidRange
             | ShareError::Full
-            | ShareError::Acknowledge(_) => false,
+            | ShareError::Acknowledge(_)
+            | ShareError::FetchAndAcknowledge { .. } => false,
         }
     }
 }
@@ -69,7 +91,12 @@ impl From<DecodeError> for ShareError {
 
 impl From<BrokerError> for ShareError {
     fn from(error: BrokerError) -> Self {
-        ShareError::Broker(error)
+        match error.scope {
+            ErrorScope::ThrottledFetch { throttle_time_ms } => ShareError::Throttled { throttle_time_ms },
+            ErrorScope::Request | ErrorScope::Group { .. } | ErrorScope::Partition { .. } | ErrorScope::Coordinator => {
+                ShareError::Broker(error)
+            }
+        }
     }
 }
 
@@ -83,6 +110,13 @@ impl fmt::Display for ShareError {
             ShareError::Full => f.pad("no room for another acknowledgement range"),
             ShareError::Decode(error) => error.fmt(f),
             ShareError::Acknowledge(error) => padded(f, &|f| write!(f, "acknowledging {error}")),
+            ShareError::FetchAndAcknowledge { partition_index, error_code, acknowledge_error_code } => {
+                padded(f, &|f| {
+                    write!(f, "partition {partition_index} failed with {error_code}")?;
+                    write!(f, ", and acknowledging it failed with {acknowledge_error_code}")
+                })
+            }
+            ShareError::Throttled { throttle_time_ms } => padded(f, &|f| write_throttle(f, *throttle_time_ms)),
         }
     }
 }
@@ -93,7 +127,11 @@ impl core::error::Error for ShareError {
             ShareError::Broker(error) | ShareError::Acknowledge(error) => Some(error),
             ShareError::Batch(error) => Some(error),
             ShareError::Decode(error) => Some(error),
-            ShareError::BatchOrder | ShareError::InvalidRange | ShareError::Full => None,
+            ShareError::BatchOrder
+            | ShareError::InvalidRange
+            | ShareError::Full
+            | ShareError::FetchAndAcknowledge { .. }
+            | ShareError::Throttled { .. } => None,
         }
     }
 }

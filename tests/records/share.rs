@@ -15,8 +15,8 @@ use kafka_view::messages::share_fetch::{
     ShareFetchResponse, ShareFetchResponseEvent as Event, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder};
-use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareError};
-use kafka_view::{Decode, Encode, ErrorCode, Request, Uuid, Window};
+use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareDelivery, ShareError};
+use kafka_view::{ApiKey, Decode, Encode, ErrorAction, ErrorCode, Request, Uuid, Window};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -524,6 +524,55 @@ fn errors_of_the_broker_do_not_look_like_no_records() {
     let outcome = read(&with_partitions(&[good.into(), failed, good.into()]));
     assert_eq!((topic_id, outcome.delivered()), (TOPIC, vec![1, 1]));
     assert_eq!(outcome.errors[0].to_string(), "partition 4 failed with NOT_LEADER_OR_FOLLOWER");
+}
+
+#[test]
+fn a_throttled_response_without_topics_stops_every_reader() {
+    let throttled = ShareError::Throttled { throttle_time_ms: 900 };
+    assert!(throttled.is_configuration());
+    for version in 0..=2 {
+        let body = encode(&ShareFetchResponse { throttle_time_ms: 900, ..Default::default() }, version);
+        let response = ShareFetchResponseView::decode(&body, version).unwrap();
+        let error = response.partitions().err().unwrap();
+        assert_eq!(ShareError::from(error), throttled);
+        assert_eq!(error.code.action_for(ApiKey::SHARE_FETCH), ErrorAction::GiveUp);
+        assert_eq!(error.to_string(), throttled.to_string());
+        assert!(error.to_string().contains("900 ms"));
+        assert_eq!(Chunked { version, ..CHUNKED }.read::<1>(&body).errors, [throttled]);
+        let mut decompressor = Decompressor::new(&mut [], 0);
+        assert_eq!(ShareDelivery::<2>::new(&response, &mut decompressor).next_step().err(), Some(throttled));
+    }
+}
+
+#[test]
+fn a_throttle_time_hides_neither_records_nor_an_error() {
+    let body = response(&batch(&[0, 1], Codec::None), &[(0, 1)]);
+    let complete = ShareFetchResponseView::decode(&body, 1).unwrap();
+    assert_eq!(read(&encode(&ShareFetchResponse { throttle_time_ms: 900, ..complete.into() }, 1)), read(&body));
+
+    let error_code = ErrorCode::SHARE_SESSION_NOT_FOUND;
+    let body = encode(&ShareFetchResponse { throttle_time_ms: 900, error_code, ..Default::default() }, 1);
+    assert_eq!(ShareFetchResponseView::decode(&body, 1).unwrap().partitions().err().unwrap().code, error_code);
+}
+
+#[test]
+fn refused_acknowledgements_are_reported_in_chunks_even_if_the_fetch_fails_too() {
+    let body = response(&batch(&[0, 1], Codec::None), &[(1, 1)]);
+    let (_, good) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
+    let refused = PartitionData { acknowledge_error_code: ErrorCode::INVALID_RECORD_STATE, ..good.into() };
+    let failed = PartitionData {
+        partition_index: 4,
+        error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER,
+        acknowledge_error_code: ErrorCode::FENCED_LEADER_EPOCH,
+        ..Default::default()
+    };
+    let outcome = CHUNKED.read::<9>(&with_partitions(&[refused, failed, good.into()]));
+    assert_eq!(outcome.delivered(), [1, 1]);
+    let expected = [
+        "acknowledging partition 0 failed with INVALID_RECORD_STATE",
+        "partition 4 failed with NOT_LEADER_OR_FOLLOWER, and acknowledging it failed with FENCED_LEADER_EPOCH",
+    ];
+    assert_eq!(Vec::from_iter(outcome.errors.iter().map(ShareError::to_string)), expected);
 }
 
 /// Compares with a map of single offsets. Returns how often there was no room.

@@ -55,9 +55,9 @@ fn check_response(body: &[u8], settings: &Settings) {
         if let Some(model) = models.first() {
             batches::check(model, decompressor, buf);
         }
-        view::check(&view, &models, decompressor, settings);
+        view::check(&view, response.failure, &models, decompressor, settings);
         delivery::check(&view, &models, decompressor, settings);
-        chunked::check(body, response.error_code, &models, decompressor, settings);
+        chunked::check(body, response.failure, &models, decompressor, settings);
     });
 }
 

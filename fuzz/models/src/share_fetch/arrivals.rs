@@ -116,7 +116,10 @@ impl Arrival {
             }
             Ok(BatchEvent::Whole(batch)) => {
                 self.stage = Stage::Open;
-                let record = batch.assume_intact().records().and_then(|mut records| records.next().expect("a message is a record"));
+                let record = batch
+                    .assume_intact()
+                    .records()
+                    .and_then(|mut records| records.next().expect("a message is a record"));
                 return self.add(&record.map(BatchEvent::Record).map_err(ReadError::Decode));
             }
             Ok(BatchEvent::End) => self.stage = Stage::Verified,

@@ -55,7 +55,8 @@ pub fn check_size_faults(log: &Log<'_>, settings: &Settings, buf: &mut [u8]) {
 /// Checks that plain loops report an error too. Unlike the model's faults, their errors have a kind and a position.
 pub fn assert_reported(field: &[u8], error: ReadError) {
     let ReadError::Decode(error) = error else { return };
-    let first_error = |batch: RecordBatch<'_>| batch.assume_intact().records().map_or_else(Some, |mut all| all.find_map(Result::err));
+    let first_error =
+        |batch: RecordBatch<'_>| batch.assume_intact().records().map_or_else(Some, |mut all| all.find_map(Result::err));
     let is_reported = Batches::new(field).any(|batch| match batch {
         Ok(batch) => batch.verify_crc() == Err(error) || first_error(batch) == Some(error),
         Err(found) => found == error,

@@ -3,7 +3,7 @@
 use super::acks::{self, Ack};
 use super::arrivals::Arrivals;
 use super::batches;
-use super::fault::{Fault, assert_broker_error};
+use super::fault::Fault;
 use super::log::Record;
 use super::model::{Model, Outcome};
 use super::response::Acquired;
@@ -13,7 +13,7 @@ use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
-use kafka_view::{BrokerError, ErrorScope, ReadError, Window};
+use kafka_view::{ErrorCode, ErrorScope, ReadError, Window};
 use std::mem::take;
 use test_support::chunks::Peer;
 
@@ -22,20 +22,20 @@ const AMPLE: usize = 2048;
 
 pub fn check(
     body: &[u8],
-    error_code: i16,
+    failure: Option<Fault>,
     models: &[Model<'_>],
     decompressor: &mut Decompressor<'_>,
     settings: &Settings,
 ) {
     let check_events =
         if settings.capacity_choice.is_multiple_of(2) { check_events::<AMPLE> } else { check_events::<2> };
-    check_events(body, error_code, models, decompressor, settings);
+    check_events(body, failure, models, decompressor, settings);
 }
 
 /// Reads a response as the reader's documentation shows, and compares each partition with its model.
 fn check_events<const N: usize>(
     body: &[u8],
-    error_code: i16,
+    failure: Option<Fault>,
     mut models: &[Model<'_>],
     decompressor: &mut Decompressor<'_>,
     settings: &Settings,
@@ -70,10 +70,18 @@ fn check_events<const N: usize>(
         }
         match (reader.observe(&events, &next), &next) {
             (result, Next::Records(event)) => observed.add(event, result, &models[0]),
-            (Err(ShareError::Broker(error)), Next::Event(Event::ShareFetchResponse(_))) => {
-                assert_eq!(request_error.replace(error), None);
+            (Err(error), Next::Event(Event::ShareFetchResponse(_))) => {
+                assert_eq!(request_error.replace(Fault::of(error)), None);
             }
-            (Err(ShareError::Broker(error)), _) => assert_eq!(observed.broker_error.replace(error), None),
+            (Err(ShareError::Broker(error)), _) => observed.refuse(error.scope, error.code, ErrorCode::NONE),
+            (Err(ShareError::Acknowledge(error)), _) => observed.refuse(error.scope, ErrorCode::NONE, error.code),
+            (
+                Err(ShareError::FetchAndAcknowledge { partition_index: index, error_code, acknowledge_error_code }),
+                _,
+            ) => {
+                assert!(!error_code.is_ok() && !acknowledge_error_code.is_ok());
+                observed.refuse(ErrorScope::Partition { index }, error_code, acknowledge_error_code);
+            }
             (Err(ShareError::InvalidRange), _) => observed.outcome.invalid_ranges += 1,
             (result, _) => assert_eq!(result, Ok(None)),
         }
@@ -113,7 +121,7 @@ fn check_events<const N: usize>(
         }
     }
     assert!(models.is_empty());
-    assert_broker_error(request_error, ErrorScope::Request, error_code);
+    assert_eq!(request_error, failure);
 }
 
 /// Checks a `WindowTooSmall` that stops the whole response. `rest` is the part of the body that has not been consumed.
@@ -129,7 +137,8 @@ fn assert_window_too_small(needed: usize, window_len: usize, rest: &[u8], models
 /// What the events and the reader have returned for a partition.
 #[derive(Default)]
 struct Observed {
-    broker_error: Option<BrokerError>,
+    /// The scope, the code of the fetch, and the code of the acknowledgements.
+    refusal: Option<(ErrorScope, i16, i16)>,
     arrivals: Arrivals,
     has_skipped: bool,
     candidates: Candidates,
@@ -157,6 +166,10 @@ impl Observed {
         }
     }
 
+    fn refuse(&mut self, scope: ErrorScope, fetch: ErrorCode, acknowledge: ErrorCode) {
+        assert_eq!(self.refusal.replace((scope, fetch.0, acknowledge.0)), None);
+    }
+
     fn confirm(&mut self, range: AcquiredRange) {
         for record in self.candidates.records.iter().filter(|record| range.offsets().contains(&record.offset)) {
             self.outcome.deliveries.push((record.clone(), range.delivery_count));
@@ -166,7 +179,8 @@ impl Observed {
     /// `capacity` is the number of runs that the reader remembers.
     fn compare(&self, model: &Model<'_>, capacity: usize, window_len: usize) {
         let scope = ErrorScope::Partition { index: model.partition.index };
-        assert_broker_error(self.broker_error, scope, model.partition.error_code);
+        let codes = (model.partition.error_code, model.partition.acknowledge_error_code);
+        assert_eq!(self.refusal, (codes != (0, 0)).then_some((scope, codes.0, codes.1)));
         if !self.has_skipped {
             self.arrivals.assert_match(&model.log.entries, window_len);
         }

@@ -22,6 +22,8 @@ pub enum Fault {
     /// The broker refused the request, or the fetch from a partition.
     Broker(ErrorScope, i16),
     Acknowledge(ErrorScope, i16),
+    /// The broker sent only this throttle time.
+    Throttled(i32),
 }
 
 impl Fault {
@@ -41,6 +43,7 @@ impl Fault {
             ShareError::InvalidRange => Fault::InvalidRange,
             ShareError::Broker(error) => Fault::Broker(error.scope, error.code.0),
             ShareError::Acknowledge(error) => Fault::Acknowledge(error.scope, error.code.0),
+            ShareError::Throttled { throttle_time_ms } => Fault::Throttled(throttle_time_ms),
             _ => panic!("reading records cannot fail with {error:?}"),
         };
         assert_eq!(error.is_configuration(), fault.is_configuration(), "{error:?}");
@@ -48,7 +51,7 @@ impl Fault {
     }
 
     pub fn is_configuration(self) -> bool {
-        matches!(self, Fault::Memory | Fault::Limit | Fault::Codec | Fault::Window)
+        matches!(self, Fault::Memory | Fault::Limit | Fault::Codec | Fault::Window | Fault::Throttled(_))
     }
 }
 

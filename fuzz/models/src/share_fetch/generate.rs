@@ -8,7 +8,8 @@ use crate::{Body, BodyWriter, Input};
 
 pub fn response(input: Input<'_>, version: i16) -> Vec<u8> {
     let mut writer = BodyWriter::new(input, true);
-    writer.body.extend(250_i32.to_be_bytes()); // ThrottleTimeMs
+    let throttle_time_ms = 250 * i32::from(version % 2 == 0);
+    writer.body.extend(throttle_time_ms.to_be_bytes());
     writer.error_code();
     writer.nullable_string(); // ErrorMessage
     if version >= 1 {

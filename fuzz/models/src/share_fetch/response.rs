@@ -1,9 +1,12 @@
 //! Parses a response without the library.
 
+use super::fault::Fault;
 use crate::{Body, BodyReader};
+use kafka_view::ErrorScope;
 
 pub struct Response<'a> {
-    pub error_code: i16,
+    /// Why the whole request has failed.
+    pub failure: Option<Fault>,
     /// The partitions of all topics.
     pub partitions: Vec<Partition<'a>>,
 }
@@ -27,14 +30,15 @@ pub struct Acquired {
 
 impl<'a> Response<'a> {
     pub fn read(body: &mut BodyReader<'a>, version: i16) -> Self {
-        body.int32(); // ThrottleTimeMs
+        let throttle_time_ms = body.int32();
         let error_code = body.error_code();
         body.nullable_string(); // ErrorMessage
         if version >= 1 {
             body.int32(); // AcquisitionLockTimeoutMs
         }
         let mut partitions = Vec::new();
-        for _ in 0..body.count() {
+        let topic_count = body.count();
+        for _ in 0..topic_count {
             let topic_id = body.uuid();
             for _ in 0..body.count() {
                 partitions.push(Partition::read(body, version, topic_id));
@@ -43,7 +47,12 @@ impl<'a> Response<'a> {
         }
         node_endpoints(body);
         body.tags();
-        Response { error_code, partitions }
+        let failure = match (error_code, throttle_time_ms, topic_count) {
+            (0, 1.., 0) => Some(Fault::Throttled(throttle_time_ms)),
+            (0, _, _) => None,
+            _ => Some(Fault::Broker(ErrorScope::Request, error_code)),
+        };
+        Response { failure, partitions }
     }
 }
 

@@ -13,11 +13,12 @@ use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, AcquiredReade
 
 pub fn check(
     view: &ShareFetchResponseView<'_>,
+    failure: Option<Fault>,
     models: &[Model<'_>],
     decompressor: &mut Decompressor<'_>,
     settings: &Settings,
 ) {
-    assert_broker_error(view.partitions().err(), ErrorScope::Request, view.error_code.0);
+    assert_eq!(view.partitions().err().map(Fault::of), failure);
     let Ok(partitions) = view.partitions() else { return };
     // This takes a dozen passes over the partitions, so only some inputs ask for it.
     if settings.capacity_choice % 4 == 1 {
