@@ -23,7 +23,7 @@ pub use subject::Subject;
 pub use types::{Compression, Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 
 use std::path::{Path, PathBuf};
-use text::{FileError, Text};
+use text::FileError;
 use validate::Invalid;
 
 /// Why a configuration cannot be used. The message is one line.
@@ -46,22 +46,15 @@ pub enum Error {
 impl Config {
     /// Reads and validates a file.
     pub fn read(path: &Path) -> Result<Self, Error> {
-        let Text { text, is_lossy } = Text::decode(&text::read_bytes(path)?);
-        let config = Self::parse(&text).map_err(|error| Error::InFile { path: path.into(), error: error.into() })?;
-        // A legacy code page does no harm in comments.
-        if is_lossy && config.effective()?.contains(char::REPLACEMENT_CHARACTER) {
-            return Err(FileError::Encoding(path.into()).into());
-        }
-        Ok(config)
+        Self::parse(&text::read_toml(path)?).map_err(|error| Error::InFile { path: path.into(), error: error.into() })
     }
 
     /// Parses and validates the text of a file.
     pub fn parse(text: &str) -> Result<Self, Error> {
         let config: Config = toml::from_str(text).map_err(|error| {
-            let start = error.span().map_or(0, |span| span.start);
-            let index = text.bytes().take(start).filter(|byte| *byte == b'\n').count();
-            let hint = text.lines().nth(index).map_or("", hint);
-            Error::Syntax { line: index + 1, error: error.into(), hint }
+            let line = text::line_at(text, error.span().map_or(0, |span| span.start));
+            let hint = text.lines().nth(line - 1).map_or("", hint);
+            Error::Syntax { line, error: error.into(), hint }
         })?;
         config.check()?;
         Ok(config)

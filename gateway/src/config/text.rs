@@ -1,9 +1,10 @@
-//! Reads text files as editors save them: UTF-8 or UTF-16, with or without a byte order mark.
+//! Reads text files as editors save them: UTF-8, or UTF-16 with a byte order mark.
 
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind;
 
 /// Maximum size of a file. A bundle of all public CAs has about 200 KB.
 const MAX_LEN: usize = 8 << 20;
@@ -14,16 +15,26 @@ pub enum FileError {
     Io(PathBuf, io::Error),
     #[error("{}: the file is larger than {MAX_LEN} bytes", .0.display())]
     TooLarge(PathBuf),
-    #[error("{}: the text has an unknown encoding: save it as UTF-8", .0.display())]
-    Encoding(PathBuf),
+    #[error("{}: line {line} cannot be decoded: save the file as UTF-8", path.display())]
+    Encoding { path: PathBuf, line: usize },
     #[error("a setting holds PEM text instead of a path: save the text in a file")]
     Inline,
 }
 
 /// Reads a file in which every character matters.
 pub fn read(path: &Path) -> Result<String, FileError> {
-    let Text { text, is_lossy } = Text::decode(&read_bytes(path)?);
-    if is_lossy { Err(FileError::Encoding(path.into())) } else { Ok(text) }
+    decode(path, |text| text.find(char::REPLACEMENT_CHARACTER))
+}
+
+/// Reads a TOML file. Its comments may be in a legacy code page.
+pub fn read_toml(path: &Path) -> Result<String, FileError> {
+    decode(path, |text| {
+        let settings = Source::new(text).lex().filter(|token| token.kind() != TokenKind::Comment);
+        settings.map(|token| token.span()).find_map(|span| {
+            let offset = text.get(span.start()..span.end())?.find(char::REPLACEMENT_CHARACTER)?;
+            Some(span.start() + offset)
+        })
+    })
 }
 
 pub fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
@@ -39,32 +50,19 @@ pub fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
     }
 }
 
-pub struct Text {
-    pub text: String,
-    /// Whether invalid bytes became U+FFFD.
-    pub is_lossy: bool,
+/// The number of the line with the byte at `offset`. The first line has number 1.
+pub fn line_at(text: &str, offset: usize) -> usize {
+    1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count()
 }
 
-impl Text {
-    pub fn decode(bytes: &[u8]) -> Self {
-        match bytes {
-            [0xef, 0xbb, 0xbf, rest @ ..] => Self::utf8(rest),
-            [0xff, 0xfe, rest @ ..] => Self::utf16(rest, u16::from_le_bytes),
-            [0xfe, 0xff, rest @ ..] => Self::utf16(rest, u16::from_be_bytes),
-            [1..=0x7f, 0, 1..=0x7f, 0, ..] => Self::utf16(bytes, u16::from_le_bytes),
-            [0, 1..=0x7f, 0, 1..=0x7f, ..] => Self::utf16(bytes, u16::from_be_bytes),
-            _ => Self::utf8(bytes),
-        }
-    }
-
-    fn utf8(bytes: &[u8]) -> Self {
-        let text = String::from_utf8_lossy(bytes);
-        Text { is_lossy: matches!(text, Cow::Owned(_)), text: text.into() }
-    }
-
-    fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Self {
-        let units: Vec<_> = bytes.chunks(2).map(|pair| pair.try_into().map_or(0xfffd, unit)).collect();
-        let text = String::from_utf16_lossy(&units);
-        Text { is_lossy: text.contains(char::REPLACEMENT_CHARACTER), text }
+/// Undecodable bytes become U+FFFD. `find_damage` returns the offset of the first one that matters.
+fn decode(path: &Path, find_damage: impl FnOnce(&str) -> Option<usize>) -> Result<String, FileError> {
+    let bytes = read_bytes(path)?;
+    let (text, _, is_lossy) = encoding_rs::UTF_8.decode(&bytes);
+    let damage = if is_lossy { find_damage(&text) } else { None };
+    // UTF-16 without a byte order mark can be valid UTF-8, with a NUL beside each letter.
+    match text.find('\0').or(damage) {
+        Some(offset) => Err(FileError::Encoding { path: path.into(), line: line_at(&text, offset) }),
+        None => Ok(text.into_owned()),
     }
 }

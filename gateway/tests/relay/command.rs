@@ -56,14 +56,49 @@ fn a_file_means_the_same_however_it_was_saved() {
         scratch.write("file", bytes);
         scratch.try_sh("gateway --check --config file").map(|(settings, _)| settings)
     };
-    let latin1 = |text: &str| text.chars().map(|char| u8::try_from(char).unwrap()).collect();
-    let text = format!("# Zürich\n{}", include_str!("../../example.toml"));
+    let text = format!(
+        "# Zürich\n{}stall_seconds = 1 # Genève",
+        include_str!("../../example.toml").replace("\nstall_", "\n#")
+    );
     let expected = check(text.clone().into()).unwrap();
     for bytes in as_editors_save(&text).into_iter().chain([latin1(&text)]) {
         assert_eq!(check(bytes).unwrap(), expected);
     }
-    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'jörg'\npassword_env = 'PASSWORD'";
-    assert!(check(latin1(&(text + login))).unwrap_err().contains("save it as UTF-8"));
+}
+
+fn latin1(text: &str) -> Vec<u8> {
+    text.chars().map(|char| u8::try_from(char).unwrap()).collect()
+}
+
+#[test]
+fn undecodable_text_is_an_error_that_names_its_line() {
+    let scratch = Scratch::new();
+    let fails = |file: &str, line: usize| {
+        let error = scratch.try_sh("gateway --check --config settings").unwrap_err();
+        assert!(error.contains(&format!("{file}: line {line} cannot be decoded: save the file as UTF-8")), "{error}");
+    };
+    let utf16 = |text: &str, unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<_>>();
+    let start =
+        "# Zürich\nupstream.bootstrap = 'a'\nlistener.listen = 9092\n[upstream.login]\nmechanism = 'SCRAM-SHA-256'\n";
+    for (setting, line) in
+        [("user = 'jörg'", 6), ("user = '#ö'", 6), ("üser = 'a'", 6), ("'ü' = 'a'", 6), ("user = \"\"\"\n# ö\"\"\"", 7)]
+    {
+        scratch.write("settings", latin1(&format!("{start}{setting}\npassword_env = 'PASSWORD'")));
+        fails("settings", line);
+    }
+    let settings = format!("{start}user = 'a'\npassword_file = 'password'");
+    for unit in [u16::to_le_bytes, u16::to_be_bytes] {
+        scratch.write("settings", utf16(&settings, unit));
+        fails("settings", 1);
+        scratch.write("settings", &settings);
+        scratch.write("password", utf16("secret", unit));
+        fails("password", 1);
+    }
+    let lone_surrogate = [utf16("\u{feff}a\n", u16::to_le_bytes), vec![0, 0xd8]].concat();
+    for (password, line) in [(latin1("grün"), 1), (latin1("#\n#ü"), 2), (lone_surrogate, 2)] {
+        scratch.write("password", password);
+        fails("password", line);
+    }
 }
 
 #[test]
@@ -80,7 +115,6 @@ fn check_warns_of_odd_passwords_and_prints_none() {
         assert!(warning.map_or(log.is_empty(), |warning| log.contains(warning)), "{log}");
         assert!(settings.contains("SCRAM-SHA-512") && !(settings + &log).contains("hunter2"));
     }
-    assert!(check(b"gr\xfcn").unwrap_err().contains("password: the text has an unknown encoding"));
 }
 
 #[test]

@@ -56,12 +56,10 @@ impl Drop for Scratch {
     }
 }
 
-/// A text as Notepad and PowerShell save it: with CRLF, in UTF-8 and both kinds of UTF-16, with and without a BOM.
+/// A text as Notepad and PowerShell save it: with CRLF, in UTF-8 with and without a BOM, and in both kinds of UTF-16 with one.
 pub fn as_editors_save(text: &str) -> Vec<Vec<u8>> {
-    let encodings = |mark| {
-        let text = format!("{mark}{}", text.replace('\n', "\r\n"));
-        let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect();
-        [utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), text.into_bytes()]
-    };
-    ["", "\u{feff}"].into_iter().flat_map(encodings).collect()
+    let text = text.replace('\n', "\r\n");
+    let marked = format!("\u{feff}{text}");
+    let utf16 = |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect();
+    vec![utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), marked.clone().into(), text.into()]
 }
