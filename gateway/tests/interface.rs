@@ -1,6 +1,5 @@
-//! Pins the interface of the releases `fc2d489`, `56b516f`, `c303e06`, `2877fdf`, `f2c9b09`, `46c8062`, `546efff`, `f1e46b0`,
-//! `710b871`, `1b3d454`, `01e10de`, `33e332e`, `b99de8f` and `a1dd9dd`: the crate, flags, configuration keys, metrics and HTTP
-//! routes. It may grow, but nothing here may change.
+//! Pins what the manual promises: flags, exit statuses, configuration keys, metrics and HTTP routes. The configurations here stand
+//! for those that operators have stored, so every release must accept them.
 
 use crate::support::{Broker, Gateway, Scratch, eventually, retry};
 use kafka_view::ErrorCode;
@@ -9,15 +8,12 @@ use kafka_view::messages::produce::ProduceRequest;
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Command, ExitCode};
+use std::process::Command;
 use test_certificates::Identity;
 use toml::Value;
 
-/// The whole API of the crate, apart from the fuzz target's.
-const _: fn() -> ExitCode = kafka_view_gateway::main;
-
-/// Version 1 of the configuration, with every key of `fc2d489` but `password_env`, which excludes `password_file`.
-const EVERY_KEY: &str = r#"
+/// Version 1 of the configuration, with the basic keys. `password_env` is missing, because it excludes `password_file`.
+const BASIC_KEYS: &str = r#"
 threads = 2
 metrics = "127.0.0.1:9404"
 
@@ -25,14 +21,14 @@ metrics = "127.0.0.1:9404"
 bootstrap = ["broker.test:9093", "[::1]:9093"]
 
 [upstream.tls]
-ca = "released.pem"
-certificate = "released.pem"
-key = "released.key"
+ca = "basic.pem"
+certificate = "basic.pem"
+key = "basic.key"
 
 [upstream.login]
 mechanism = "PLAIN"
 user = "gateway"
-password_file = "released.password"
+password_file = "basic.password"
 
 [[listener]]
 listen = "0.0.0.0:9092"
@@ -48,9 +44,9 @@ cache_seconds = 5
 compress = "gzip"
 
 [listener.tls]
-certificate = "released.pem"
-key = "released.key"
-client_ca = "released.pem"
+certificate = "basic.pem"
+key = "basic.key"
+client_ca = "basic.pem"
 node_names = "node-*.gateway.test"
 
 [[listener]]
@@ -66,8 +62,8 @@ stall_seconds = 600
 shutdown_seconds = 10
 "#;
 
-/// The keys and the forms of values that `56b516f` adds.
-const KEYS_OF_56B516F: &str = r#"
+/// Values in the forms that people type, and the keys for tunnels, tokens and encrypted keys.
+const TYPED_FORMS: &str = r#"
 threads = "2"
 metrics = ":9404"
 
@@ -76,14 +72,14 @@ bootstrap = "SSL://a.test:9093, SASL_SSL://[::1]:9093; b.test"
 addresses = { "a.test:9093" = "127.0.0.1:19093" }
 
 [upstream.tls]
-certificate = "56b516f.pem"
-key = "56b516f.key"
-key_password_file = "56b516f.secret"
+certificate = "forms.pem"
+key = "forms.key"
+key_password_file = "forms.secret"
 server_name = "brokers.test"
 
 [upstream.login]
 mechanism = "oauth-bearer"
-token_file = "56b516f.secret"
+token_file = "forms.secret"
 extensions = { cluster = "a" }
 
 [listener]
@@ -97,9 +93,9 @@ compress = "ZSTD"
 proxy_protocol = true
 
 [listener.tls]
-certificate = "56b516f.pem"
-key = "56b516f.key"
-key_password_file = "56b516f.secret"
+certificate = "forms.pem"
+key = "forms.key"
+key_password_file = "forms.secret"
 max_record_size = "1KiB"
 
 [limits]
@@ -110,7 +106,7 @@ stall_seconds = "60s"
 "#;
 
 /// What `--check` makes of them.
-const EFFECTIVE: &str = r#"
+const EFFECTIVE_TYPED_FORMS: &str = r#"
 threads = 2
 metrics = "0.0.0.0:9404"
 limits = { buffer = 1048576, memory = 25165824, message = 10000000, stall_seconds = 60 }
@@ -118,8 +114,8 @@ limits = { buffer = 1048576, memory = 25165824, message = 10000000, stall_second
 [upstream]
 bootstrap = ["a.test:9093", "[::1]:9093", "b.test:9092"]
 addresses = { "a.test:9093" = "127.0.0.1:19093" }
-tls = { key_password_file = "56b516f.secret", server_name = "brokers.test" }
-login = { mechanism = "OAUTHBEARER", token_file = "56b516f.secret", extensions = { cluster = "a" } }
+tls = { key_password_file = "forms.secret", server_name = "brokers.test" }
+login = { mechanism = "OAUTHBEARER", token_file = "forms.secret", extensions = { cluster = "a" } }
 
 [[listener]]
 listen = "127.0.0.1:9092"
@@ -132,11 +128,11 @@ bytes_per_second = 2000000
 cache_seconds = 5
 compress = "zstd"
 proxy_protocol = true
-tls = { key_password_file = "56b516f.secret", max_record_size = 1024 }
+tls = { key_password_file = "forms.secret", max_record_size = 1024 }
 "#;
 
-/// The keys and the forms of values that `c303e06` adds.
-const KEYS_OF_C303E06: &str = r#"
+/// The keys of a spool, and those that select client certificates.
+const SPOOL_WITH_MTLS: &str = r#"
 [upstream]
 bootstrap = ["broker.test:9092"]
 
@@ -144,14 +140,14 @@ bootstrap = ["broker.test:9092"]
 listen = "127.0.0.1:9092"
 
 [listener.tls]
-certificate = "c303e06.pem"
-key = "c303e06.key"
-client_ca = "c303e06.pem"
-client_crl = "c303e06.crl"
+certificate = "mtls.pem"
+key = "mtls.key"
+client_ca = "mtls.pem"
+client_crl = "mtls.crl"
 client_subjects = "CN=*,O=Acme"
 
 [listener.spool]
-dir = "c303e06-spool"
+dir = "mtls-spool"
 cluster_id = "kafkaviewkafkaviewkafQ"
 producer_expiry_seconds = "3600s"
 topics.readings = { size = "16MiB", partitions = 12 }
@@ -159,20 +155,20 @@ topics."a.b" = { size = 16777216, partitions = "1", refused_size = "17MiB" }
 "#;
 
 /// What `--check` makes of them.
-const EFFECTIVE_IN_C303E06: &str = r#"
+const EFFECTIVE_SPOOL_WITH_MTLS: &str = r#"
 [[listener]]
-tls = { client_crl = "c303e06.crl", client_subjects = ["CN=*,O=Acme"] }
+tls = { client_crl = "mtls.crl", client_subjects = ["CN=*,O=Acme"] }
 
 [listener.spool]
-dir = "c303e06-spool"
+dir = "mtls-spool"
 cluster_id = "kafkaviewkafkaviewkafQ"
 producer_expiry_seconds = 3600
 topics.readings = { size = 16777216, partitions = 12, refused_size = 16777216 }
 topics."a.b" = { size = 16777216, partitions = 1, refused_size = 17825792 }
 "#;
 
-/// The keys and the forms of values that `2877fdf` adds.
-const KEYS_OF_2877FDF: &str = r#"
+/// The optional keys of a spool's topics.
+const TOPIC_OPTIONS: &str = r#"
 [upstream]
 bootstrap = ["broker.test:9092"]
 
@@ -180,14 +176,14 @@ bootstrap = ["broker.test:9092"]
 listen = "127.0.0.1:9092"
 
 [listener.spool]
-dir = "2877fdf-spool"
+dir = "options-spool"
 topics.readings = { size = "16MiB", partitions = 1, linger_seconds = 60, repartition = true }
 topics.events = { size = "16MiB", partitions = 1, linger_seconds = "5s" }
 topics.alarms = { size = "16MiB", partitions = 1 }
 "#;
 
 /// What `--check` makes of them.
-const EFFECTIVE_IN_2877FDF: &str = r#"
+const EFFECTIVE_TOPIC_OPTIONS: &str = r#"
 [[listener]]
 
 [listener.spool.topics]
@@ -196,8 +192,8 @@ events = { linger_seconds = 5 }
 alarms = { linger_seconds = 0, repartition = false }
 "#;
 
-/// The keys and the forms of values that `f2c9b09` adds.
-const KEYS_OF_F2C9B09: &str = r#"
+/// Optional timeouts, and a spool that does not compress.
+const TIMEOUTS: &str = r#"
 [upstream]
 bootstrap = ["broker.test:9092"]
 
@@ -206,7 +202,7 @@ listen = "127.0.0.1:9092"
 compress = "none"
 
 [listener.spool]
-dir = "f2c9b09-spool"
+dir = "timeouts-spool"
 topics.readings = { size = "16MiB", partitions = 1 }
 
 [limits]
@@ -215,7 +211,7 @@ spool_idle_seconds = 120
 "#;
 
 /// What `--check` makes of them.
-const EFFECTIVE_IN_F2C9B09: &str = r#"
+const EFFECTIVE_TIMEOUTS: &str = r#"
 limits = { connect_seconds = 10, handshake_seconds = 40, spool_idle_seconds = 120 }
 
 [[listener]]
@@ -242,16 +238,16 @@ fn write(name: &str, text: &str) {
     fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).unwrap();
 }
 
-/// Whether `current` differs from `released` only by new keys.
-fn extends(current: &Value, released: &Value) -> bool {
-    match (current, released) {
-        (_, Value::Table(released)) => {
-            released.iter().all(|(key, old)| current.get(key).is_some_and(|new| extends(new, old)))
+/// Whether `current` differs from `expected` only by new keys.
+fn extends(current: &Value, expected: &Value) -> bool {
+    match (current, expected) {
+        (_, Value::Table(expected)) => {
+            expected.iter().all(|(key, old)| current.get(key).is_some_and(|new| extends(new, old)))
         }
         (Value::Array(new), Value::Array(old)) => {
             new.len() == old.len() && new.iter().zip(old).all(|(new, old)| extends(new, old))
         }
-        _ => current == released,
+        _ => current == expected,
     }
 }
 
@@ -280,74 +276,74 @@ fn subcommands() {
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         assert!(run(&format!("completions {shell}"), 0).contains("upstream"), "{shell}");
     }
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released-gateway-man");
-    run("man released-gateway-man", 0);
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("interface-man");
+    run("man interface-man", 0);
     assert!(folder.join("kafka-view-gateway.1").is_file());
     fs::remove_dir_all(folder).unwrap();
 }
 
 #[test]
-fn keys_and_forms_of_56b516f() {
+fn typed_forms_tunnels_and_tokens() {
     let certificate = Identity::for_hosts(&["gateway.test"]);
-    write("56b516f.pem", &certificate.pem());
-    write("56b516f.key", &certificate.encrypted_key_pem("secret"));
-    write("56b516f.secret", "secret\n");
+    write("forms.pem", &certificate.pem());
+    write("forms.key", &certificate.encrypted_key_pem("secret"));
+    write("forms.secret", "secret\n");
 
-    for password in [r#"key_password_file = "56b516f.secret""#, r#"key_password_env = "PASSWORD""#] {
-        let with_password = |text: &str| text.replace(r#"key_password_file = "56b516f.secret""#, password);
-        write("56b516f.toml", &with_password(KEYS_OF_56B516F));
-        let output = check("--config 56b516f.toml", 0);
+    for password in [r#"key_password_file = "forms.secret""#, r#"key_password_env = "PASSWORD""#] {
+        let with_password = |text: &str| text.replace(r#"key_password_file = "forms.secret""#, password);
+        write("forms.toml", &with_password(TYPED_FORMS));
+        let output = check("--config forms.toml", 0);
         let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-        assert!(extends(&current, &toml::from_str(&with_password(EFFECTIVE)).unwrap()), "{output}");
+        assert!(extends(&current, &toml::from_str(&with_password(EFFECTIVE_TYPED_FORMS)).unwrap()), "{output}");
     }
 }
 
 #[test]
-fn keys_and_forms_of_c303e06() {
+fn keys_of_a_spool_with_mtls() {
     let ca = Identity::for_hosts(&[]);
-    write("c303e06.pem", &ca.pem());
-    write("c303e06.key", &ca.key_pem());
-    write("c303e06.crl", &ca.crl(2026..4000, &[]));
+    write("mtls.pem", &ca.pem());
+    write("mtls.key", &ca.key_pem());
+    write("mtls.crl", &ca.crl(2026..4000, &[]));
 
     for subjects in [r#""CN=*,O=Acme""#, r#"["CN=*,O=Acme"]"#] {
-        write("c303e06.toml", &KEYS_OF_C303E06.replace(r#""CN=*,O=Acme""#, subjects));
-        let output = check("--config c303e06.toml", 0);
+        write("mtls.toml", &SPOOL_WITH_MTLS.replace(r#""CN=*,O=Acme""#, subjects));
+        let output = check("--config mtls.toml", 0);
         let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-        assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_C303E06).unwrap()), "{output}");
+        assert!(extends(&current, &toml::from_str(EFFECTIVE_SPOOL_WITH_MTLS).unwrap()), "{output}");
     }
 }
 
 #[test]
-fn keys_and_forms_of_2877fdf() {
-    write("2877fdf.toml", KEYS_OF_2877FDF);
-    let output = check("--config 2877fdf.toml", 0);
+fn options_of_spooled_topics() {
+    write("options.toml", TOPIC_OPTIONS);
+    let output = check("--config options.toml", 0);
     let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-    assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_2877FDF).unwrap()), "{output}");
+    assert!(extends(&current, &toml::from_str(EFFECTIVE_TOPIC_OPTIONS).unwrap()), "{output}");
 }
 
 #[test]
-fn keys_and_forms_of_f2c9b09() {
-    write("f2c9b09.toml", KEYS_OF_F2C9B09);
-    let output = check("--config f2c9b09.toml", 0);
+fn timeouts_and_no_compression() {
+    write("timeouts.toml", TIMEOUTS);
+    let output = check("--config timeouts.toml", 0);
     let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-    assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_F2C9B09).unwrap()), "{output}");
+    assert!(extends(&current, &toml::from_str(EFFECTIVE_TIMEOUTS).unwrap()), "{output}");
 }
 
 #[test]
 fn configuration_keys_and_values() {
     let certificate = Identity::for_hosts(&["gateway.test"]);
-    write("released.pem", &certificate.pem());
-    write("released.key", &certificate.key_pem());
-    write("released.password", "secret\n");
+    write("basic.pem", &certificate.pem());
+    write("basic.key", &certificate.key_pem());
+    write("basic.password", "secret\n");
     let check_file = |text: &str, status| {
-        write("released.toml", text);
-        check("--config released.toml", status);
+        write("basic.toml", text);
+        check("--config basic.toml", status);
     };
 
-    check_file(EVERY_KEY, 0);
+    check_file(BASIC_KEYS, 0);
     check_file("upstream.bootstrap = ['a.test:9092']\nupstream.tls = {}\n[[listener]]\nlisten = '127.0.0.1:9092'", 0);
     for (old, new) in [
-        ("password_file = \"released.password\"", "password_env = \"PASSWORD\""),
+        ("password_file = \"basic.password\"", "password_env = \"PASSWORD\""),
         ("PLAIN", "SCRAM-SHA-256"),
         ("PLAIN", "SCRAM-SHA-512"),
         ("user = \"gateway\"", "user = \"\""),
@@ -356,12 +352,12 @@ fn configuration_keys_and_values() {
         // The least memory for this size of buffer.
         ("memory = 25165824", "memory = 10485760"),
     ] {
-        assert!(EVERY_KEY.contains(old));
-        check_file(&EVERY_KEY.replace(old, new), 0);
+        assert!(BASIC_KEYS.contains(old));
+        check_file(&BASIC_KEYS.replace(old, new), 0);
     }
     // Every table refuses unknown keys, so a key that is accepted is also read.
-    for (end, _) in EVERY_KEY.match_indices("\n\n").chain([(EVERY_KEY.len(), "")]) {
-        check_file(&format!("{}\nunknown = 1{}", &EVERY_KEY[..end], &EVERY_KEY[end..]), 1);
+    for (end, _) in BASIC_KEYS.match_indices("\n\n").chain([(BASIC_KEYS.len(), "")]) {
+        check_file(&format!("{}\nunknown = 1{}", &BASIC_KEYS[..end], &BASIC_KEYS[end..]), 1);
     }
 }
 
