@@ -79,8 +79,13 @@ impl Pause {
     }
 
     /// Raises the throttle time in a response to what is left of the pause.
+    ///
+    /// A ShareFetch response without topics stays as it is. With a throttle time, it means that the broker has dropped records
+    /// that it had acquired for the client.
     pub fn announce(&self, response: &mut [u8], api: ApiKey, version: i16) {
-        if let Some(left) = self.left() {
+        if let Some(left) = self.left()
+            && (api != ApiKey::SHARE_FETCH || fields::has_topic_id(api, version, response))
+        {
             let left = i32::try_from(left.as_millis()).unwrap_or(i32::MAX).into();
             fields::change_response(response, api, version, field!(FetchResponse.throttle_time_ms), |time| {
                 time.max(left)

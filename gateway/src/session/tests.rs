@@ -11,6 +11,7 @@ use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicRes
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
+use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
 use kafka_view::{ErrorCode, Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
@@ -363,6 +364,40 @@ async fn a_quota_announces_its_pause_and_enforces_it() {
     assert!((8000..8100).contains(&answer.throttle_time_ms), "{}", answer.throttle_time_ms);
     client.send(&request(&HeartbeatRequest::default(), 4)).await;
     assert_eq!(seconds_until_frame(&mut broker, since).await, 8);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_does_not_make_an_idle_share_fetch_look_like_dropped_records() {
+    let topic = [ShareFetchableTopicResponse::default()];
+    for version in 0..=2 {
+        // The broker's own throttle time has to reach the client.
+        for (topics, from_broker, expected) in [(&[][..], 0, 0..1), (&[], 5, 5..6), (&topic, 0, 8000..8200)] {
+            let listener = listener("bytes_per_second = 1000");
+            let (mut client, mut broker, _) = start(&listener);
+            let since = Instant::now();
+            let fetch = request(&ShareFetchRequest::default(), version);
+            client.send(&fetch).await;
+            broker.receive().await.unwrap();
+
+            let (mut other, mut others_broker, _) = start(&listener);
+            let records = vec![7; 9000];
+            let partitions = [PartitionData { records: Some(records[..].into()), ..Default::default() }];
+            let busy = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+            other.send(&request(&FetchRequest::default(), 17)).await;
+            others_broker.receive().await.unwrap();
+            others_broker.send(&response(&FetchResponse { responses: (&busy).into(), ..Default::default() }, 17)).await;
+            other.receive().await.unwrap();
+
+            let answer =
+                ShareFetchResponse { throttle_time_ms: from_broker, responses: topics.into(), ..Default::default() };
+            broker.send(&response(&answer, version)).await;
+            let answer = client.receive().await.unwrap();
+            let (_, answer) = frame::decode_response::<ShareFetchRequest>(&answer[PREFIX..], version).unwrap();
+            assert!(expected.contains(&answer.throttle_time_ms), "{} is not in {expected:?}", answer.throttle_time_ms);
+            client.send(&fetch).await;
+            assert_eq!(seconds_until_frame(&mut broker, since).await, 8);
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
