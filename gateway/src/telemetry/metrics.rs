@@ -1,7 +1,4 @@
 //! What the gateway counts, for Prometheus.
-//!
-//! The encoder does not escape labels. They hold only IP addresses, ports, the library's names, valid topic names and escaped
-//! paths, never a peer's text.
 
 use super::spool::SpoolFamilies;
 use crate::sync::lock;
@@ -54,13 +51,20 @@ impl AllMetrics {
 }
 
 /// OpenMetrics allows each family once, but the encoder repeats it for every listener's sub-registry.
+///
+/// The encoder escapes line breaks in labels, so only the start of a line is never a user's text.
 fn merge_families(text: &str) -> String {
-    const START: &str = "# HELP ";
-    let mut families = BTreeMap::<_, String>::new();
-    for family in text.split(START).skip(1) {
-        let samples = family.split_inclusive('\n').skip(1).filter(|line| !line.starts_with('#'));
-        let name = family.split(' ').next();
-        families.entry(name).and_modify(|first| first.extend(samples)).or_insert_with(|| [START, family].concat());
+    let mut families = BTreeMap::<&str, String>::new();
+    let mut name = "";
+    let mut is_repeated = false;
+    for line in text.split_inclusive('\n') {
+        if let Some(help) = line.strip_prefix("# HELP ") {
+            name = help.split(' ').next().unwrap_or(help);
+            is_repeated = families.contains_key(name);
+        }
+        if !(is_repeated && line.starts_with('#')) {
+            families.entry(name).or_default().push_str(line);
+        }
     }
     families.into_values().collect()
 }

@@ -26,7 +26,6 @@ const COUNTERS: [(&str, &str); 4] = [
     ("spool_damaged_records", "Records that could not be read"),
 ];
 
-/// The topic's name is one that Kafka allows, so it needs no escaping.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Labels {
     dir: String,
@@ -35,8 +34,7 @@ struct Labels {
 
 impl Labels {
     fn new(dir: &Path, topic: &str) -> Self {
-        let dir = dir.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-        Labels { dir, topic: topic.into() }
+        Labels { dir: dir.to_string_lossy().into(), topic: topic.into() }
     }
 }
 

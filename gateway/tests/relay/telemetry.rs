@@ -32,6 +32,22 @@ fn names_from_brokers_cannot_forge_the_log() {
 }
 
 #[test]
+fn the_name_of_a_folder_stays_text_in_the_metrics() {
+    let (broker, scratch) = (Broker::start(), Scratch::new());
+    for (name, label) in [("# HELP x", "# HELP x"), ("a\"b\\c\n# HELP x y\n# EOF", r#"a\"b\\c\n# HELP x y\n# EOF"#)] {
+        let topic = "spool.topics.readings = { size = '16MiB', partitions = 1 }";
+        let gateway = Gateway::start(&broker.address, &format!("spool.dir = {:?}\n{topic}", scratch.path(name)));
+        eventually(|| gateway.page("/health").0 == 200);
+        let page = gateway.page("/metrics").1;
+        let series =
+            format!("kafka_gateway_spool_held{{dir=\"{}\",topic=\"readings\"}} 0", scratch.path(label).display());
+        assert!(page.lines().any(|line| line == series), "{page}");
+        let families = parse_openmetrics(&page).expect(&page).families;
+        assert!(families.keys().all(|family| family.starts_with("kafka_gateway_")), "{page}");
+    }
+}
+
+#[test]
 fn an_unread_log_stops_nothing_and_accounts_for_every_line() {
     /// Each logs a line. Together, they overflow the pipe and the queue.
     const REQUESTS: usize = 5000;
