@@ -128,20 +128,33 @@ impl Rights {
 
     /// The first key by which these allow something that the others do not.
     pub fn beyond(&self, other: &Rights) -> Option<&'static str> {
-        let has_more_apis = match (&self.apis, &other.apis) {
-            (Some(own), Some(other)) => own.iter().any(|api| !other.contains(api)),
-            (own, other) => own.is_none() && other.is_some(),
-        };
         let is_other_user = |own: &config::Login| other.login.as_ref().is_none_or(|other| other.user != own.user);
         let keys = [
             ("prefix", self.prefix != other.prefix),
             ("read_only", !self.read_only && other.read_only),
             ("spool", self.has_spool != other.has_spool),
-            ("apis", has_more_apis),
+            ("apis", self.has_more_apis(other)),
             ("tls", self.needs < other.needs),
             ("upstream.login", self.login.as_ref().is_some_and(is_other_user)),
         ];
         keys.into_iter().find_map(|(key, is_beyond)| is_beyond.then_some(key))
+    }
+
+    /// The first restriction of another listener that its clients would escape if they also got these rights.
+    pub fn lifted_restriction(&self, other: &Rights) -> Option<&'static str> {
+        let keys = [
+            ("prefix", other.prefix.is_some() && self.prefix != other.prefix),
+            ("read_only", !self.read_only && other.read_only),
+            ("apis", self.has_more_apis(other)),
+        ];
+        keys.into_iter().find_map(|(key, is_lifted)| is_lifted.then_some(key))
+    }
+
+    fn has_more_apis(&self, other: &Rights) -> bool {
+        match (&self.apis, &other.apis) {
+            (Some(own), Some(other)) => own.iter().any(|api| !other.contains(api)),
+            (own, other) => own.is_none() && other.is_some(),
+        }
     }
 }
 

@@ -22,8 +22,8 @@ impl Prepared {
         let dialer = Dialer::new(&config.upstream, &config.limits)?;
         let tls = config.listeners.iter().map(|listener| listener.tls.as_ref().map(Acceptor::new).transpose());
         let acceptors = tls.collect::<Result<Vec<_>, _>>()?;
+        check_shared_authorities(&config, &acceptors)?;
         spool::check_disks(&config)?;
-        warn_of_shared_authorities(&config, &acceptors);
         for warning in config.warnings(open_files::raise_limit(config.max_open_files())) {
             warn!("{warning}");
         }
@@ -31,19 +31,27 @@ impl Prepared {
     }
 }
 
-/// Warns of each listener that gives the clients of another one more than they get there.
-fn warn_of_shared_authorities(config: &Config, acceptors: &[Option<Acceptor>]) {
-    let listeners = config.listeners.iter().zip(acceptors).filter_map(|(listener, tls)| {
-        Some((listener.listen, Rights::new(config, listener), tls.as_ref()?.clients.as_ref()?))
-    });
+/// Refuses a listener at which the clients of another one would escape their restrictions.
+fn check_shared_authorities(config: &Config, acceptors: &[Option<Acceptor>]) -> Result<(), Error> {
+    let listeners =
+        config.listeners.iter().zip(acceptors).filter_map(|(listener, tls)| {
+            Some((listener, Rights::new(config, listener), tls.as_ref()?.clients.as_ref()?))
+        });
     let listeners: Vec<_> = listeners.collect();
     for (own, rights, clients) in &listeners {
-        let mut others = listeners.iter().filter(|(.., others)| clients.include(others));
-        if let Some((other, key)) = others.find_map(|(other, theirs, _)| Some((other, rights.beyond(theirs)?))) {
-            warn!(
-                "listener {own} admits the clients of listener {other}, despite its {key}, because they share a CA in \
-                 client_ca: set client_subjects, or use separate CAs"
-            );
+        for (other, their_rights, _) in listeners.iter().filter(|(.., theirs)| clients.include(theirs)) {
+            if let Some(key) = rights.lifted_restriction(their_rights) {
+                return Err(Error::SharedAuthority { own: own.listen, other: other.listen, key });
+            }
+            // A spool is no restriction: its producers may well be consumers at an ordinary listener.
+            if own.spool.is_none() && other.spool.is_some() {
+                warn!(
+                    "listener {} admits the producers of the spool at {}, because they share a CA in client_ca: set \
+                     client_subjects if they should only produce",
+                    own.listen, other.listen
+                );
+            }
         }
     }
+    Ok(())
 }

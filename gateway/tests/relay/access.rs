@@ -89,25 +89,51 @@ fn logs_name_the_certificate_as_escaped_text() {
 }
 
 #[test]
-fn a_shared_ca_causes_a_warning_if_it_widens_access() {
+fn a_shared_ca_is_refused_if_it_lifts_a_restriction() {
     let site = Site::new();
     site.files.write("copy.pem", root_ca("other").pem() + &site.ca.pem());
     site.files.write("namesake.pem", root_ca("ca").pem());
     site.files.write("intermediate.pem", site.ca.issue(authority("plant", DAY)).pem());
-    for (first, second, file, subjects, warned) in [
-        ("prefix = 'a.'", "prefix = 'b.'", "ca.pem", "", [true, true]),
-        ("prefix = 'a.'", "prefix = 'b.'", "copy.pem", "", [true, true]),
-        ("prefix = 'a.'", "prefix = 'b.'", "ca.pem", "client_subjects = 'CN=b'", [true, false]),
-        ("prefix = 'a.'", "prefix = 'b.'", "intermediate.pem", "", [true, false]),
-        ("prefix = 'a.'", "prefix = 'b.'", "namesake.pem", "", [false, false]),
-        ("prefix = 'a.'", "prefix = 'a.'", "ca.pem", "", [false, false]),
-        ("read_only = true", "", "ca.pem", "", [false, true]),
+    site.files.write("large.pem", root_ca(&"x".repeat(9000)).pem());
+    let [a, b] = ["prefix = 'a.'", "prefix = 'b.'"];
+    let subjects = "client_subjects = 'CN=b'";
+    // The last column has the port that needs `client_subjects`, and the restriction that it would lift.
+    for (first, second, files, subjects, refusal) in [
+        (a, b, ["ca.pem", "ca.pem"], "", Some((9092, "prefix"))),
+        (a, b, ["ca.pem", "copy.pem"], "", Some((9092, "prefix"))),
+        (a, b, ["large.pem", "large.pem"], "", Some((9092, "prefix"))),
+        (a, b, ["ca.pem", "ca.pem"], subjects, Some((9092, "prefix"))),
+        (a, b, ["intermediate.pem", "ca.pem"], "", Some((9200, "prefix"))),
+        (a, b, ["intermediate.pem", "ca.pem"], subjects, None),
+        (a, b, ["ca.pem", "namesake.pem"], "", None),
+        (a, a, ["ca.pem", "ca.pem"], "", None),
+        (a, "", ["ca.pem", "ca.pem"], "", Some((9200, "prefix"))),
+        (a, "", ["ca.pem", "ca.pem"], subjects, None),
+        ("read_only = true", "", ["ca.pem", "ca.pem"], "", Some((9200, "read_only"))),
+        ("read_only = true", "", ["ca.pem", "ca.pem"], subjects, None),
+        ("apis = 'Fetch'", "apis = 'Fetch, Metadata'", ["ca.pem", "ca.pem"], "", Some((9200, "apis"))),
     ] {
-        let tls = site.mtls.replace("ca.pem", file);
-        let settings = format!("{first}\n{}[[listener]]\nlisten = 9200\n{second}\n{tls}{subjects}", site.mtls);
-        let log = site.files.check(&settings).unwrap().1;
-        assert_eq!([9092, 9200].map(|port| log.contains(&format!(":{port} admits"))), warned, "{settings}\n{log}");
+        let [first_tls, second_tls] = files.map(|file| site.mtls.replace("ca.pem", file));
+        let settings = format!("{first}\n{first_tls}[[listener]]\nlisten = 9200\n{second}\n{second_tls}{subjects}");
+        match (site.files.check(&settings), refusal) {
+            (Ok((_, log)), None) => assert!(!log.contains("client_subjects"), "{settings}\n{log}"),
+            (Err(error), Some((port, key))) => {
+                for part in [&format!(":{port} would admit"), &format!("despite its {key},"), "add `client_subjects = "]
+                {
+                    assert!(error.contains(part), "{settings}\n{error}");
+                }
+            }
+            (result, _) => panic!("{settings}\n{result:?}"),
+        }
     }
+}
+
+#[test]
+fn a_spool_may_share_its_ca_with_a_listener_for_consumers() {
+    let site = Site::new();
+    let spool = "spool = { dir = 'spool', topics.readings = { size = '16MiB', partitions = 1 } }";
+    let log = site.files.check(&format!("{spool}\n{0}[[listener]]\nlisten = 9200\n{0}", site.mtls)).unwrap().1;
+    assert!(log.contains(":9200 admits the producers of the spool") && !log.contains(":9092 admits"), "{log}");
 }
 
 /// A client's certificate, which can change while the client keeps its sessions.

@@ -8,7 +8,7 @@ use kafka_view_client::adapters::tls_setup::TrustedCertificates;
 use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
-use tokio_rustls::rustls::pki_types::{CertificateRevocationListDer, UnixTime};
+use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use tokio_rustls::rustls::{self, CertificateError, DistinguishedName};
@@ -25,6 +25,8 @@ pub struct Clients {
     verifier: Arc<dyn ClientCertVerifier>,
     /// The names of the CAs, by which a client chooses its certificate.
     pub(super) hints: Arc<[DistinguishedName]>,
+    certificates: Vec<CertificateDer<'static>>,
+    /// The fields of those certificates that are small enough to be parsed.
     authorities: Vec<Authority>,
     subjects: Option<Vec<Subject>>,
 }
@@ -44,7 +46,8 @@ impl Clients {
             })?,
         };
         let hints = verifier.root_hint_subjects().into();
-        Ok(Some(Clients { verifier, hints, authorities, subjects: config.client_subjects.clone() }))
+        let certificates = trusted.certificates;
+        Ok(Some(Clients { verifier, hints, certificates, authorities, subjects: config.client_subjects.clone() }))
     }
 
     /// Checks that the listener admits a certificate at this time.
@@ -63,8 +66,10 @@ impl Clients {
             own.subject_public_key_info == other.subject_public_key_info
                 || own.subject == other.issuer && other.issuer != other.subject
         };
-        self.subjects.is_none()
-            && self.authorities.iter().any(|own| other.authorities.iter().any(|other| covers(own, other)))
+        let shares_certificate = self.certificates.iter().any(|own| other.certificates.contains(own));
+        let covers_authority =
+            self.authorities.iter().any(|own| other.authorities.iter().any(|other| covers(own, other)));
+        self.subjects.is_none() && (shares_certificate || covers_authority)
     }
 }
 
