@@ -124,6 +124,11 @@ pub fn socket_address(text: &str) -> Result<SocketAddr, AddressError> {
     Ok(SocketAddr::new(ip.into(), port.parse().map_err(|_| AddressError::NotSocket)?))
 }
 
+/// Whether traffic with this address stays within the machine.
+pub fn is_loopback(ip: IpAddr) -> bool {
+    ip.to_canonical().is_loopback()
+}
+
 /// Whether a text is the name or the IP address of a host.
 pub fn is_host(text: &str) -> bool {
     let is_legal = |char: char| char.is_alphanumeric() || "-._".contains(char);

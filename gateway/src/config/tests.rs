@@ -206,3 +206,30 @@ fn an_empty_user_causes_a_warning() {
     let config = with("login = { mechanism = 'PLAIN', user = '', password_file = 'absent' }", "").unwrap();
     assert!(config.warnings(1024).contains(&warnings::Warning::EmptyUser));
 }
+
+#[test]
+fn only_loopback_mtls_or_an_explicit_key_lends_the_gateways_identity() {
+    let login = "login = { mechanism = 'SCRAM-SHA-256', user = 'u', password_env = 'P' }";
+    let certificate = "tls = { certificate = 'c', key = 'k' }";
+    let spool = "spool = { dir = 'd', topics.t = { size = '16MiB', partitions = 1 } }";
+    let parse = |upstream: &str, listen: &str, rest: &str| {
+        let listeners =
+            format!("[[listener]]\nlisten = 1000\n[[listener]]\nlisten = '{listen}:9092'\nadvertise = 'gw'");
+        Config::parse(&format!("{UPSTREAM}{upstream}\n{listeners}\n{rest}"))
+    };
+    for listen in ["0.0.0.0", "[::]", "192.0.2.1", "[::ffff:192.0.2.1]"] {
+        for (identity, key) in [(login, "upstream.login"), (certificate, "upstream.tls.certificate")] {
+            for rest in ["", "read_only = true", "prefix = 'a.'", certificate, spool] {
+                let error = parse(identity, listen, rest).unwrap_err().to_string();
+                assert!(error.contains(key) && error.contains(&format!("{listen}:9092")), "{error}");
+                parse(identity, listen, &format!("{rest}\n{}", error.split('`').nth(1).unwrap())).unwrap();
+            }
+            parse(identity, listen, "tls = { certificate = 'c', key = 'k', client_ca = 'ca' }").unwrap();
+        }
+        parse("tls = {}", listen, "").unwrap();
+        parse("", listen, spool).unwrap();
+    }
+    for listen in ["localhost", "127.0.0.2", "[::1]", "[::ffff:127.0.0.1]"] {
+        parse(login, listen, "").unwrap();
+    }
+}

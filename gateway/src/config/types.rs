@@ -1,6 +1,6 @@
 //! The settings and their defaults.
 
-use super::address::{Address, Advertised, Bootstrap, socket_address};
+use super::address::{Address, Advertised, Bootstrap, is_loopback, socket_address};
 use super::forms;
 use super::limits::Limits;
 use super::spool::{Spool, SpoolTopic};
@@ -46,6 +46,7 @@ impl Config {
             cache_seconds: None,
             compress: None,
             proxy_protocol: false,
+            allow_anonymous: false,
             tls: None,
             spool: None,
         };
@@ -86,6 +87,12 @@ impl Upstream {
             tls: lists.iter().any(|list| list.wants_tls).then(UpstreamTls::default),
             ..Default::default()
         }
+    }
+
+    /// The setting with which the gateway proves its own identity to the cluster. All clients act with that identity.
+    pub fn identity_key(&self) -> Option<&'static str> {
+        let has_certificate = self.tls.as_ref().is_some_and(|tls| tls.certificate.is_some());
+        self.login.as_ref().map(|_| "upstream.login").or(has_certificate.then_some("upstream.tls.certificate"))
     }
 
     /// Where to connect to reach the broker with this address.
@@ -207,11 +214,20 @@ pub struct Listener {
     /// Requires a PROXY protocol header at the start of every connection.
     #[serde(default)]
     pub proxy_protocol: bool,
+    /// Lets clients on other machines act with the gateway's login or certificate, although they show no certificate of their own.
+    #[serde(default)]
+    pub allow_anonymous: bool,
     pub tls: Option<ListenerTls>,
     pub spool: Option<Spool>,
 }
 
 impl Listener {
+    /// Whether other machines can connect without a certificate, although no setting says that they should.
+    pub fn is_open_by_default(&self) -> bool {
+        let has_mtls = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+        !is_loopback(self.listen.ip()) && !has_mtls && !self.allow_anonymous
+    }
+
     /// The names of the nodes, if clients tell them apart by name.
     pub fn node_names(&self) -> Option<&str> {
         self.tls.as_ref()?.node_names.as_deref()

@@ -81,6 +81,11 @@ pub enum Invalid {
         "listeners {0} and {1} spool {2} in the same dir, so they need the same settings for that topic, and the same compress and cluster_id"
     )]
     SharedTopic(SocketAddr, SocketAddr, String),
+    #[error(
+        "listener {0} would let anyone who reaches it act with the gateway's {1}: require certificates with tls.client_ca, \
+         or add `allow_anonymous = true` to this [[listener]] if you trust its network"
+    )]
+    LentIdentity(SocketAddr, &'static str),
     #[error("listener {0} is configured twice")]
     Duplicate(SocketAddr),
     #[error("listener {listen} uses ports up to {last}, which overlap with {key} {other}: move one, or set ports")]
@@ -100,6 +105,9 @@ impl Config {
             check_listener(listener).map_err(|error| Invalid::InListener(listener.listen, error.into()))?;
             self.metrics.iter().try_for_each(|metrics| check_overlap(listener, "metrics", *metrics))?;
             self.listeners.iter().take(index).try_for_each(|other| check_pair(other, listener))?;
+            if let Some(key) = self.upstream.identity_key() {
+                require(!listener.is_open_by_default(), Invalid::LentIdentity(listener.listen, key))?;
+            }
         }
         Ok(())
     }

@@ -26,7 +26,7 @@ pub enum Warning {
     NoAcknowledgements(SocketAddr),
     #[error(
         "listener {0} takes records from anyone who reaches it, because a spool cannot check passwords: \
-         set tls.client_ca, unless the network is trusted"
+         set tls.client_ca, or allow_anonymous if you trust the network"
     )]
     OpenSpool(SocketAddr),
     #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
@@ -53,8 +53,7 @@ impl Config {
             let wildcard = listener.advertised_host().parse().ok().filter(IpAddr::is_unspecified);
             let wildcard = wildcard.filter(|_| listener.node_names().is_none() && !listener.advertises_own_address());
             warnings.extend(wildcard.map(|ip| Warning::AdvertisesWildcard(listener.listen, ip)));
-            let has_mtls = listener.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
-            let is_open = listener.spool.is_some() && !has_mtls && !listener.listen.ip().is_loopback();
+            let is_open = listener.spool.is_some() && listener.is_open_by_default();
             warnings.extend(is_open.then_some(Warning::OpenSpool(listener.listen)));
             let allows = |api: &str| listener.apis.iter().flatten().any(|name| name == api);
             let lacks_ids = allows("Produce") && !allows("InitProducerId");

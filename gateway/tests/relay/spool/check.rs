@@ -93,6 +93,7 @@ fn it_warns_of_a_listener_that_anyone_can_write_to() {
     assert_eq!(log("127.0.0.1:9092", ""), "");
     assert!(log("0.0.0.0:9092", &tls).contains("from anyone"));
     assert!(!log("0.0.0.0:9092", &(tls + "client_ca = 'ca.pem'")).contains("from anyone"));
+    assert_eq!(log("0.0.0.0:9092", "allow_anonymous = true"), "");
     // Unlike other listeners, it needs no `advertise`.
     let log = log("0.0.0.0:9092", "");
     assert!(log.contains("0.0.0.0:9092 takes records from anyone who reaches it") && log.lines().count() == 1, "{log}");
