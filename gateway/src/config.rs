@@ -14,7 +14,7 @@ mod types;
 mod validate;
 mod warnings;
 
-pub use address::{Address, Advertised, Bootstrap, socket_address};
+pub use address::{Address, Advertised, Bootstrap, is_loopback, socket_address};
 pub use limits::Limits;
 pub use masked::masked;
 pub use secret::SecretError;
@@ -25,6 +25,10 @@ pub use types::{Compression, Config, Listener, ListenerTls, Login, Mechanism, Up
 use std::path::{Path, PathBuf};
 use text::FileError;
 use validate::Invalid;
+
+/// The end of each message about a secret that would cross the network unencrypted.
+pub const PLAINTEXT_REMEDY: &str =
+    "add [upstream.tls], or add `allow_plaintext_secrets = true` to [upstream] if you trust the network";
 
 /// Why a configuration cannot be used. The message is one line.
 #[derive(Debug, thiserror::Error)]

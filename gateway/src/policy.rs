@@ -4,6 +4,7 @@ pub mod guard;
 pub mod quota;
 pub mod refuse;
 pub mod request;
+pub mod secrets;
 pub mod values;
 
 use crate::config::Listener;
@@ -118,6 +119,11 @@ pub fn reason(listener: &Listener, api: ApiKey, code: ErrorCode) -> String {
     match code {
         _ if listener.spool.is_some() && !SPOOL_APIS.contains(&api) => {
             format!("The gateway refuses {api}: its spool only takes records, without logins, groups or transactions.")
+        }
+        ErrorCode::SASL_AUTHENTICATION_FAILED => {
+            "The gateway refuses this login, because the secret would travel on to the cluster unencrypted. Use SCRAM, \
+             or ask the gateway's operator for [upstream.tls] or allow_plaintext_secrets."
+                .into()
         }
         ErrorCode::INVALID_REGULAR_EXPRESSION => "The gateway cannot confine this regular expression.".into(),
         ErrorCode::INVALID_REQUEST => "A string is too long for Kafka to write.".into(),

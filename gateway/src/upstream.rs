@@ -20,7 +20,7 @@ mod probe;
 mod router;
 mod spooled;
 
-pub use dialer::Dialer;
+pub use dialer::{Dialer, Exposure};
 pub use discovery::discover;
 pub use error::{Error, SetupError};
 pub use facts::{Description, TopicFacts};

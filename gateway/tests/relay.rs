@@ -15,6 +15,7 @@ mod oversized;
 mod policies;
 mod protocol;
 mod reload;
+mod secrets;
 mod spool;
 mod telemetry;
 mod tenants;

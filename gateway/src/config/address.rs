@@ -32,6 +32,13 @@ pub struct Address {
     pub port: u16,
 }
 
+impl Address {
+    /// Whether the host is known to be this machine without asking DNS.
+    pub fn is_loopback(&self) -> bool {
+        self.host.eq_ignore_ascii_case("localhost") || self.host.parse().is_ok_and(is_loopback)
+    }
+}
+
 impl FromStr for Address {
     type Err = AddressError;
 

@@ -203,7 +203,7 @@ fn an_api_without_its_companion_causes_a_warning() {
 
 #[test]
 fn an_empty_user_causes_a_warning() {
-    let config = with("login = { mechanism = 'PLAIN', user = '', password_file = 'absent' }", "").unwrap();
+    let config = with("login = { mechanism = 'SCRAM-SHA-256', user = '', password_file = 'absent' }", "").unwrap();
     assert!(config.warnings(1024).contains(&warnings::Warning::EmptyUser));
 }
 
@@ -231,5 +231,48 @@ fn only_loopback_mtls_or_an_explicit_key_lends_the_gateways_identity() {
     }
     for listen in ["localhost", "127.0.0.2", "[::1]", "[::ffff:127.0.0.1]"] {
         parse(login, listen, "").unwrap();
+    }
+}
+
+#[test]
+fn only_loopback_tls_or_an_explicit_key_lets_the_gateway_send_its_secret() {
+    let plain = "login = { mechanism = 'PLAIN', user = 'u', password_env = 'P' }";
+    for login in [plain, "login = { mechanism = 'OAUTHBEARER', token_file = 't' }"] {
+        let parse = |upstream: &str| with(&format!("bootstrap = {upstream}\n{login}"), "");
+        for remote in [
+            "'b'",
+            "'192.0.2.1'",
+            "'localhost, b'",
+            "'localhost.example'",
+            "'127.0.0.1.example'",
+            "'SASL_PLAINTEXT://b'",
+            "'localhost'\naddresses.'localhost:9092' = 'b:1'",
+        ] {
+            let error = parse(remote).unwrap_err().to_string();
+            parse(&format!("{remote}\n{}", error.split('`').nth(1).unwrap())).unwrap();
+            parse(&format!("{remote}\ntls = {{}}")).unwrap();
+        }
+        for safe in ["'LocalHost, 127.0.0.2, [::1]'", "'SASL_SSL://b'", "'b'\naddresses.'b:9092' = '127.0.0.1:1'"] {
+            parse(safe).unwrap();
+        }
+    }
+    with(&plain.replace("PLAIN", "SCRAM-SHA-512"), "").unwrap();
+}
+
+#[test]
+fn a_tls_listener_before_a_remote_plaintext_cluster_names_the_key() {
+    let tls = "tls = { certificate = 'c', key = 'k' }";
+    let spool = format!("{tls}\nspool = {{ dir = 'd', topics.t = {{ size = '16MiB', partitions = 1 }} }}");
+    let warnings = |upstream, listener| with(upstream, listener).unwrap().warnings(1024);
+    assert!(warnings("", tls)[0].to_string().contains("`allow_plaintext_secrets = true`"));
+    for (upstream, listener) in [
+        ("", ""),
+        ("", &spool),
+        ("tls = {}", tls),
+        ("allow_plaintext_secrets = true", tls),
+        ("bootstrap = 'localhost'", tls),
+        ("login = { mechanism = 'SCRAM-SHA-256', user = 'u', password_env = 'P' }", tls),
+    ] {
+        assert_eq!(warnings(upstream, listener), [], "{upstream} {listener}");
     }
 }

@@ -75,6 +75,8 @@ pub struct Upstream {
     /// Where to connect instead of an address, for tunnels. The keys are in lowercase.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub addresses: BTreeMap<Address, Address>,
+    /// Lets passwords and tokens travel to other machines without TLS.
+    pub allow_plaintext_secrets: bool,
     pub tls: Option<UpstreamTls>,
     pub login: Option<Login>,
 }
@@ -95,6 +97,17 @@ impl Upstream {
         self.login.as_ref().map(|_| "upstream.login").or(has_certificate.then_some("upstream.tls.certificate"))
     }
 
+    /// Whether passwords and tokens may only go to brokers at a loopback address.
+    pub fn keeps_secrets_local(&self) -> bool {
+        self.tls.is_none() && !self.allow_plaintext_secrets
+    }
+
+    /// The first bootstrap address that must not get a password or token. The other brokers are checked when the gateway connects.
+    pub fn exposed_bootstrap(&self) -> Option<&Address> {
+        let mut targets = self.bootstrap.iter().map(|address| self.mapped(address));
+        targets.find(|target| self.keeps_secrets_local() && !target.is_loopback())
+    }
+
     /// Where to connect to reach the broker with this address.
     pub fn mapped<'a>(&'a self, address: &'a Address) -> &'a Address {
         self.addresses.get(&Address { host: address.host.to_lowercase(), port: address.port }).unwrap_or(address)
@@ -109,6 +122,8 @@ struct UpstreamTable {
     bootstrap: Bootstrap,
     #[serde(default, deserialize_with = "read_mapping")]
     addresses: BTreeMap<Address, Address>,
+    #[serde(default)]
+    allow_plaintext_secrets: bool,
     tls: Option<UpstreamTls>,
     login: Option<Login>,
 }
@@ -116,7 +131,13 @@ struct UpstreamTable {
 impl From<UpstreamTable> for Upstream {
     fn from(table: UpstreamTable) -> Self {
         let Upstream { bootstrap, tls, .. } = Upstream::at(&[table.bootstrap]);
-        Upstream { bootstrap, addresses: table.addresses, tls: table.tls.or(tls), login: table.login }
+        Upstream {
+            bootstrap,
+            addresses: table.addresses,
+            allow_plaintext_secrets: table.allow_plaintext_secrets,
+            tls: table.tls.or(tls),
+            login: table.login,
+        }
     }
 }
 
@@ -161,6 +182,16 @@ pub enum Mechanism {
     ScramSha512,
     #[serde(rename = "OAUTHBEARER")]
     OAuthBearer,
+}
+
+impl Mechanism {
+    /// Whether a login contains the password or token itself.
+    pub fn reveals_secret(self) -> bool {
+        match self {
+            Mechanism::Plain | Mechanism::OAuthBearer => true,
+            Mechanism::ScramSha256 | Mechanism::ScramSha512 => false,
+        }
+    }
 }
 
 impl<'de> Deserialize<'de> for Mechanism {

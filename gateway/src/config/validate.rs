@@ -1,10 +1,11 @@
 //! The rules that the types do not express.
 
-use super::address::is_host;
+use super::PLAINTEXT_REMEDY;
+use super::address::{Address, is_host};
 use super::limits::{DEFAULT_BUFFER_LEN, Limits};
 use super::masked::masked;
 use super::spool::{Spool, SpoolTopic, is_topic_name};
-use super::types::{Config, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
+use super::types::{Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
 use tokio_rustls::rustls::pki_types::ServerName;
@@ -39,6 +40,8 @@ pub enum Invalid {
         "upstream.login.extensions: {0:?} needs a name of letters other than \"auth\", and a value of printable ASCII"
     )]
     Extension(String),
+    #[error("the secret of upstream.login would travel to {0} unencrypted: {PLAINTEXT_REMEDY}")]
+    PlaintextSecret(Address),
     #[error("upstream.tls needs both certificate and key, or neither")]
     HalfIdentity,
     #[error("upstream.tls has a key password, but no key")]
@@ -101,6 +104,7 @@ impl Config {
         check_limits(&self.limits)?;
         self.upstream.login.iter().try_for_each(check_login)?;
         self.upstream.tls.iter().try_for_each(check_upstream_tls)?;
+        check_secret_is_protected(&self.upstream)?;
         for (index, listener) in self.listeners.iter().enumerate() {
             check_listener(listener).map_err(|error| Invalid::InListener(listener.listen, error.into()))?;
             self.metrics.iter().try_for_each(|metrics| check_overlap(listener, "metrics", *metrics))?;
@@ -141,6 +145,15 @@ fn check_login(login: &Login) -> Result<(), Invalid> {
         let is_value = !value.is_empty() && value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
         require(is_name && is_value, Invalid::Extension(name.clone()))
     })
+}
+
+fn check_secret_is_protected(upstream: &Upstream) -> Result<(), Invalid> {
+    match (&upstream.login, upstream.exposed_bootstrap()) {
+        (Some(login), Some(broker)) if login.mechanism.reveals_secret() => {
+            Err(Invalid::PlaintextSecret(broker.clone()))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn check_upstream_tls(tls: &UpstreamTls) -> Result<(), Invalid> {

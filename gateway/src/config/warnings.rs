@@ -1,5 +1,6 @@
 //! Settings that are valid, but probably not what the operator wants.
 
+use super::PLAINTEXT_REMEDY;
 use super::types::{Config, Listener, Login, Mechanism};
 use std::net::{IpAddr, SocketAddr};
 
@@ -29,10 +30,11 @@ pub enum Warning {
          set tls.client_ca, or allow_anonymous if you trust the network"
     )]
     OpenSpool(SocketAddr),
-    #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
-    UnencryptedPassword,
-    #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
-    UnencryptedToken,
+    #[error(
+        "listener {0} refuses logins with PLAIN and OAUTHBEARER, whose secrets would travel on to the cluster unencrypted. \
+         If its clients use them, {PLAINTEXT_REMEDY}"
+    )]
+    RefusesLogins(SocketAddr),
     #[error("upstream.login.user is empty, which Kafka refuses")]
     EmptyUser,
     #[error("the password for the cluster is empty")]
@@ -55,6 +57,9 @@ impl Config {
             warnings.extend(wildcard.map(|ip| Warning::AdvertisesWildcard(listener.listen, ip)));
             let is_open = listener.spool.is_some() && listener.is_open_by_default();
             warnings.extend(is_open.then_some(Warning::OpenSpool(listener.listen)));
+            let relays_logins = listener.spool.is_none() && self.upstream.login.is_none();
+            let refuses_logins = relays_logins && listener.tls.is_some() && self.upstream.exposed_bootstrap().is_some();
+            warnings.extend(refuses_logins.then_some(Warning::RefusesLogins(listener.listen)));
             let allows = |api: &str| listener.apis.iter().flatten().any(|name| name == api);
             let lacks_ids = allows("Produce") && !allows("InitProducerId");
             warnings.extend(lacks_ids.then_some(Warning::NoProducerIds(listener.listen)));
@@ -62,11 +67,6 @@ impl Config {
             warnings.extend(lacks_acknowledgements.then_some(Warning::NoAcknowledgements(listener.listen)));
         }
         if let Some(login) = &self.upstream.login {
-            match (login.mechanism, &self.upstream.tls) {
-                (Mechanism::Plain, None) => warnings.push(Warning::UnencryptedPassword),
-                (Mechanism::OAuthBearer, None) => warnings.push(Warning::UnencryptedToken),
-                _ => {}
-            }
             if login.mechanism != Mechanism::OAuthBearer && login.user.as_deref() == Some("") {
                 warnings.push(Warning::EmptyUser);
             }

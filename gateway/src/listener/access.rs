@@ -104,6 +104,8 @@ pub struct Rights {
     apis: Option<Vec<String>>,
     needs: Entry,
     login: Option<config::Login>,
+    lends_certificate: bool,
+    allows_plaintext_secrets: bool,
 }
 
 /// What a client needs to connect.
@@ -123,7 +125,16 @@ impl Rights {
         };
         let (prefix, apis) = (listener.prefix.clone(), listener.apis.clone());
         let (read_only, has_spool) = (listener.read_only, listener.spool.is_some());
-        Rights { prefix, read_only, has_spool, apis, needs, login: whole.upstream.login.clone() }
+        Rights {
+            prefix,
+            read_only,
+            has_spool,
+            apis,
+            needs,
+            login: whole.upstream.login.clone(),
+            lends_certificate: whole.upstream.tls.as_ref().is_some_and(|tls| tls.certificate.is_some()),
+            allows_plaintext_secrets: whole.upstream.allow_plaintext_secrets,
+        }
     }
 
     /// The first key by which these allow something that the others do not.
@@ -136,6 +147,8 @@ impl Rights {
             ("apis", self.has_more_apis(other)),
             ("tls", self.needs < other.needs),
             ("upstream.login", self.login.as_ref().is_some_and(is_other_user)),
+            ("upstream.tls.certificate", self.lends_certificate && !other.lends_certificate),
+            ("upstream.allow_plaintext_secrets", self.allows_plaintext_secrets && !other.allows_plaintext_secrets),
         ];
         keys.into_iter().find_map(|(key, is_beyond)| is_beyond.then_some(key))
     }
@@ -165,8 +178,9 @@ mod tests {
     #[test]
     fn only_a_loss_counts() {
         let rights = |settings: &str| {
-            let text = format!("[upstream]\nbootstrap = 'a'\n[[listener]]\nlisten = 9000\n{settings}");
-            let config = Config::parse(&text).unwrap();
+            let text = format!("[[listener]]\nlisten = 9000\n{settings}");
+            let upstream = if settings.contains("[upstream]") { "" } else { "[upstream]" };
+            let config = Config::parse(&format!("{text}\n{upstream}\nbootstrap = 'localhost'")).unwrap();
             Rights::new(&config, &config.listeners[0])
         };
         let tls = "[listener.tls]\ncertificate = 'c'\nkey = 'k'\n";
@@ -184,6 +198,12 @@ mod tests {
             (&login("a"), "", [Some("upstream.login"), None]),
             (&login("a"), &login("b"), [Some("upstream.login"); 2]),
             (&login("a"), &login("a").replace("'P'", "'Q'"), [None, None]),
+            (
+                "[upstream.tls]\ncertificate = 'c'\nkey = 'k'",
+                "[upstream.tls]",
+                [Some("upstream.tls.certificate"), None],
+            ),
+            ("[upstream]\nallow_plaintext_secrets = true", "", [Some("upstream.allow_plaintext_secrets"), None]),
         ] {
             let (a, b) = (rights(first), rights(second));
             assert_eq!([a.beyond(&b), b.beyond(&a)], losses, "{first} / {second}");

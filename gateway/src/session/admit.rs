@@ -2,6 +2,7 @@
 
 use super::broker::Broker;
 use super::state::{Context, Matched, Pending, Session};
+use crate::config::PLAINTEXT_REMEDY;
 use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side, Violation};
 use crate::policy;
@@ -11,6 +12,7 @@ use crate::policy::values::{RequestValidator, ValueGuard};
 use crate::sync::lock;
 use crate::tenant::{Exchange, Listing, Lookup, Step, TopicIdCheck};
 use crate::transport::frame::Frame;
+use crate::upstream::Exposure;
 use crate::upstream::principal::Principal;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::gets_response;
@@ -19,7 +21,7 @@ use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::schema::Entity;
 use kafka_view::{ApiKey, DecodeError, ErrorCode, Uuid};
 use tokio::sync::oneshot;
-use tracing::debug;
+use tracing::{debug, warn};
 
 pub enum Admission {
     Admitted(Admitted),
@@ -114,6 +116,10 @@ impl Session<'_> {
         let (config, api, len) = (&self.listener.config, request.api_key, frame.len());
         policy::guard_api(config, api)?;
         policy::guard_login(self.listener.shared.upstream.has_login(), api)?;
+        // A client without TLS has chosen to send its secret unencrypted.
+        if config.tls.is_some() && matches!(api, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE) {
+            Box::pin(self.guard_secret(frame, request, broker)).await?;
+        }
         if !policy::is_restricted(config) {
             return Ok(Admitted { request, rest: Rest::Nothing });
         }
@@ -147,6 +153,27 @@ impl Session<'_> {
             context.exchange = self.check_ids(tenant.admit(&fields)?, frame, request, broker).await?;
         }
         Ok(Admitted { request, rest: if check.is_done() { Rest::Nothing } else { Rest::Check(check) } })
+    }
+
+    /// Refuses a step of a login that would expose the client's password or token.
+    async fn guard_secret(
+        &self,
+        frame: &Frame<'_>,
+        request: RequestPreamble,
+        broker: &mut Broker<'_>,
+    ) -> Result<(), NotAdmitted> {
+        if frame.wait(Side::Cluster, broker.exposure()).await?? == Exposure::Protected {
+            return Ok(());
+        }
+        let verdict = broker.tokens.guard(request, frame.content());
+        if let Err(Denied::Refused(_)) = verdict {
+            warn!(
+                listener = %self.listener.config.listen,
+                "refused a client's login, whose secret would travel on to the cluster unencrypted: {PLAINTEXT_REMEDY}"
+            );
+        }
+        verdict?;
+        Ok(())
     }
 
     /// Sorts out the topic IDs of a tenant's request.

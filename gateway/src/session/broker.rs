@@ -2,11 +2,12 @@
 
 use super::state::Session;
 use crate::failure::{Failure, Side};
+use crate::policy::secrets::Tokens;
 use crate::sync::lock;
 use crate::transport::connection::{Connection, split, unsplit};
 use crate::transport::writer::Writer;
-use crate::upstream::Link;
 use crate::upstream::principal::Principal;
+use crate::upstream::{Exposure, Link};
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -18,11 +19,19 @@ pub struct Broker<'s> {
     pub(super) is_within_request: bool,
     /// Whether records were sent with acks=0. The client will not send them again.
     pub(super) has_unconfirmed_records: bool,
+    /// What the client's SASL tokens contain. It is followed only where a secret must not pass.
+    pub(super) tokens: Tokens,
 }
 
 impl<'s> Broker<'s> {
     pub fn new(session: &'s Session<'s>) -> Self {
-        Broker { session, open: None, is_within_request: false, has_unconfirmed_records: false }
+        Broker {
+            session,
+            open: None,
+            is_within_request: false,
+            has_unconfirmed_records: false,
+            tokens: Tokens::default(),
+        }
     }
 
     /// Uses this connection for the next requests and their responses.
@@ -34,6 +43,13 @@ impl<'s> Broker<'s> {
 
     pub fn is_connected(&self) -> bool {
         self.open.is_some()
+    }
+
+    /// Whether the connection may carry a secret. Connects if necessary, because that depends on the broker's address.
+    pub async fn exposure(&mut self) -> Result<Exposure, Failure> {
+        self.ready().await?;
+        let (_, link) = self.open.as_ref().ok_or(Failure::Cut(Side::Cluster))?;
+        Ok(link.exposure())
     }
 
     /// Whether the node has moved, or was unknown when another one took the connection.

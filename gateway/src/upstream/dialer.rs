@@ -10,6 +10,7 @@ use kafka_view_client::adapters::dial::{self, ConnectDeadline, ConnectPatience};
 use kafka_view_client::adapters::enable_keepalive;
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +36,14 @@ pub(super) enum User {
     Session,
     /// The gateway itself. The connection may be idle for long, so its keepalive probes are rarer.
     Gateway,
+}
+
+/// Whether a connection may carry a password or a token.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Exposure {
+    /// It has TLS, stays within the machine, or crosses a network that the operator trusts.
+    Protected,
+    Exposed,
 }
 
 /// A connection to a broker that still gives access to its TCP socket, for a reset.
@@ -63,7 +72,8 @@ impl Dialer {
                 == other.tls.as_ref().map(tls::Connector::certificates)
     }
 
-    /// Connects to a broker, unless its address leads back to one of the gateway's `own` sockets. The caller enforces the deadline.
+    /// Connects to a broker, unless its address leads back to one of the gateway's `own` sockets, or the link would expose the
+    /// gateway's secret. The caller enforces the deadline.
     pub(super) async fn dial(
         &self,
         address: &Address,
@@ -71,9 +81,14 @@ impl Dialer {
         stagger: Duration,
         own: &Sockets,
         deadline: &ConnectDeadline,
-    ) -> Result<BrokerStream, Cause> {
+    ) -> Result<(BrokerStream, Exposure), Cause> {
         let target = self.config.mapped(address);
         let addresses = dial::resolve(&target.host, target.port).await?;
+        let exposure = self.exposure(&addresses);
+        let reveals_secret = self.config.login.as_ref().is_some_and(|login| login.mechanism.reveals_secret());
+        if reveals_secret && exposure == Exposure::Exposed {
+            return Err(Cause::PlaintextSecret);
+        }
         let stream = dial::connect_tcp(addresses, stagger, deadline).await?;
         if own.is_peer_of(&stream) {
             return Err(Cause::Loop);
@@ -82,11 +97,18 @@ impl Dialer {
         if user == User::Gateway {
             self.keep_alive_while_idle(&stream)?;
         }
-        let Some(tls) = &self.tls else { return Ok(Left(stream)) };
+        let Some(tls) = &self.tls else { return Ok((Left(stream), exposure)) };
         // The certificate is the broker's, wherever a tunnel starts.
         let name = self.config.tls.as_ref().and_then(|tls| tls.server_name.as_ref()).unwrap_or(&address.host);
         let name = ServerName::try_from(name.clone()).map_err(|_| Cause::ServerName)?;
-        Ok(Right(Box::pin(tls.connect(name, stream, deadline)).await.map_err(Cause::Tls)?.into()))
+        let stream = Box::pin(tls.connect(name, stream, deadline)).await.map_err(Cause::Tls)?;
+        Ok((Right(stream.into()), exposure))
+    }
+
+    /// Judges a connection to any of a host's addresses.
+    fn exposure(&self, addresses: &[SocketAddr]) -> Exposure {
+        let is_local = addresses.iter().all(|address| config::is_loopback(address.ip()));
+        if self.config.keeps_secrets_local() && !is_local { Exposure::Exposed } else { Exposure::Protected }
     }
 
     /// Turns on TCP keepalive, with a first probe no later than `spool_idle_seconds`.

@@ -1,6 +1,6 @@
 //! Why the cluster cannot be used.
 
-use crate::config::{self, Address};
+use crate::config::{self, Address, PLAINTEXT_REMEDY};
 use crate::transport::tls;
 use std::io;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ pub enum Cause {
     Tls(io::Error),
     #[error("it speaks TLS on this port: add [upstream.tls]")]
     ExpectsTls,
+    #[error("the secret of upstream.login would travel there unencrypted: {PLAINTEXT_REMEDY}")]
+    PlaintextSecret,
     #[error("it does not speak Kafka on this port")]
     NotKafka,
     #[error("it closed the connection without an answer")]
@@ -53,7 +55,7 @@ impl Error {
         let Error::Broker(_, cause) = self else { return false };
         match &**cause {
             Cause::Loop | Cause::ServerName | Cause::ExpectsTls | Cause::Mechanism { .. } => true,
-            Cause::PasswordRejected { .. } | Cause::TokenRejected { .. } => true,
+            Cause::PasswordRejected { .. } | Cause::TokenRejected { .. } | Cause::PlaintextSecret => true,
             // Other kinds come from a link that breaks during the handshake.
             Cause::Tls(error) => matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Other),
             Cause::Client(error) => !error.is_retriable(),

@@ -2,7 +2,7 @@
 
 use super::client;
 use super::cluster::Cluster;
-use super::dialer::Dialer;
+use super::dialer::{Dialer, Exposure};
 use super::error::{Cause, Error};
 use super::login::Round;
 use crate::config::Address;
@@ -26,6 +26,7 @@ pub struct Link {
     /// The node that the client wants.
     node: Option<i32>,
     address: Address,
+    exposure: Exposure,
     /// Whether the address has ever been known as the node's.
     has_reached_node: AtomicBool,
     reauthenticate_at: Mutex<Option<Instant>>,
@@ -39,6 +40,7 @@ impl Link {
         dialer: Arc<Dialer>,
         node: Option<i32>,
         address: Address,
+        exposure: Exposure,
         reauthenticate_at: Option<Instant>,
     ) -> Self {
         let (first_response, answered) = oneshot::channel();
@@ -47,6 +49,7 @@ impl Link {
             dialer,
             node,
             address: address.clone(),
+            exposure,
             has_reached_node: AtomicBool::new(false),
             reauthenticate_at: Mutex::new(reauthenticate_at),
             first_response: Mutex::new(Some(first_response)),
@@ -57,6 +60,10 @@ impl Link {
             }
         });
         link
+    }
+
+    pub fn exposure(&self) -> Exposure {
+        self.exposure
     }
 
     /// Reports a response from the broker.

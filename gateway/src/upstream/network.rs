@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 use tokio::time::Instant;
+use tracing::warn;
 
 /// A single failure may be that of a bootstrap address, or an attempt that has lost a race. Those are not repeated.
 const MIN_FAILURES: u32 = 2;
@@ -188,8 +189,13 @@ impl adapters::Network for Network {
 async fn dial(upstream: Upstream, address: Address, deadline: ConnectDeadline) -> io::Result<BrokerStream> {
     let stagger = lock(&upstream.cluster.failover).stagger();
     let result = upstream.dialer.dial(&address, User::Gateway, stagger, &upstream.sockets, &deadline).await;
-    result.map_err(|cause| match cause {
+    result.map(|(stream, _)| stream).map_err(|cause| match cause {
         Cause::Io(error) => error,
+        // The outbox's status has no room for the remedy, and discovery is content with one local broker.
+        Cause::PlaintextSecret => {
+            warn!("the spool does not connect to {address}: {cause}");
+            io::Error::other(cause)
+        }
         // The kind tells the client a certificate that needs an operator from a link that broke.
         Cause::Tls(ref error) => io::Error::new(error.kind(), cause),
         cause => io::Error::other(cause),

@@ -84,7 +84,7 @@ async fn ask_at(
     deadline: ConnectDeadline,
 ) -> Result<Reply, Cause> {
     let start = Instant::now();
-    let ready = upstream.open(address, User::Gateway, deadline.clone()).await?;
+    let (ready, _) = upstream.open(address, User::Gateway, deadline.clone()).await?;
     let answer = match question {
         Question::Versions => ask_versions(ready.connection, deadline.timeout()).await?,
         Question::Nodes => ask_nodes(ready.connection, deadline.timeout()).await?,

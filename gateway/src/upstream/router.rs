@@ -1,7 +1,7 @@
 //! Finds a broker for a connection.
 
 use super::cluster::Cluster;
-use super::dialer::{Dialer, User, enforce, into_connection};
+use super::dialer::{Dialer, Exposure, User, enforce, into_connection};
 use super::error::{Cause, Error};
 use super::link::Link;
 use super::login::{Ready, Round};
@@ -41,12 +41,19 @@ impl Upstream {
     /// A link for a connection that a test supplies.
     #[cfg(any(test, feature = "hostile"))]
     pub fn detached_link(&self, node: Option<i32>) -> Link {
-        Link::new(self.cluster.clone(), self.dialer.clone(), node, self.candidates(node).swap_remove(0), None)
+        Link::new(
+            self.cluster.clone(),
+            self.dialer.clone(),
+            node,
+            self.candidates(node).swap_remove(0),
+            Exposure::Protected,
+            None,
+        )
     }
 
     /// A link for a connection to a broker in this process. What it reports says nothing about the cluster.
     pub fn local_link(&self, address: Address) -> Link {
-        Link::new(Arc::default(), self.dialer.clone(), None, address, None)
+        Link::new(Arc::default(), self.dialer.clone(), None, address, Exposure::Protected, None)
     }
 
     /// Whether the gateway logs in with its own credentials.
@@ -93,8 +100,9 @@ impl Upstream {
                 .await
                 .inspect_err(|_| self.cluster.doubt(&address))
         };
-        let (address, ready) = self.first(self.candidates(node), attempt).await?;
-        let link = Link::new(self.cluster.clone(), self.dialer.clone(), node, address, ready.reauthenticate_at);
+        let (address, (ready, exposure)) = self.first(self.candidates(node), attempt).await?;
+        let link =
+            Link::new(self.cluster.clone(), self.dialer.clone(), node, address, exposure, ready.reauthenticate_at);
         Ok((ready.connection, link))
     }
 
@@ -139,14 +147,21 @@ impl Upstream {
     }
 
     /// Connects to one address, and logs in.
-    pub(super) async fn open(&self, address: &Address, user: User, deadline: ConnectDeadline) -> Result<Ready, Cause> {
+    pub(super) async fn open(
+        &self,
+        address: &Address,
+        user: User,
+        deadline: ConnectDeadline,
+    ) -> Result<(Ready, Exposure), Cause> {
         let stagger = lock(&self.cluster.failover).stagger();
         let dial = self.dialer.dial(address, user, stagger, &self.sockets, &deadline);
-        let connection = into_connection(enforce(&deadline, dial).await?);
-        match &self.dialer.login {
-            Some(login) => self.cluster.newest(login).run(connection, Round::First, deadline.timeout()).await,
-            None => Ok(Ready { connection, reauthenticate_at: None }),
-        }
+        let (stream, exposure) = enforce(&deadline, dial).await?;
+        let connection = into_connection(stream);
+        let ready = match &self.dialer.login {
+            Some(login) => self.cluster.newest(login).run(connection, Round::First, deadline.timeout()).await?,
+            None => Ready { connection, reauthenticate_at: None },
+        };
+        Ok((ready, exposure))
     }
 
     /// Whether a bootstrap address of other settings leads to a broker of this cluster.
@@ -176,7 +191,7 @@ mod tests {
     }
 
     fn link(upstream: &Upstream, node: Option<i32>, port: u16) -> Link {
-        Link::new(upstream.cluster.clone(), upstream.dialer.clone(), node, at(port), None)
+        Link::new(upstream.cluster.clone(), upstream.dialer.clone(), node, at(port), Exposure::Protected, None)
     }
 
     #[tokio::test(start_paused = true)]

@@ -157,7 +157,7 @@ fn errors_show_no_credentials_that_were_typed_in_the_wrong_place() {
         ("login = { mechanism = 'OAUTHBEARER', token_file = 'a.hunter2.c' }", "token_file: No such file"),
         ("tls.ca = \"-----BEGIN PRIVATE KEY-----\\nhunter2\"", "PEM text instead of a path"),
     ] {
-        in_file(&format!("bootstrap = 'a'\n{setting}"), "", expected);
+        in_file(&format!("bootstrap = 'localhost'\n{setting}"), "", expected);
     }
 }
 
@@ -169,7 +169,7 @@ fn a_token_file_holds_only_the_token() {
         scratch.check("[upstream.login]\nmechanism = 'oauthbearer'\ntoken_file = 'token'")
     };
     let (settings, log) = check("\u{feff}Bearer a.b.c\r\n").unwrap();
-    assert!(log.contains("the token for the cluster is sent unencrypted") && !settings.contains("a.b.c"));
+    assert!(log.is_empty() && !settings.contains("a.b.c"));
     assert!(check("\n").unwrap_err().contains("is empty"));
     assert!(check(r#"{"access_token":"a.b.c"}"#).unwrap_err().contains("only the token"));
 }

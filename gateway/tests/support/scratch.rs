@@ -45,7 +45,7 @@ impl Scratch {
 
     /// Runs `--check`. `listener` is added to the settings of the listener.
     pub fn check(&self, listener: &str) -> Result<(String, String), String> {
-        self.write("gateway.toml", super::configuration("broker.test:9092", 9092, listener));
+        self.write("gateway.toml", super::configuration("localhost:19092", 9092, listener));
         self.try_sh("gateway --check --config gateway.toml")
     }
 }
