@@ -5,6 +5,7 @@ pub mod quota;
 pub mod refuse;
 pub mod request;
 pub mod secrets;
+pub mod start_offset;
 pub mod values;
 
 use crate::config::Listener;

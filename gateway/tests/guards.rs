@@ -7,6 +7,7 @@ mod memory;
 mod mutants;
 mod property;
 mod readers;
+mod start_offset;
 mod streaming;
 mod unreadable;
 

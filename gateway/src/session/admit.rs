@@ -8,6 +8,7 @@ use crate::failure::{Failure, Side, Violation};
 use crate::policy;
 use crate::policy::guard::Denied;
 use crate::policy::request::Request;
+use crate::policy::start_offset;
 use crate::policy::values::{RequestValidator, ValueGuard};
 use crate::sync::lock;
 use crate::tenant::{Exchange, Listing, Lookup, Step, TopicIdCheck};
@@ -114,7 +115,12 @@ impl Session<'_> {
         broker: &mut Broker<'_>,
     ) -> Result<Admitted, NotAdmitted> {
         let (config, api, len) = (&self.listener.config, request.api_key, frame.len());
-        policy::guard_api(config, api)?;
+        if start_offset::is_only_use(config, api) {
+            frame.receive_all().await?;
+            start_offset::guard(frame.content())?;
+        } else {
+            policy::guard_api(config, api)?;
+        }
         policy::guard_login(self.listener.shared.upstream.has_login(), api)?;
         // A client without TLS has chosen to send its secret unencrypted.
         if config.tls.is_some() && matches!(api, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE) {
