@@ -2,34 +2,27 @@
 
 mod examples;
 
-pub use crate::commands::coding::Coding;
-pub use crate::commands::conversation::Arguments as Conversation;
-pub use crate::commands::diff::args::Diff;
-pub use crate::commands::explain::Explain;
-pub use crate::commands::pcap::Pcap;
-pub use crate::commands::records::{Records, TopicArg};
-pub use crate::commands::tap::Tap;
-pub use crate::traffic::{Detail, Selection};
-
-use crate::commands::shared::Shared;
+use crate::commands::coding::Coding;
+use crate::commands::conversation::Arguments as Conversation;
+use crate::commands::diff::args::Diff;
+use crate::commands::explain::Explain;
+use crate::commands::json::Json;
+use crate::commands::pcap::Pcap;
+use crate::commands::records::Records;
+use crate::commands::tap::Tap;
 use crate::inspect::secrets::has_credential;
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 use std::path::PathBuf;
 
 /// Show messages of the Apache Kafka protocol
 #[derive(Debug, Parser)]
 #[command(name = "kafka-view", version, disable_help_subcommand = true, after_help = AFTER_HELP)]
-pub struct CommandLine {
+pub(crate) struct CommandLine {
     /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
-}
-
-/// The whole command line, including the options that subcommands share.
-pub(crate) fn definition() -> clap::Command {
-    Shared::attach(CommandLine::command())
 }
 
 /// Masks the argument that an error quotes if it has a credential, such as `user:password@host`.
@@ -52,7 +45,7 @@ Exit status: 0 success, 1 invalid input, 2 wrong command line.";
 
 /// A subcommand.
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Show the smallest valid request and response of an API
     ///
     /// Numbers are 0, strings and bytes are empty, each array has one element, and records are one empty batch.
@@ -108,7 +101,7 @@ pub enum Command {
     Diff(Diff),
     /// Convert a message body to JSON, in the format of Kafka's own converters
     #[command(after_help = examples::JSON)]
-    Json(Coding),
+    Json(Json),
     /// Convert JSON, as printed by `json`, to a message body
     #[command(after_help = examples::ENCODE)]
     Encode(Coding),

@@ -1,18 +1,18 @@
 //! The subcommands, each with its arguments. `install` implements `completions` and `man`.
 
-pub mod apis;
+pub(crate) mod apis;
 pub(crate) mod coding;
-pub mod conversation;
-pub mod diff;
-pub mod encode;
-pub mod explain;
+pub(crate) mod conversation;
+pub(crate) mod diff;
+pub(crate) mod encode;
+pub(crate) mod explain;
 pub(crate) mod install;
-pub mod json;
-pub mod lines;
-pub mod pcap;
-pub mod records;
-pub mod sample;
-pub mod schema;
-pub(crate) mod shared;
+pub(crate) mod json;
+pub(crate) mod lines;
+pub(crate) mod pcap;
+pub(crate) mod records;
+pub(crate) mod sample;
+pub(crate) mod schema;
+pub(crate) mod secrets;
 pub(crate) mod site;
-pub mod tap;
+pub(crate) mod tap;

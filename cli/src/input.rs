@@ -14,7 +14,4 @@ mod unicode;
 pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar};
 pub(crate) use reading::{Form, Reading};
 pub(crate) use source::{read_as, read_json, to_bytes};
-pub(crate) use unicode::{is_text, to_utf8};
-
-#[doc(hidden)]
-pub use crate::compat::input::*;
+pub(crate) use unicode::{first_undecodable, is_text, to_utf8};

@@ -16,7 +16,7 @@ pub(crate) mod payload;
 pub(crate) mod prefix;
 mod record;
 mod record_field;
-pub mod rows;
+pub(crate) mod rows;
 pub(crate) mod secrets;
 pub(crate) mod shape;
 pub(crate) mod strict;

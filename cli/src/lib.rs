@@ -1,7 +1,6 @@
 //! The `kafka-view` command, which shows messages of the Apache Kafka protocol.
 //!
-//! Each subcommand has a module of the same name, except that `install` implements `completions` and `man`. [`lines`]
-//! implements the `--lines` option of `json` and `encode`.
+//! This library is the inside of the command. It has no stable API.
 
 #![warn(missing_docs, clippy::missing_errors_doc, clippy::missing_panics_doc)]
 #![cfg_attr(
@@ -9,41 +8,34 @@
     warn(clippy::cast_possible_truncation, clippy::indexing_slicing, clippy::panic, clippy::unwrap_used)
 )]
 
-pub mod args;
+mod args;
 mod commands;
-mod compat;
-pub mod error;
-#[doc(hidden)] // public for the names in `compat`
-pub mod input;
+mod error;
+mod input;
 mod inspect;
 mod names;
 mod output;
+#[doc(hidden)]
+pub mod testing;
 mod traffic;
 mod value;
 
-pub use commands::{apis, conversation, diff, encode, explain, json, lines, pcap, records, sample, schema, tap};
-pub use output::text;
-
-#[doc(hidden)]
-pub use crate::compat::root::*;
-
 use args::{Command, CommandLine};
-use clap::FromArgMatches;
-use commands::shared::Shared;
-use commands::{install, site};
+use clap::{CommandFactory, Parser};
+use commands::pcap::Process;
+use commands::{
+    apis, conversation, diff, encode, explain, install, json, lines, pcap, records, sample, schema, site, tap,
+};
 use error::Error;
+use output::text::Text;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::ExitCode;
-use text::Text;
 
 /// Runs a command line. The exit status is 0 for success, 1 for invalid input, and 2 for a wrong command line.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let parsed = args::definition()
-        .try_get_matches_from(args)
-        .and_then(|matches| Ok((CommandLine::from_arg_matches(&matches)?.command, Shared::of(&matches))));
-    let (command, shared) = match parsed {
-        Ok(parsed) => parsed,
+    let command = match CommandLine::try_parse_from(args) {
+        Ok(parsed) => parsed.command,
         Err(error) => {
             let error = args::without_credentials(error);
             // If printing fails, there is nowhere to report it.
@@ -56,7 +48,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let width = terminal_size::terminal_size_of(&stdout).map(|(width, _)| usize::from(width.0));
     let mut out = BufWriter::new(stdout.lock());
     let mut text = Text { out: &mut out, colour, width };
-    let done = dispatch(&command, &shared, &mut BufReader::new(io::stdin()), &mut text, &mut io::stderr());
+    let done = dispatch(&command, Process::Own, &mut BufReader::new(io::stdin()), &mut text, &mut io::stderr());
     match done.and_then(|()| Ok(out.flush()?)) {
         Ok(()) => ExitCode::SUCCESS,
         // The reader may stop early, as `head` does.
@@ -73,24 +65,9 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 }
 
 /// Executes a command. Notes that are not part of the output go to `notes`.
-///
-/// The options that are not part of [`Command`], such as `--from` and `--show-secrets`, have their defaults.
-///
-/// # Errors
-/// Fails if the command line asks for something that does not exist, the input is invalid, or the output cannot be
-/// written.
-pub fn execute(
-    command: &Command,
-    stdin: &mut dyn BufRead,
-    text: &mut Text<'_>,
-    notes: &mut dyn Write,
-) -> Result<(), Error> {
-    dispatch(command, &Shared::default(), stdin, text, notes)
-}
-
 fn dispatch(
     command: &Command,
-    shared: &Shared,
+    process: Process,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
@@ -99,19 +76,19 @@ fn dispatch(
         Command::Sample { name, version, html: true, .. } => sample::write_page(name, *version, text.out),
         Command::Sample { name, version, json, .. } => sample::run(name, *version, *json, text),
         Command::Site { dir } => site::run(dir),
-        Command::Explain(args) => explain::run(args, shared, stdin, text, notes),
-        Command::Conversation(args) => conversation::run(args, shared, stdin, text, notes),
-        Command::Pcap(args) => pcap::run(args, shared, stdin, text, notes),
-        Command::Tap(args) => tap::run(args, shared, text, notes),
-        Command::Diff(args) => diff::run(args, shared, stdin, text, notes),
-        Command::Json(args) if args.lines => Ok(lines::decode_all(shared.secrets, stdin, text.out, notes)?),
-        Command::Json(args) => json::run(args, shared, stdin, text, notes),
+        Command::Explain(args) => explain::run(args, stdin, text, notes),
+        Command::Conversation(args) => conversation::run(args, stdin, text, notes),
+        Command::Pcap(args) => pcap::run(args, process, stdin, text, notes),
+        Command::Tap(args) => tap::run(args, text, notes),
+        Command::Diff(args) => diff::run(args, stdin, text, notes),
+        Command::Json(args) if args.coding.lines => Ok(lines::decode_all(args.secrets.into(), stdin, text.out, notes)?),
+        Command::Json(args) => json::run(args, stdin, text, notes),
         Command::Encode(args) if args.lines => Ok(lines::encode_all(stdin, text.out, notes)?),
         Command::Encode(args) => encode::run(args, stdin, text, notes),
-        Command::Records(args) => records::run(args, shared, stdin, text, notes),
+        Command::Records(args) => records::run(args, stdin, text, notes),
         Command::Schema { name, version } => schema::run(name, *version, text),
         Command::Apis { json } => Ok(apis::run(*json, text.out)?),
-        Command::Completions { shell } => Ok(install::completions(args::definition(), *shell, text.out)?),
-        Command::Man { dir } => install::man(args::definition(), dir),
+        Command::Completions { shell } => Ok(install::completions(CommandLine::command(), *shell, text.out)?),
+        Command::Man { dir } => install::man(CommandLine::command(), dir),
     }
 }

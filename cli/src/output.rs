@@ -11,4 +11,4 @@ pub(crate) mod outbox;
 pub(crate) mod progress;
 pub(crate) mod records;
 pub(crate) mod schema;
-pub mod text;
+pub(crate) mod text;

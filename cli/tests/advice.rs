@@ -9,7 +9,8 @@ use serde_json::json;
 fn unframed_produce() -> Vec<u8> {
     let records = BASE64_STANDARD.encode(span("m2-none-create-1"));
     let json = json!({ "acks": -1, "topicData": [{ "name": "t", "partitionData": [{ "records": records }] }] });
-    let body = kafka_view_cli::json::encode(Message::from_name("ProduceRequest").unwrap(), 8, &json, &[]).unwrap();
+    let body =
+        kafka_view_cli::testing::json::encode(Message::from_name("ProduceRequest").unwrap(), 8, &json, &[]).unwrap();
     [&b"\0\0\0\x08\0\0\0\x02\0\x04demo"[..], &body].concat()
 }
 
@@ -90,7 +91,8 @@ fn a_damaged_frame_gets_no_advice() {
 fn a_wrong_version_gets_the_versions_that_fit() {
     let topics = json!([{ "name": "orders", "partitions": [{ "committedOffset": 4242 }] }]);
     let json = json!({ "groups": [{ "groupId": "billing", "topics": topics }] });
-    let body = kafka_view_cli::json::encode(Message::from_name("OffsetFetchResponse").unwrap(), 9, &json, &[]).unwrap();
+    let body = kafka_view_cli::testing::json::encode(Message::from_name("OffsetFetchResponse").unwrap(), 9, &json, &[])
+        .unwrap();
     let content = [&b"\0\0\0\x07\0"[..], &body].concat();
     let frame = framed(&content);
     let stream = [&frame, &frame, &frame[..9]].concat();

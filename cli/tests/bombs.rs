@@ -4,9 +4,9 @@ use crate::common::cases::one_of;
 use crate::common::{Output, Temporary, framed, kafka_view, span, under_ulimit, with_work_limit};
 use kafka_view::messages::Message;
 use kafka_view::records::{crc32, crc32c};
-use kafka_view_cli::explain::rows::Row;
-use kafka_view_cli::explain::{StartsWith, What, explain};
-use kafka_view_cli::json::encode;
+use kafka_view_cli::testing::explain::Row;
+use kafka_view_cli::testing::explain::{StartsWith, What, explain};
+use kafka_view_cli::testing::json::encode;
 use serde_json::{Value, json};
 
 /// The smallest record: no key, no value, no headers.

@@ -1,7 +1,7 @@
 //! The command line: output texts, exit statuses, errors.
 
 use crate::common::{Output, golden, kafka_view, project, share_fetch_response};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Text;
 use serde_json::Value;
 use std::io::Read;
 use std::process::{Command, Stdio};
@@ -26,10 +26,9 @@ fn texts() {
 #[test]
 fn colour_and_width() {
     let mut out = Vec::new();
-    let command = ["kafka-view", "sample", "ApiVersionsRequest", "--version", "3"];
-    let args = <kafka_view_cli::args::CommandLine as clap::Parser>::try_parse_from(command).unwrap();
+    let command = kafka_view_cli::testing::Command::parse(["sample", "ApiVersionsRequest", "--version", "3"]).unwrap();
     let mut text = Text { out: &mut out, colour: true, width: Some(100) };
-    kafka_view_cli::execute(&args.command, &mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
+    command.execute(&mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
     golden("sample-colour.txt", std::str::from_utf8(&out).unwrap());
 }
 

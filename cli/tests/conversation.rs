@@ -6,8 +6,8 @@ use crate::common::rng::Rng;
 use crate::common::{
     CAPTURES, Output, Temporary, captures, file, golden, in_kafkas_form, kafka_view, lines, streams, with_work_limit,
 };
-use kafka_view_cli::conversation::{Conversation, Dir, What};
-use kafka_view_cli::sample::EMPTY_BATCH;
+use kafka_view_cli::testing::conversation::{Conversation, Dir, What};
+use kafka_view_cli::testing::sample::EMPTY_BATCH;
 use serde_json::{Value, json};
 
 fn converse(more: &[&str], c2s: &[u8], s2c: &[u8]) -> Output {

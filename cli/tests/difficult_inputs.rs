@@ -12,8 +12,8 @@ use kafka_view::in_flight::{InFlight, Sent};
 use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::*};
 use kafka_view::schema::skip;
 use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, frame, varint};
-use kafka_view_cli::json::{self, Unknown};
-use kafka_view_cli::lines;
+use kafka_view_cli::testing::json::{self, Unknown};
+use kafka_view_cli::testing::lines;
 use serde_json::{Value, json};
 use test_support::records_size::as_kafka_prints;
 use test_support::vectors::{bytes_of, rows, version_of};
@@ -209,7 +209,7 @@ fn records_that_broke_decoders() {
             continue;
         }
         let line = json!({"entry": entry, "hex": row["hex"], "limit": row["limit"]});
-        let answer = kafka_view_cli::lines::decode(line.to_string().as_bytes());
+        let answer = kafka_view_cli::testing::lines::decode(line.to_string().as_bytes());
         let expect = &row["expect"];
         let what = format!("{} {}: {answer}, expected {expect}", row["id"], row["about"]);
         tried += 1;

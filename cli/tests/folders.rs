@@ -146,7 +146,8 @@ fn a_truncated_batch_shows_its_header_and_size() {
     };
     has_line(kafka_view(&["records", "-"], cut), &["42..61", " 427 ", "TRUNCATED after 100 bytes", "producer 3"]);
     let json = json!({ "responses": [{ "partitions": [{ "records": BASE64_STANDARD.encode(cut) }] }] });
-    let body = kafka_view_cli::json::encode(Message::from_name("FetchResponse").unwrap(), 4, &json, &[]).unwrap();
+    let body =
+        kafka_view_cli::testing::json::encode(Message::from_name("FetchResponse").unwrap(), 4, &json, &[]).unwrap();
     let args = ["explain", "--response", "Fetch", "--version", "4", "--body", "-"];
     has_line(kafka_view(&args, &body), &["batchLength", " 415 "]);
 }

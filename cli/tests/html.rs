@@ -96,7 +96,8 @@ fn a_page_has_the_history_and_the_errors() {
 fn hostile_texts_are_escaped() {
     let name = "</script></pre><img src=x onerror=alert(1)><!--<script>";
     let message = Message::from_name("MetadataRequest").unwrap();
-    let body = kafka_view_cli::json::encode(message, 4, &json!({ "topics": [{ "name": name }] }), &[]).unwrap();
+    let body =
+        kafka_view_cli::testing::json::encode(message, 4, &json!({ "topics": [{ "name": name }] }), &[]).unwrap();
     let explain = ["explain", "--request", "Metadata", "--version", "4", "--body", "--html", "-"];
     let page = page(&explain, &body);
     let tags = tags(&page);

@@ -219,7 +219,7 @@ fn invalid_lines_have_answers() {
             );
         }
     }
-    let output = kafka_view(&["json", "--lines"], b"\xff\xfe\n\xc3");
+    let output = kafka_view(&["json", "--lines"], b"\xff\xff\n\xc3");
     assert_eq!((output.status, output.text().lines().count()), (0, 2));
     assert_eq!(kafka_view(&["json", "--lines"], b"").text(), "");
 }
@@ -250,7 +250,7 @@ fn long_lines_keep_their_surrogate_pairs() {
             r#"{padding}{}{{"message":"HeartbeatRequest","version":0,"json":{{"groupId":"{id}"}}}}"#,
             " ".repeat(60_000)
         );
-        let utf16: Vec<_> = line.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let utf16: Vec<_> = format!("\u{feff}{line}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert!(kafka_view(&["encode", "--lines"], &utf16).text().contains(&hex::encode(&id)));
     }
 }

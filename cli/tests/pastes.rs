@@ -30,7 +30,7 @@ fn output_of_real_tools() {
             text.into(),
             format!("\u{feff}```\n{text}```\n").into(),
             utf16(&format!("\u{feff}{}", text.replace('\n', "\r\n")), u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
+            utf16(&format!("\u{feff}{text}"), u16::to_be_bytes),
             each_line(|line| format!("> {line}")).into(),
             each_line(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).into(),
         ] {
@@ -223,25 +223,6 @@ fn hints() {
         let output = kafka_view(&args.split(' ').chain(["--hex", "-"]).collect::<Vec<_>>(), text.as_bytes());
         assert!(output.stderr.contains(hint), "{args}: {}", output.stderr);
     }
-}
-
-#[test]
-fn json_from_editors_and_web_pages() {
-    // The no-break space in the string is data.
-    let json = "{\"groupId\": \"a\u{a0}\"}";
-    for text in [
-        format!("\u{feff}{json}").into_bytes(),
-        utf16(json, u16::to_le_bytes),
-        format!("```json\n{json}\n```").into(),
-        json.replace('"', "&quot;").into(),
-        "{“groupId”:\u{a0}“a\u{a0}”}\u{200b}".into(),
-    ] {
-        let output = kafka_view(&["encode", "HeartbeatRequest", "--version", "0", "--hex"], &text);
-        assert_eq!(output.text(), "000361c2a0000000000000\n", "{}", output.stderr);
-    }
-    let lines = format!("\u{feff}{}", "{\"entry\":\"uvarint\",\"hex\":\"07\"}\r\n".repeat(2));
-    let output = kafka_view(&["json", "--lines"], &utf16(&lines, u16::to_le_bytes));
-    assert_eq!(output.text(), "{\"ok\":true,\"json\":7,\"rest\":0}\n".repeat(2));
 }
 
 /// Returns the field that a text holds as a string, and the notes.

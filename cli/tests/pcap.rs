@@ -11,8 +11,7 @@ mod tls;
 use crate::common::cases::{is_thorough, one_of};
 use crate::common::rng::Rng;
 use crate::common::{CAPTURES, Output, Temporary, captures, golden, in_kafkas_form, kafka_view, lines, project};
-use clap::Parser;
-use kafka_view_cli::{args::CommandLine, error::Error, text::Text};
+use kafka_view_cli::testing::{Command, Error, Text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -57,10 +56,10 @@ fn recorded(name: &str) -> Vec<u8> {
 
 /// Runs the command in this process, which is quicker for many small captures. Returns its output.
 fn execute(more: &[&str], mut file: &[u8]) -> Vec<u8> {
-    let command = CommandLine::parse_from([&["kafka-view", "pcap", "-"], more].concat()).command;
+    let command = Command::parse([&["pcap", "-"], more].concat()).unwrap();
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
-    let result = kafka_view_cli::execute(&command, &mut file, &mut text, &mut std::io::sink());
+    let result = command.execute(&mut file, &mut text, &mut std::io::sink());
     assert!(matches!(result, Ok(()) | Err(Error::Input(_))));
     out
 }

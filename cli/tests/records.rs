@@ -261,7 +261,7 @@ fn many_errors() {
 /// Each batch of standard input is shown before the next one is read.
 #[test]
 fn standard_input_is_streamed() {
-    use kafka_view_cli::text::Text;
+    use kafka_view_cli::testing::Text;
     use std::io::{BufReader, Read, Write};
     use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -300,11 +300,10 @@ fn standard_input_is_streamed() {
     }
 
     let (batch, shown) = (span("m2-none-create-1"), AtomicUsize::new(0));
-    let args =
-        <kafka_view_cli::args::CommandLine as clap::Parser>::try_parse_from(["kafka-view", "records", "-"]).unwrap();
+    let command = kafka_view_cli::testing::Command::parse(["records", "-"]).unwrap();
     let mut stdin = BufReader::with_capacity(batch.len(), Batches { batch: &batch, given: 0, shown: &shown });
     let mut text = Text { out: &mut Lines(&shown), colour: false, width: None };
-    kafka_view_cli::execute(&args.command, &mut stdin, &mut text, &mut std::io::sink()).unwrap();
+    command.execute(&mut stdin, &mut text, &mut std::io::sink()).unwrap();
     assert_eq!(shown.load(Ordering::Relaxed), 1001);
 }
 
@@ -338,9 +337,9 @@ fn compressed_messages_that_kafka_refuses() {
 
 /// Runs `records --json` in this process. Returns the batches and the errors.
 fn batches_of(mut input: impl std::io::Read) -> (Vec<Value>, String) {
-    use kafka_view_cli::records::{Options, print};
+    use kafka_view_cli::testing::records::{Options, print};
     let mut out = Vec::new();
-    let mut text = kafka_view_cli::text::Text { out: &mut out, colour: false, width: None };
+    let mut text = kafka_view_cli::testing::Text { out: &mut out, colour: false, width: None };
     let options = Options { json: true, ..Options::default() };
     let error = print(&mut input, options, &mut text, &mut std::io::sink(), drop).err();
     let batches = joined(std::str::from_utf8(&out).unwrap())["batches"].as_array().unwrap().clone();

@@ -2,11 +2,10 @@
 
 use crate::common::{Temporary, kafka_view};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use clap::Parser;
 use command_support::inputs::{body as framed, execute};
 use kafka_view::messages::Message;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view_cli::args::CommandLine;
+use kafka_view_cli::testing::Command;
 use serde_json::{Value, json};
 
 /// Any part of it is recognizable, at any alignment.
@@ -18,7 +17,7 @@ fn leaks(output: &str) -> bool {
 }
 
 fn encode(name: &str, version: i16, json: &Value) -> Vec<u8> {
-    kafka_view_cli::json::encode(Message::from_name(name).unwrap(), version, json, &[]).unwrap()
+    kafka_view_cli::testing::json::encode(Message::from_name(name).unwrap(), version, json, &[]).unwrap()
 }
 
 /// A header and a body.
@@ -79,8 +78,8 @@ fn versions(name: &str) -> std::ops::RangeInclusive<i16> {
 /// Returns a function that explains a frame, and gives the success and all output.
 fn explainer(name: &str, version: i16, flag: &str) -> impl Fn(&[u8]) -> (bool, String) + use<> {
     let kind = if name.ends_with("Request") { "--request" } else { "--response" };
-    let line = format!("kafka-view explain {kind} {name} --version {version} {flag} -");
-    let command = CommandLine::parse_from(line.split_whitespace()).command;
+    let line = format!("explain {kind} {name} --version {version} {flag} -");
+    let command = Command::parse(line.split_whitespace()).unwrap();
     move |frame| {
         let (is_ok, out, notes) = execute(&command, frame);
         (is_ok, out + &notes)

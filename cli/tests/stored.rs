@@ -4,7 +4,7 @@ use crate::common::{golden, kafka_view, project};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view_cli::json::encode;
+use kafka_view_cli::testing::json::encode;
 use serde_json::{Value, json};
 
 /// A key and a value.

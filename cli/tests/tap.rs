@@ -10,9 +10,8 @@ use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{ApiKey, Request, frame};
-use kafka_view_cli::conversation::{Connection, Dir, Entry, Peers, Traffic};
-use kafka_view_cli::tap::View;
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::tap::{self, Connection, Dir, Entry, Peers, Traffic, View};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{KeyCode, KeyEvent};
@@ -462,7 +461,7 @@ struct Screen {
 
 impl Screen {
     fn new() -> Self {
-        let traffic = Traffic::new(&Default::default(), Default::default()).unwrap();
+        let traffic = tap::traffic().unwrap();
         let terminal = Terminal::new(TestBackend::new(160, 30)).unwrap();
         let mut screen = Screen { view: View::new("here forwards to there"), terminal, traffic };
         for conn in ["001", "002"] {

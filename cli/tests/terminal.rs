@@ -1,9 +1,8 @@
 //! Trees fit the width of a terminal, and show everything that they show in a file.
 
 use crate::common::{golden, share_fetch_response};
-use clap::Parser;
-use kafka_view_cli::args::CommandLine;
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Command;
+use kafka_view_cli::testing::Text;
 use ratatui::text::Span;
 
 const EXPLAIN: &str = "explain --response ShareFetch --version 1 -";
@@ -13,10 +12,10 @@ const WIDTHS: [usize; 9] = [50, 60, 71, 72, 80, 100, 120, 160, 200];
 /// The output of a command, with the README's response as its input.
 fn output(command: &str, width: Option<usize>, colour: bool) -> String {
     let input = share_fetch_response();
-    let args = CommandLine::try_parse_from(["kafka-view"].into_iter().chain(command.split(' '))).unwrap();
+    let parsed = Command::parse(command.split(' ')).unwrap();
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour, width };
-    let result = kafka_view_cli::execute(&args.command, &mut input.as_slice(), &mut text, &mut std::io::sink());
+    let result = parsed.execute(&mut input.as_slice(), &mut text, &mut std::io::sink());
     assert_eq!(result.is_err(), command.starts_with("diff"), "{command}");
     String::from_utf8(out).unwrap()
 }

@@ -4,9 +4,9 @@ use crate::common::cases::one_of;
 use crate::common::{VECTORS, assert_tiles, kafka_view, share_fetch_response};
 use kafka_view::messages::Message;
 use kafka_view::schema::MessageKind;
-use kafka_view_cli::explain::rows::Row;
-use kafka_view_cli::explain::{Explained, StartsWith, What, explain};
-use kafka_view_cli::sample;
+use kafka_view_cli::testing::explain::Row;
+use kafka_view_cli::testing::explain::{Explained, StartsWith, What, explain};
+use kafka_view_cli::testing::sample;
 use serde_json::Value;
 
 #[test]
@@ -126,7 +126,7 @@ fn complete_batches_of_incomplete_records_are_shown() {
     let message = Message::from_name("ShareFetchResponse").unwrap();
     let records = base64::Engine::encode(&base64::prelude::BASE64_STANDARD, [*sample::EMPTY_BATCH; 3].concat());
     let json = serde_json::json!({ "responses": [{ "partitions": [{ "records": records }] }] });
-    let bytes = kafka_view_cli::json::encode(message, 0, &json, &[]).unwrap();
+    let bytes = kafka_view_cli::testing::json::encode(message, 0, &json, &[]).unwrap();
     let what = What::Known { kind: MessageKind::Response, api: kafka_view::ApiKey::SHARE_FETCH, version: 0 };
     let found = explained(&bytes, what);
     let batch = found.rows.iter().find(|row| row.name == "RecordBatch[2]").unwrap();

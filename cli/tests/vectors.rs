@@ -2,7 +2,7 @@
 
 use command_support::by_view::{self, unknown_fields};
 use kafka_view::messages::Message;
-use kafka_view_cli::json::{self, Decoded};
+use kafka_view_cli::testing::json::{self, Decoded};
 use test_support::any_message::AnyMessage;
 use test_support::cases::one_of;
 use test_support::json::{json_of, unknown_of};

@@ -52,7 +52,8 @@ examples! {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::args::definition;
+    use crate::args::CommandLine;
+    use clap::CommandFactory;
 
     /// Every example is a valid command line.
     #[test]
@@ -60,7 +61,7 @@ mod tests {
         for line in ALL.iter().flat_map(|examples| examples.lines().skip(1)) {
             let command = line.split([">", "<", "|"].map(|of| of.chars().next().unwrap())).next().unwrap();
             let args = command.split_whitespace();
-            assert!(definition().try_get_matches_from(args).is_ok(), "{line}");
+            assert!(CommandLine::command().try_get_matches_from(args).is_ok(), "{line}");
         }
     }
 }

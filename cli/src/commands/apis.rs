@@ -1,8 +1,5 @@
 //! `apis`: lists the APIs with their keys, names and versions.
 
-#[doc(hidden)]
-pub use crate::compat::apis::*;
-
 use crate::output::schema::{from_on, versions};
 use kafka_view::messages::Message;
 use kafka_view::{ApiKey, schema::MessageKind};

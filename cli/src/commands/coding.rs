@@ -7,7 +7,7 @@ use kafka_view::messages::Message;
 
 /// Arguments of `json` and `encode`.
 #[derive(Debug, Args)]
-pub struct Coding {
+pub(crate) struct Coding {
     /// The message, such as ShareFetchResponse
     #[arg(required_unless_present = "lines")]
     pub message: Option<String>,

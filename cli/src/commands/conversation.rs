@@ -1,22 +1,17 @@
 //! `conversation`: shows both directions of a connection, message by message.
 
-pub use crate::traffic::{
-    COLUMNS, ClientId, Connection, Context, Conversation, Counts, Dir, Each, Entry, Group, MAX_LENGTH, MAX_OF_ALL,
-    MAX_OF_MESSAGE, Peers, Row, Summary, Timing, Traffic, What, Why, json, print,
-};
-
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::Error;
-use crate::input::{self, Reading};
+use crate::input::{self, Form, Reading};
 use crate::inspect::secrets::Mask;
 use crate::output::text::Text;
-use crate::traffic::{json_masked, print_masked};
+use crate::traffic::{self, Conversation, Timing};
 use clap::{ArgAction, Args};
 use std::io::{BufRead, Write};
 
 /// Arguments of `conversation`.
 #[derive(Debug, Args)]
-pub struct Arguments {
+pub(crate) struct Arguments {
     /// The bytes from the client to the broker: a file, or - for standard input
     #[arg(value_name = "C2S")]
     pub c2s: String,
@@ -32,32 +27,39 @@ pub struct Arguments {
     /// Print each message as a line of JSON
     #[arg(long, conflicts_with = "verbose")]
     pub json: bool,
+    /// The inputs are text: hex, a dump, a byte list, an escaped string or base64
+    #[arg(long)]
+    pub hex: bool,
+    /// The form of the input, if --hex does not detect the right one
+    #[arg(long, value_name = "FORM")]
+    pub from: Option<Form>,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
 }
 
 /// Runs the command.
 pub(crate) fn run(
     args: &Arguments,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     input::check_standard_input([Some(&args.c2s), Some(&args.s2c), args.timing.as_ref()])?;
-    let reading = Reading { reads_both: args.c2s == args.s2c, ..shared.reading(false) };
+    let reading = Reading { reads_both: args.c2s == args.s2c, ..Reading::frames(Form::chosen(args.from, args.hex)) };
     let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
     let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
-    let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin, notes)).transpose();
+    let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin)).transpose();
     let timing = timing.map_err(|error| Error::input(error.to_string().replace("invalid JSON", "invalid timing")))?;
-    let timing = timing.map(|json| Timing::parse(json.to_string().as_bytes())).transpose()?;
+    let timing = timing.map(|json| Timing::from_json(&json)).transpose()?;
     // Show the bar first, because finding all requests takes a while.
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
     let mut progress = |done| bar.set_position(done as u64);
-    let mask = Mask::new(shared.secrets, args.json);
+    let mask = Mask::new(args.secrets.into(), args.json);
     let errors = if args.json {
-        json_masked(&mut conversation, &mask, text.out, &mut progress)?
+        traffic::json(&mut conversation, &mask, text.out, &mut progress)?
     } else {
-        print_masked(&mut conversation, args.verbose, &mask, text, &mut progress)?
+        traffic::print(&mut conversation, args.verbose, &mask, text, &mut progress)?
     };
     bar.finish_and_clear();
     text.out.flush()?;

@@ -4,7 +4,6 @@ pub(crate) mod args;
 mod messages;
 mod reader;
 
-use super::shared::Shared;
 use crate::error::Error;
 use crate::inspect::changes::{ABOUT_ENCODING, Change, Changes, FieldChange};
 use crate::names;
@@ -18,14 +17,13 @@ use std::path::Path;
 /// Runs the command. Fails without a text if there are differences, so that the exit status is 1.
 pub(crate) fn run(
     args: &Diff,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let lines = match (api_and_version(&args.a), api_and_version(&args.b)) {
         (Some(a), Some(b)) => versions(a, b)?,
-        (None, None) => messages::compare_files(args, shared, stdin, notes)?,
+        (None, None) => messages::compare_files(args, stdin, notes)?,
         (a, _) => {
             let (version, other) = if a.is_some() { (&args.a, &args.b) } else { (&args.b, &args.a) };
             return Err(Error::Usage(format!(

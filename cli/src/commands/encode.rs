@@ -1,7 +1,5 @@
 //! `encode`: converts JSON to a message body.
 
-pub use crate::input::json::{Unknown, encode};
-
 use super::coding::Coding;
 use crate::error::Error;
 use crate::input::{self, json::encode_with_dropped};
@@ -20,7 +18,7 @@ pub(crate) fn run(
 ) -> Result<(), Error> {
     let message = args.message()?;
     let version = args.required_version(message)?;
-    let json = input::read_json(&args.input, stdin, notes)?;
+    let json = input::read_json(&args.input, stdin)?;
     let (bytes, dropped) = encode_with_dropped(message, version, &json, &[]).map_err(Error::input)?;
     for field in dropped {
         writeln!(notes, "kafka-view: note: {field}")?;

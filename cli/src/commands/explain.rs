@@ -1,17 +1,12 @@
 //! `explain`: shows what each byte of a message means.
 
-pub use crate::inspect::{Explained, StartsWith, What, explain, explain_within, rows};
-
-#[doc(hidden)]
-pub use crate::compat::explain::*;
-
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::{Error, Faults};
-use crate::input::{self, Reading};
+use crate::input::{self, Form, Reading};
 use crate::inspect::budget::Budget;
 use crate::inspect::prefix::Layout;
 use crate::inspect::shape::{self, Advice};
-use crate::inspect::{explain_stored, secrets::Mask, strict};
+use crate::inspect::{Explained, StartsWith, What, explain_stored, explain_within, secrets::Mask, strict};
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
@@ -24,8 +19,8 @@ use std::io::{self, BufRead, Write};
 use std::path::Path;
 
 /// Arguments of `explain`.
-#[derive(Debug, Args)]
-pub struct Explain {
+#[derive(Debug, Default, Args)]
+pub(crate) struct Explain {
     /// Read the input as requests of this API, regardless of their headers
     #[arg(long, value_name = "API", group = "what", requires = "version")]
     pub request: Option<String>,
@@ -57,28 +52,35 @@ pub struct Explain {
     pub html: bool,
     /// A file, or - for standard input; it holds requests unless an option says otherwise
     pub input: String,
+    /// Read the input as this stored or embedded message, such as OffsetCommitValue or ConsumerProtocolAssignment
+    #[arg(long = "as", value_name = "MESSAGE", group = "what", conflicts_with = "unframed")]
+    pub stored: Option<String>,
+    /// The form of the input, if --hex does not detect the right one
+    #[arg(long, value_name = "FORM")]
+    pub from: Option<Form>,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
 }
 
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
     args: &Explain,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let what = what(args)?;
     let starts_with = starts_with(args);
-    let (bytes, layout) = match &shared.stored {
-        Some(name) => read_stored(args, names::message(name)?, shared, stdin, notes)?,
+    let (bytes, layout) = match &args.stored {
+        Some(name) => read_stored(args, names::message(name)?, stdin, notes)?,
         None => {
-            let bytes = read(args, "the input", shared, stdin, notes)?;
+            let bytes = read(args, "the input", stdin, notes)?;
             let has_no_options = (what, starts_with) == (What::Requests, StartsWith::Frame);
             let layout = if has_no_options { guess(&bytes, notes)? } else { None };
             (bytes, layout)
         }
     };
-    let mask = Mask::new(shared.secrets, args.json);
+    let mask = Mask::new(args.secrets.into(), args.json);
     let bytes = match layout {
         Some(layout) => mask.body(&bytes, layout.start(), layout.message, layout.version),
         None => mask.stream(&bytes, what, starts_with),
@@ -135,7 +137,6 @@ pub(crate) fn run(
 pub(super) fn read(
     args: &Explain,
     subject: &str,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     notes: &mut dyn Write,
 ) -> Result<Vec<u8>, Error> {
@@ -143,7 +144,7 @@ pub(super) fn read(
     let is_response = what.frame_kind() == FrameKind::Response;
     let fits = |bytes: &[u8]| shape::is_message(bytes, what, starts_with);
     let is_stream = starts_with == StartsWith::Frame;
-    let reading = Reading { is_response, is_stream, fits: &fits, ..shared.reading(args.hex) };
+    let reading = Reading { is_response, is_stream, fits: &fits, ..Reading::frames(Form::chosen(args.from, args.hex)) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     let shape_hint = match shape::advice(&bytes, what, starts_with) {
         Some(Advice::Refusal(reason)) => return Err(Error::input(reason)),
@@ -163,7 +164,6 @@ pub(super) fn read(
 fn read_stored(
     args: &Explain,
     message: Message,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     notes: &mut dyn Write,
 ) -> Result<(Vec<u8>, Option<Layout>), Error> {
@@ -177,7 +177,7 @@ fn read_stored(
         (false, version) => Layout::of(bytes, message, version),
     };
     let fits = |bytes: &[u8]| layout(bytes).is_ok_and(|layout| layout.is_exact(bytes));
-    let reading = Reading { is_stream: false, fits: &fits, ..shared.reading(args.hex) };
+    let reading = Reading { is_stream: false, fits: &fits, ..Reading::frames(Form::chosen(args.from, args.hex)) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     let layout = layout(&bytes)?;
     if let Some(note) = layout.note(&bytes, args.version).filter(|_| !args.body) {

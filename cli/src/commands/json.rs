@@ -1,38 +1,46 @@
 //! `json`: converts a message body to JSON, in the format of Kafka's own converters.
 
-pub use crate::input::json::{Unknown, encode};
-pub use crate::names::camel_case;
-pub use crate::output::json::{Decoded, decode};
-
-#[doc(hidden)]
-pub use crate::compat::json::*;
-
 use super::coding::Coding;
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::Error;
-use crate::input::{self, Reading};
+use crate::input::{self, Form, Reading};
 use crate::inspect::{prefix::Layout, prefix::Prefix, secrets::Mask, shape};
-use crate::output::json::{decode_start, decode_with_path};
+use crate::output::json::{Unknown, decode_start, decode_with_path};
 use crate::output::text::Text;
 use crate::value::{Safe, count};
+use clap::Args;
 use kafka_view::schema::MessageKind;
 use std::io::{self, BufRead, Write};
 
+/// Arguments of `json`.
+#[derive(Debug, Args)]
+pub(crate) struct Json {
+    #[command(flatten)]
+    pub coding: Coding,
+    /// The form of the input, if --hex does not detect the right one
+    #[arg(long, value_name = "FORM", conflicts_with = "lines")]
+    pub from: Option<Form>,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
+}
+
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
-    args: &Coding,
-    shared: &Shared,
+    json: &Json,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
+    let args = &json.coding;
+    let secrets = json.secrets.into();
     let message = args.message()?;
     if args.version.is_some() || message.schema().kind != MessageKind::Data {
         args.required_version(message)?;
     }
     let is_response = message.schema().kind == MessageKind::Response;
     let fits = |bytes: &[u8]| Layout::of(bytes, message, args.version).is_ok_and(|layout| layout.is_exact(bytes));
-    let reading = Reading { is_response, is_stream: false, fits: &fits, ..shared.reading(args.hex) };
+    let reading =
+        Reading { is_response, is_stream: false, fits: &fits, ..Reading::frames(Form::chosen(json.from, args.hex)) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     let layout = Layout::of(&bytes, message, args.version)?;
     let (version, start) = (layout.version, layout.start());
@@ -45,12 +53,12 @@ pub(crate) fn run(
     if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
-    let mask = Mask::new(shared.secrets, true);
+    let mask = Mask::new(secrets, true);
     let masked = mask.body(&bytes, start, message, version);
     let decoded = decode_with_path(message, version, masked.get(start..).unwrap_or_default());
     // Some clients state a version, but omit its last fields.
     if decoded.as_ref().is_err_and(|fault| fault.missing.is_some()) && layout.prefix != Prefix::None {
-        note_start(&bytes, layout, args.version.is_some(), &Mask::new(shared.secrets, false), notes)?;
+        note_start(&bytes, layout, args.version.is_some(), &Mask::new(secrets, false), notes)?;
     }
     let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
     writeln!(text.out, "{}", Safe(format_args!("{:#}", decoded.json)))?;

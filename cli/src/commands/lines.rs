@@ -5,7 +5,7 @@ mod limits;
 use crate::error::Fault;
 use crate::input::dropped::Dropped;
 use crate::input::json::encode_with_dropped;
-use crate::input::to_utf8;
+use crate::input::{first_undecodable, to_utf8};
 use crate::inspect::budget::{self, Budget};
 use crate::inspect::embedded::is_embedded;
 use crate::inspect::payload::each_record;
@@ -27,14 +27,6 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, Read, Write};
-
-/// Answers each line, in order.
-///
-/// # Errors
-/// Fails if the input cannot be read or the output cannot be written.
-pub fn run(input: &mut dyn BufRead, out: &mut dyn Write, answer: fn(&[u8]) -> Value) -> io::Result<()> {
-    answer_all(input, out, |line| Ok(answer(line)))
-}
 
 /// Runs `json --lines`.
 pub(crate) fn decode_all(
@@ -69,7 +61,7 @@ fn answer_all(
     out: &mut dyn Write,
     mut answer: impl FnMut(&[u8]) -> io::Result<Value>,
 ) -> io::Result<()> {
-    let mut input = to_utf8(input)?;
+    let mut input = to_utf8(input);
     loop {
         let mut line = Vec::new();
         if input.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut line)? == 0 {
@@ -154,6 +146,9 @@ impl Line {
         match serde_json::from_slice(line) {
             Ok(Value::Object(fields)) => Ok(Line(fields)),
             Ok(_) => Err(Fault::new("a line must be a JSON object")),
+            Err(_) if first_undecodable(line).is_some() => {
+                Err(Fault::new("invalid JSON: the line is not UTF-8 text: save the file as UTF-8"))
+            }
             Err(error) => Err(Fault::new(format!("invalid JSON: {error}"))),
         }
     }

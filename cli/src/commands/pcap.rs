@@ -1,6 +1,6 @@
 //! `pcap`: shows the Kafka messages in a capture of network traffic.
 
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::input;
 use crate::output::progress::{self, AboveBar};
@@ -25,7 +25,7 @@ const BUFFER: usize = 1 << 16;
 
 /// Arguments of `pcap`.
 #[derive(Debug, Args)]
-pub struct Pcap {
+pub(crate) struct Pcap {
     /// Which messages to show.
     #[command(flatten)]
     pub selection: Selection,
@@ -34,21 +34,37 @@ pub struct Pcap {
     pub detail: Detail,
     /// A pcap or pcapng file, optionally compressed with gzip or zstd, or - for standard input
     pub input: String,
+    /// More files
+    pub more: Vec<String>,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
+}
+
+/// Whether the command has the process to itself.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Process {
+    /// The command handles signals, and reads the standard input of the process on a thread.
+    Own,
+    /// The command runs within a test, and reads the input that the test passes.
+    Test,
 }
 
 /// Runs the command.
 pub(crate) fn run(
     args: &Pcap,
-    shared: &Shared,
+    process: Process,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let mut traffic = Traffic::new(&args.selection, args.detail)?.with_secrets(shared.secrets);
-    let paths: Vec<_> = [&args.input].into_iter().chain(&shared.more_inputs).collect();
+    let mut traffic = Traffic::new(&args.selection, args.detail, args.secrets.into())?;
+    let paths: Vec<_> = [&args.input].into_iter().chain(&args.more).collect();
     input::check_standard_input(paths.iter().copied().map(Some))?;
-    let must_end = if shared.owns_process { interrupt::watch()? } else { Arc::default() };
-    let mut packets = Packets::open(&paths, if shared.owns_process { None } else { Some(stdin) })?;
+    let (must_end, stdin) = match process {
+        Process::Own => (interrupt::watch()?, None),
+        Process::Test => (Arc::default(), Some(stdin as &mut dyn BufRead)),
+    };
+    let mut packets = Packets::open(&paths, stdin)?;
     let bar = match packets.size {
         Some(size) => input::progress_bar(size, false),
         None if args.detail.summary => progress::counter(),

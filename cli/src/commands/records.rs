@@ -1,8 +1,6 @@
 //! `records`: shows a records field, the segments and indexes of a partition, or an outbox.
 
-pub use crate::output::records::{Options, print};
-
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::input::folder::{self, IndexKind, Kind};
 use crate::input::outbox::Image;
@@ -11,7 +9,7 @@ use crate::inspect::index::Index;
 use crate::inspect::secrets::Mask;
 use crate::inspect::shape::begins_with_batch;
 use crate::output;
-use crate::output::records::{Source, print_from};
+use crate::output::records::{self, Options, Source};
 use crate::output::text::Text;
 use crate::value::safe;
 use clap::{Args, ValueEnum};
@@ -25,7 +23,7 @@ const MAX_WHOLE: u64 = 256 << 20;
 
 /// Arguments of `records`.
 #[derive(Debug, Args)]
-pub struct Records {
+pub(crate) struct Records {
     /// Show the records of each batch
     #[arg(long)]
     pub records: bool,
@@ -43,11 +41,18 @@ pub struct Records {
     pub hex: bool,
     /// A file, a flash dump, the folder of a partition, or - for standard input
     pub input: String,
+    /// More files
+    pub more: Vec<String>,
+    /// The form of the input, if --hex does not detect the right one
+    #[arg(long, value_name = "FORM")]
+    pub from: Option<Form>,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
 }
 
 /// An internal topic.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum TopicArg {
+pub(crate) enum TopicArg {
     /// `__consumer_offsets`: groups and their committed offsets
     ConsumerOffsets,
     /// `__share_group_state`: the progress of share groups
@@ -75,7 +80,6 @@ impl From<TopicArg> for Topic {
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
     args: &Records,
-    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
@@ -83,12 +87,12 @@ pub(crate) fn run(
     let topic = args.topic.map(Into::into);
     let records = args.records || topic.is_some();
     let options = Options { records, json: args.json, verify: args.verify, topic };
-    let reading = Reading { fits: &begins_with_batch, ..shared.reading(args.hex) };
-    let mut files = Files { options, reading, mask: Mask::new(shared.secrets, args.json), next_offset: None };
-    let inputs = || [&args.input].into_iter().chain(&shared.more_inputs);
+    let reading = Reading { fits: &begins_with_batch, ..Reading::frames(Form::chosen(args.from, args.hex)) };
+    let mut files = Files { options, reading, mask: Mask::new(args.secrets.into(), args.json), next_offset: None };
+    let inputs = || [&args.input].into_iter().chain(&args.more);
     input::check_standard_input(inputs().map(Some))?;
     let is_folder = |input: &str| input != "-" && Path::new(input).is_dir();
-    let result = if shared.more_inputs.is_empty() && !is_folder(&args.input) {
+    let result = if args.more.is_empty() && !is_folder(&args.input) {
         files.print(&args.input, false, stdin, text, notes)
     } else {
         // A damaged file does not hide the others.
@@ -188,7 +192,8 @@ impl Files<'_> {
         let next_offset = if path.ends_with(".log") { &mut self.next_offset } else { &mut None };
         let source = Source { file: is_one_of_many.then_some(path), mask: &self.mask, next_offset };
         let bar = input::progress_bar(size, text.width.is_some());
-        let printed = print_from(source, &mut file, self.options, text, notes, |position| bar.set_position(position));
+        let printed =
+            records::print(source, &mut file, self.options, text, notes, |position| bar.set_position(position));
         bar.finish_and_clear();
         printed
     }

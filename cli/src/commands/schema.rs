@@ -1,10 +1,5 @@
 //! `schema`: shows the fields of a message, as Kafka's schema JSON or as a table of one version.
 
-pub use crate::output::schema::{from_on, to_json, to_kafka_text, versions};
-
-#[doc(hidden)]
-pub use crate::compat::schema::*;
-
 use crate::error::Error;
 use crate::names;
 use crate::output::{notes, schema, text::Text};
@@ -21,7 +16,7 @@ pub(crate) fn run(name: &str, version: Option<i16>, text: &mut Text<'_>) -> Resu
 
 fn write_json(messages: &[Message], text: &mut Text<'_>) -> Result<(), Error> {
     for &message in messages {
-        let mut declaration = to_json(message);
+        let mut declaration = schema::to_json(message);
         if let Some(keys) = declaration.as_object_mut() {
             keys.extend(notes::to_json(message));
         }

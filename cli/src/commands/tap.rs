@@ -1,8 +1,6 @@
 //! `tap`: relays the connections between clients and a cluster, and shows their messages as they happen.
 
-pub use crate::traffic::tap::view::View;
-
-use super::shared::Shared;
+use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::output::text::Text;
 use crate::traffic::tap::event::{Event, TICK};
@@ -10,6 +8,7 @@ use crate::traffic::tap::nodes::{self, Nodes};
 use crate::traffic::tap::observer::Observer;
 use crate::traffic::tap::screen;
 use crate::traffic::{Detail, Selection, Traffic, interrupt};
+use clap::Args;
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,11 +16,10 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 
 /// The number of events that can wait to be shown. If there are more, the connections wait: no message is lost.
 const MAX_EVENTS: usize = 64;
-use clap::Args;
 
 /// Arguments of `tap`.
 #[derive(Debug, Args)]
-pub struct Tap {
+pub(crate) struct Tap {
     /// A broker of the cluster
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     pub upstream: (String, u16),
@@ -37,6 +35,8 @@ pub struct Tap {
     /// How to show them.
     #[command(flatten)]
     pub detail: Detail,
+    #[command(flatten)]
+    pub secrets: SecretOptions,
 }
 
 /// Splits `HOST:PORT`. An IPv6 address is in brackets.
@@ -51,8 +51,8 @@ fn address(text: &str) -> Result<(String, u16), &'static str> {
 }
 
 /// Runs the command until the user ends it.
-pub(crate) fn run(args: &Tap, shared: &Shared, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
-    let mut traffic = Traffic::new(&args.selection, args.detail)?.with_secrets(shared.secrets);
+pub(crate) fn run(args: &Tap, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+    let mut traffic = Traffic::new(&args.selection, args.detail, args.secrets.into())?;
     nodes::connect(&args.upstream).map_err(Error::input)?;
     let cannot_listen = |error| Error::input(format_args!("cannot listen on {}: {error}", args.listen));
     let listener = TcpListener::bind(args.listen).map_err(cannot_listen)?;

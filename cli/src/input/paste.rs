@@ -45,20 +45,20 @@ pub(super) struct Pasted {
 pub(super) fn parse(input: &[u8], reading: Reading<'_>) -> Result<Pasted, String> {
     let input = unicode::utf8(input);
     if !input.is_empty() && !unicode::is_text(&input) {
-        return Err("the input is binary, not text: omit --hex and --from".to_owned());
+        return Err("the input is binary, not text: omit --hex and --from, or save the text as UTF-8".to_owned());
     }
     let text = String::from_utf8_lossy(&input);
     let read = if text.len() > whole::MAX_TEXT { whole::read } else { document };
-    let Candidate { form, bytes, mut remarks, .. } = ellipsis::resolve(read(&text, reading)?, reading)?;
+    // Undecodable bytes do no harm in a comment or a text column, so they are reported only with an error.
+    let found = read(&text, reading).map_err(|error| match unicode::encoding_error(&input) {
+        Some(cause) => format!("{error}\n  {cause}"),
+        None => error,
+    })?;
+    let Candidate { form, bytes, mut remarks, .. } = ellipsis::resolve(found, reading)?;
     if form != Form::Hex || !remarks.is_empty() {
         remarks.insert(0, format!("read {} from {}", count(bytes.len(), "byte", "bytes"), form.describe()));
     }
     Ok(Pasted { bytes, form, notes: remarks })
-}
-
-/// Reads hex digits and white space. Unlike [`parse`], it removes no markup.
-pub(crate) fn plain_hex(input: &[u8]) -> Result<Vec<u8>, String> {
-    digits::hex(&String::from_utf8_lossy(input)).map(|candidate| candidate.bytes)
 }
 
 /// Reads the fenced blocks within prose, or else the whole text.

@@ -37,6 +37,11 @@ pub(crate) enum Form {
 }
 
 impl Form {
+    /// The form that `--from` and `--hex` choose. `--from` is more specific, so it wins.
+    pub(crate) fn chosen(from: Option<Form>, hex: bool) -> Option<Form> {
+        from.or(hex.then_some(Form::Text))
+    }
+
     /// Its name in notes and errors, with the option that selects it.
     pub(super) fn describe(self) -> String {
         let name = match self {

@@ -49,17 +49,11 @@ pub(crate) fn to_bytes(
     }
 }
 
-/// Reads JSON. What a web page or a chat has done to it is undone only if it is invalid otherwise.
-pub(crate) fn read_json(input: &str, stdin: &mut dyn Read, notes: &mut dyn Write) -> Result<Value, Error> {
-    let invalid = |error| Error::input(format_args!("invalid JSON: {error}"));
+/// Reads a file, or standard input for `-`, as JSON.
+pub(crate) fn read_json(input: &str, stdin: &mut dyn Read) -> Result<Value, Error> {
     let text = unicode::utf8(&read(input, stdin)?);
-    serde_json::from_slice(&text).or_else(|error| {
-        let text = std::str::from_utf8(&text).map_err(|_| invalid(error))?;
-        let json = serde_json::from_str(&unicode::plain_json(&unicode::without_markup(text))).map_err(invalid)?;
-        writeln!(
-            notes,
-            "kafka-view: note: read JSON after removing markup or typographic characters outside its strings"
-        )?;
-        Ok(json)
+    serde_json::from_slice(&text).map_err(|error| {
+        let reason = unicode::encoding_error(&text).unwrap_or_else(|| error.to_string());
+        Error::input(format_args!("invalid JSON: {reason}"))
     })
 }

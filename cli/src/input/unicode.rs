@@ -1,85 +1,87 @@
 //! Decodes text files, and undoes what web pages, chats and terminals do to text.
 
-use std::io::{self, BufRead, BufReader, Read};
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
+use std::io::{self, BufRead, Read};
+use std::ops::Range;
 
 /// The number of bytes that decide whether an input is text.
 const SAMPLE: usize = 512;
 
-#[derive(Clone, Copy, PartialEq)]
-enum Encoding {
-    Utf8,
-    Utf16Le,
-    Utf16Be,
+/// The most bytes of text that are decoded at once.
+const CHUNK: usize = 8 << 10;
+
+/// Stands for undecodable input. It is invalid in UTF-8, whereas U+FFFD would pass for data.
+const UNDECODABLE: u8 = 0xff;
+
+/// Reads a stream as UTF-8, or in the encoding of its BOM. Yields UTF-8 without a BOM. What is invalid stays invalid.
+///
+/// It never waits for more input than the next character needs, because the writer may be waiting for an answer.
+pub(crate) fn to_utf8(input: impl BufRead) -> impl BufRead {
+    Utf8 { input, decoder: Some(UTF_8.new_decoder()), text: vec![0; CHUNK], unread: 0..0 }
 }
 
-impl Encoding {
-    /// Returns the encoding and the size of its BOM. UTF-16 must begin with ASCII, or after a BOM with Latin-1 or
-    /// punctuation.
-    fn of(bytes: &[u8]) -> (Self, usize) {
-        match bytes {
-            [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
-            [0xff, 0xfe] | [0xff, 0xfe, _, 0 | 0x20, ..] => (Encoding::Utf16Le, 2),
-            [0xfe, 0xff] | [0xfe, 0xff, 0 | 0x20, ..] => (Encoding::Utf16Be, 2),
-            [b'\t'..=b'~', 0, b'\t'..=b'~', 0, ..] => (Encoding::Utf16Le, 0),
-            [0, b'\t'..=b'~', 0, b'\t'..=b'~', ..] => (Encoding::Utf16Be, 0),
-            _ => (Encoding::Utf8, 0),
+struct Utf8<R> {
+    input: R,
+    /// `None` after the end of the input.
+    decoder: Option<Decoder>,
+    text: Vec<u8>,
+    unread: Range<usize>,
+}
+
+impl<R: BufRead> BufRead for Utf8<R> {
+    fn fill_buf(&mut self) -> io::Result<&[u8]> {
+        while self.unread.is_empty() {
+            let Some(decoder) = &mut self.decoder else { break };
+            let bytes = self.input.fill_buf()?;
+            let is_last = bytes.is_empty();
+            // The last byte is kept free for `UNDECODABLE`.
+            let (room, _) = self.text.split_at_mut(CHUNK - 1);
+            let (result, read, written) = decoder.decode_to_utf8_without_replacement(bytes, room, is_last);
+            self.input.consume(read);
+            self.unread = 0..written;
+            match result {
+                DecoderResult::InputEmpty if is_last => self.decoder = None,
+                DecoderResult::InputEmpty | DecoderResult::OutputFull => {}
+                DecoderResult::Malformed(..) => {
+                    self.text.splice(written..=written, [UNDECODABLE]);
+                    self.unread.end += 1;
+                }
+            }
         }
+        Ok(self.text.get(self.unread.clone()).unwrap_or_default())
+    }
+
+    fn consume(&mut self, amount: usize) {
+        self.unread.start += amount;
     }
 }
 
-/// Converts a stream in UTF-8 or UTF-16 to UTF-8 without a BOM. What is invalid stays invalid.
-pub(crate) fn to_utf8<'i>(input: &'i mut dyn BufRead) -> io::Result<Box<dyn BufRead + 'i>> {
-    let (encoding, bom) = Encoding::of(input.fill_buf()?);
-    input.consume(bom);
-    Ok(match encoding {
-        Encoding::Utf8 => Box::new(input),
-        _ => Box::new(BufReader::new(Utf16 { input, encoding, line: io::Cursor::default() })),
-    })
-}
-
-/// Converts a line at a time, because the writer may wait for an answer.
-struct Utf16<'i> {
-    input: &'i mut dyn BufRead,
-    encoding: Encoding,
-    line: io::Cursor<Vec<u8>>,
-}
-
-impl Read for Utf16<'_> {
+impl<R: BufRead> Read for Utf8<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        const LONE_SURROGATE: u16 = 0xdc00;
-        /// A longer line is converted in parts, which never split a surrogate pair.
-        const MAX_UNITS: usize = 1 << 16;
-        const NOT_UTF8: u8 = 0xff;
-        if self.line.fill_buf()?.is_empty() {
-            let (mut units, mut line) = (Vec::new(), Vec::new());
-            let mut bytes = (&mut self.input).bytes();
-            let is_full = |len, last| len > MAX_UNITS || (len == MAX_UNITS && !matches!(last, 0xd800..LONE_SURROGATE));
-            while !units.last().is_some_and(|&last| last == u16::from(b'\n') || is_full(units.len(), last)) {
-                let Some(first) = bytes.next().transpose()? else { break };
-                units.push(match bytes.next().transpose()? {
-                    Some(second) if self.encoding == Encoding::Utf16Le => u16::from_le_bytes([first, second]),
-                    Some(second) => u16::from_be_bytes([first, second]),
-                    None => LONE_SURROGATE,
-                });
-            }
-            for c in char::decode_utf16(units) {
-                match c {
-                    Ok(c) => line.extend(c.encode_utf8(&mut [0; 4]).bytes()),
-                    Err(_) => line.push(NOT_UTF8),
-                }
-            }
-            self.line = io::Cursor::new(line);
-        }
-        self.line.read(out)
+        let len = self.fill_buf()?.read(out)?;
+        self.consume(len);
+        Ok(len)
     }
 }
 
 /// Like [`to_utf8`], for a whole input.
-pub(super) fn utf8(mut bytes: &[u8]) -> Vec<u8> {
-    let mut text = Vec::new();
+pub(super) fn utf8(bytes: &[u8]) -> Vec<u8> {
+    let mut text = Vec::with_capacity(bytes.len());
     // Reading a slice cannot fail.
-    let _ = to_utf8(&mut bytes).and_then(|mut reader| reader.read_to_end(&mut text));
+    let _ = to_utf8(bytes).read_to_end(&mut text);
     text
+}
+
+/// The position of the first byte from [`to_utf8`] that is not text. UTF-16 without a BOM shows as zero bytes.
+pub(crate) fn first_undecodable(text: &[u8]) -> Option<usize> {
+    text.iter().position(|&byte| matches!(byte, 0 | UNDECODABLE))
+}
+
+/// An error that names the line of [`first_undecodable`].
+pub(super) fn encoding_error(text: &[u8]) -> Option<String> {
+    let (before, _) = text.split_at(first_undecodable(text)?);
+    let line = before.split(|&byte| byte == b'\n').count();
+    Some(format!("line {line} is not UTF-8 text: save the file as UTF-8"))
 }
 
 /// Whether an input begins like text.
@@ -103,21 +105,7 @@ pub(super) fn without_markup(text: &str) -> String {
         if is_fence || (index <= 1 && line.starts_with("$ ")) { "" } else { line }
     });
     text = lines.flat_map(|line| ["\n", line]).skip(1).collect();
-    let text = if text.starts_with('`') { text.trim_end().trim_matches('`') } else { &text };
-    // Within real quotes or among escapes, an entity may be data.
-    if text.contains(['"', '\'']) || text.trim_start().starts_with('\\') {
-        return text.to_owned();
-    }
-    let entities = [
-        ("&quot;", "\""),
-        ("&#39;", "'"),
-        ("&#x27;", "'"),
-        ("&lt;", "<"),
-        ("&gt;", ">"),
-        ("&nbsp;", " "),
-        ("&amp;", "&"),
-    ];
-    entities.iter().fold(text.to_owned(), |text, (entity, plain)| text.replace(entity, plain))
+    if text.starts_with('`') { text.trim_end().trim_matches('`').to_owned() } else { text }
 }
 
 /// Returns the ASCII character for a typographic one, and `None` for an invisible one.
@@ -137,22 +125,4 @@ pub(super) fn plain(c: char) -> Option<char> {
 /// Applies [`plain`] to a text.
 pub(super) fn plain_text(text: &str) -> String {
     text.chars().filter_map(plain).collect()
-}
-
-/// Applies [`plain`] to JSON, except for the content of its strings.
-pub(super) fn plain_json(text: &str) -> String {
-    let (mut opening, mut is_escaped) = (None, false);
-    let convert = |c: char| {
-        let Some(quote) = opening else {
-            opening = Some(c).filter(|&c| plain(c) == Some('"'));
-            return plain(c);
-        };
-        if !is_escaped && (c == '"' || (quote != '"' && plain(c) == Some('"'))) {
-            opening = None;
-            return Some('"');
-        }
-        is_escaped = c == '\\' && !is_escaped;
-        Some(c)
-    };
-    text.chars().filter_map(convert).collect()
 }

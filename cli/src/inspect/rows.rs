@@ -117,9 +117,6 @@ pub struct Rows {
     pub decompressed: bool,
     /// Limits the work for compressed records.
     pub budget: Budget,
-    #[doc(hidden)]
-    #[deprecated = "use `count_element` and `has_room`"]
-    pub records: usize,
     /// The number of array elements and records that have rows.
     elements: usize,
     /// The indices of the open rows, outermost first.

@@ -4,7 +4,7 @@
 //! values are exact. NaN and the infinities are strings, as Java prints them. Tagged fields with their default value
 //! are omitted.
 
-pub use crate::input::json::Unknown;
+pub(crate) use crate::input::json::Unknown;
 
 use crate::error::Fault;
 use crate::names::{self, camel_case};

@@ -11,7 +11,7 @@ use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::control;
 use crate::inspect::payload::each_record;
-use crate::inspect::secrets::{Mask, Secrets};
+use crate::inspect::secrets::Mask;
 use crate::value::{Safe, count, safe};
 use entries::{Entries, Entry};
 use kafka_view::records::{Record, RecordBatch};
@@ -34,24 +34,6 @@ pub struct Options {
     pub topic: Option<Topic>,
 }
 
-/// Prints the batches of an input, and calls `progress` with the position after each one.
-///
-/// # Errors
-/// Returns the errors in the input. Batches are still printed, up to the first whose end cannot be found.
-pub fn print(
-    input: &mut dyn Read,
-    options: Options,
-    text: &mut Text<'_>,
-    notes: &mut dyn Write,
-    progress: impl FnMut(u64),
-) -> Result<(), Error> {
-    let mask = Mask::new(Secrets::Auto, options.json);
-    let printed =
-        print_from(Source { file: None, mask: &mask, next_offset: &mut None }, input, options, text, notes, progress);
-    mask.report(notes)?;
-    printed
-}
-
 /// What an input shares with the other inputs of a command.
 pub(crate) struct Source<'a> {
     /// Its name, if it is one of several.
@@ -61,8 +43,11 @@ pub(crate) struct Source<'a> {
     pub(crate) next_offset: &'a mut Option<i64>,
 }
 
-/// Like [`print()`], for one of a command's inputs.
-pub(crate) fn print_from(
+/// Prints the batches of an input, and calls `progress` with the position after each one.
+///
+/// # Errors
+/// Returns the errors in the input. Batches are still printed, up to the first whose end cannot be found.
+pub(crate) fn print(
     source: Source<'_>,
     input: &mut dyn Read,
     options: Options,

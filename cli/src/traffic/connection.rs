@@ -142,17 +142,6 @@ impl Connection {
         self.c2s.foreign.is_some()
     }
 
-    /// Whether the bytes of a packet begin with a request, or `None` if it takes more bytes to tell. `is_cut` means that the
-    /// capture has no more.
-    #[must_use]
-    #[deprecated = "a request may begin anywhere in a packet"]
-    pub fn begins_with(bytes: &[u8], is_cut: bool) -> Option<bool> {
-        match Search::new(Place::Boundary).find(Judge::Request, bytes, if is_cut { End::Cut(0) } else { End::Open }) {
-            Found::NotBefore(0) if !is_cut => None,
-            found => Some(matches!(found, Found::Message(0) | Found::Front(0))),
-        }
-    }
-
     /// Whether bytes begin with the header of a TLS record: type, version 3.0 to 3.4, and a length.
     #[must_use]
     pub fn is_encrypted(bytes: &[u8]) -> bool {

@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 
 /// Selects messages of observed traffic.
 #[derive(Clone, Debug, Default, Args)]
-pub struct Selection {
+pub(crate) struct Selection {
     /// Only messages of these APIs, such as Fetch,Produce
     #[arg(long, value_name = "APIS", value_delimiter = ',')]
     pub api: Vec<String>,
@@ -25,7 +25,7 @@ pub struct Selection {
 
 /// How to show observed traffic.
 #[derive(Clone, Copy, Debug, Default, Args)]
-pub struct Detail {
+pub(crate) struct Detail {
     /// Show only the summary
     #[arg(long, conflicts_with = "verbose")]
     pub summary: bool,

@@ -44,7 +44,7 @@ impl Traffic {
     ///
     /// # Errors
     /// Fails if the selection has an unknown API.
-    pub fn new(selection: &Selection, detail: Detail) -> Result<Self, Error> {
+    pub(crate) fn new(selection: &Selection, detail: Detail, secrets: Secrets) -> Result<Self, Error> {
         let mut apis = Vec::new();
         for name in &selection.api {
             apis.extend(names::messages(name)?.iter().filter_map(|message| message.schema().api_key));
@@ -57,15 +57,10 @@ impl Traffic {
             summary: Summary::default(),
             faults: Faults::default(),
             lines: Lines::new(),
-            mask: Mask::new(Secrets::Auto, detail.json),
+            mask: Mask::new(secrets, detail.json),
             unnamed: None,
             selection: selection.clone(),
         })
-    }
-
-    /// Chooses what to do about credentials.
-    pub(crate) fn with_secrets(self, secrets: Secrets) -> Self {
-        Traffic { mask: Mask::new(secrets, self.detail.json), ..self }
     }
 
     /// Says once that credentials were masked, or printed as JSON.

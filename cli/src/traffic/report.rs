@@ -8,7 +8,7 @@ use super::stream::Dir;
 use super::topics::Topics;
 use crate::error::{Fault, Faults};
 use crate::inspect::budget::Budget;
-use crate::inspect::secrets::{Mask, Secrets};
+use crate::inspect::secrets::Mask;
 use crate::inspect::{self, Explained, StartsWith, explain_within};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode};
@@ -25,16 +25,7 @@ use std::io::{self, Write};
 ///
 /// # Errors
 /// Fails if the output cannot be written.
-pub fn json(
-    conversation: &mut Conversation<'_>,
-    out: &mut dyn Write,
-    progress: &mut dyn FnMut(usize),
-) -> io::Result<Vec<String>> {
-    json_masked(conversation, &Mask::new(Secrets::Show, true), out, progress)
-}
-
-/// Like [`json`], with a choice about secrets.
-pub(crate) fn json_masked(
+pub(crate) fn json(
     conversation: &mut Conversation<'_>,
     mask: &Mask,
     out: &mut dyn Write,
@@ -146,17 +137,7 @@ pub(super) const BAD: Style = AnsiColor::Red.on_default();
 ///
 /// # Errors
 /// Fails if the output cannot be written.
-pub fn print(
-    conversation: &mut Conversation<'_>,
-    detail: u8,
-    text: &mut Text<'_>,
-    progress: &mut dyn FnMut(usize),
-) -> io::Result<Vec<String>> {
-    print_masked(conversation, detail, &Mask::default(), text, progress)
-}
-
-/// Like [`print()`], with a choice about secrets.
-pub(crate) fn print_masked(
+pub(crate) fn print(
     conversation: &mut Conversation<'_>,
     detail: u8,
     mask: &Mask,

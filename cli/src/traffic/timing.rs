@@ -15,10 +15,9 @@ impl Timing {
     /// Parses `{"chunks": [[0 for C2S or 1 for S2C, offset, length, microseconds], ..]}`. Other keys are ignored.
     ///
     /// # Errors
-    /// Fails if the JSON is invalid or the chunks have gaps.
-    pub fn parse(json: &[u8]) -> Result<Self, Error> {
+    /// Fails if the JSON has another shape or the chunks have gaps.
+    pub(crate) fn from_json(json: &Value) -> Result<Self, Error> {
         let bad = |what: &str| Error::input(format_args!("invalid timing: {what}"));
-        let json: Value = serde_json::from_slice(json).map_err(|error| bad(&error.to_string()))?;
         let chunks =
             json.get("chunks").and_then(Value::as_array).ok_or_else(|| bad("the array \"chunks\" is missing"))?;
         let mut timing = Timing::default();

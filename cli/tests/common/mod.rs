@@ -1,6 +1,6 @@
 //! Helpers for the tests.
 
-use kafka_view_cli::explain::rows::Row;
+use kafka_view_cli::testing::explain::Row;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;

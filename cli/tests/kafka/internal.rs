@@ -5,19 +5,18 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use kafka_view::messages::Message;
-use kafka_view_cli::args::{Command, CommandLine};
-use kafka_view_cli::json;
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Command;
+use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::json;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The records of a file as the command shows them, by offset, without control records.
 fn by_command(topic: &str, file: &str) -> BTreeMap<i64, Value> {
-    let args = ["kafka-view", "records", "--json", "--as", topic, file];
-    let command: Command = <CommandLine as clap::Parser>::parse_from(args).command;
+    let command = Command::parse(["records", "--json", "--as", topic, file]).unwrap();
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
-    kafka_view_cli::execute(&command, &mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
+    command.execute(&mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
     let lines = String::from_utf8(out).unwrap();
     let lines = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let batches = lines.flat_map(|line| line["batches"].as_array().unwrap().clone());

@@ -4,8 +4,8 @@
 //! the dump tool.
 
 use kafka_view::records::{Batches, ControlRecordView, TimestampType};
-use kafka_view_cli::args::{Command, CommandLine};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Command;
+use kafka_view_cli::testing::Text;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,11 +13,10 @@ use test_support::codecs::decompressed;
 
 /// The lines of `kafka-view records --json`, which must succeed.
 fn records(input: &str) -> Vec<Value> {
-    let command: Command =
-        <CommandLine as clap::Parser>::parse_from(["kafka-view", "records", "--json", input]).command;
+    let command = Command::parse(["records", "--json", input]).unwrap();
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
-    kafka_view_cli::execute(&command, &mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
+    command.execute(&mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
     String::from_utf8(out).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 

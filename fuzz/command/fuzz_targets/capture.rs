@@ -1,10 +1,9 @@
 //! Fuzzes captures: the decoder accounts for every byte that TCP counts, and text and JSON are printable.
 #![no_main]
 
-use clap::Parser;
-use kafka_view_cli::args::CommandLine;
-use kafka_view_cli::error::Error;
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Command;
+use kafka_view_cli::testing::Error;
+use kafka_view_cli::testing::Text;
 use kafka_view_fuzz_command::assert_printable;
 use libfuzzer_sys::fuzz_target;
 
@@ -13,10 +12,10 @@ fuzz_target!(|data: &[u8]| {
 });
 
 fn pcap(flags: &[&str], mut file: &[u8]) -> Vec<u8> {
-    let command = CommandLine::parse_from([&["kafka-view", "pcap", "-"], flags].concat()).command;
+    let command = Command::parse([&["pcap", "-"], flags].concat()).expect("the flags are valid");
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
-    let result = kafka_view_cli::execute(&command, &mut file, &mut text, &mut std::io::sink());
+    let result = command.execute(&mut file, &mut text, &mut std::io::sink());
     assert!(matches!(result, Ok(()) | Err(Error::Input(_))));
     assert_printable(out.clone());
     out

@@ -1,8 +1,8 @@
 //! Fuzzes both directions of a connection: each byte is shown exactly once, and text and JSON report the same faults.
 #![no_main]
 
-use kafka_view_cli::conversation::{Conversation, Dir, json, print};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::conversation::{Conversation, Dir, json, print};
 use kafka_view_fuzz_command::assert_printable;
 use libfuzzer_sys::fuzz_target;
 
@@ -26,8 +26,8 @@ fn conversation(data: &[u8]) {
 
     let again = || Conversation::new(c2s, s2c, None).expect("it was accepted before");
     let mut out = Vec::new();
-    let faults = json(&mut again(), &mut out, &mut |_| {}).expect("writing to memory succeeds");
+    let faults = json(&mut again(), &mut out).expect("writing to memory succeeds");
     let mut text = Text { out: &mut out, colour: false, width: None };
-    assert_eq!(print(&mut again(), 2, &mut text, &mut |_| {}).expect("writing to memory succeeds"), faults);
+    assert_eq!(print(&mut again(), &mut text).expect("writing to memory succeeds"), faults);
     assert_printable(out);
 }

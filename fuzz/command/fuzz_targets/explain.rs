@@ -3,8 +3,8 @@
 
 use kafka_view::ApiKey;
 use kafka_view::schema::MessageKind;
-use kafka_view_cli::explain::{StartsWith, What, explain};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::explain::{StartsWith, What, explain};
 use kafka_view_fuzz::Input;
 use kafka_view_fuzz_command::assert_printable;
 use libfuzzer_sys::fuzz_target;

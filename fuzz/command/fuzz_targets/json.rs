@@ -3,7 +3,7 @@
 
 use command_support::by_view;
 use kafka_view::DecodeError;
-use kafka_view_cli::json;
+use kafka_view_cli::testing::json;
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
 

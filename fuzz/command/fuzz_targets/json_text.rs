@@ -1,7 +1,7 @@
 //! Fuzzes messages as JSON text: if it encodes, the bytes decode to JSON that encodes to the same bytes.
 #![no_main]
 
-use kafka_view_cli::json;
+use kafka_view_cli::testing::json;
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
 

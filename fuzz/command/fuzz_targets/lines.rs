@@ -1,7 +1,7 @@
 //! Fuzzes the lines of `json --lines` and `encode --lines`: each gets an answer, which the other command accepts.
 #![no_main]
 
-use kafka_view_cli::lines;
+use kafka_view_cli::testing::lines;
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Value, json};
 

@@ -2,8 +2,8 @@
 #![no_main]
 
 use kafka_view::storage::Topic;
-use kafka_view_cli::records::{self, Options};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::records::{self, Options};
 use kafka_view_fuzz::Input;
 use kafka_view_fuzz_command::assert_printable;
 use libfuzzer_sys::fuzz_target;

@@ -5,7 +5,7 @@ use crate::mutate::Input;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use command_support::by_view;
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeError};
-use kafka_view_cli::json::{self, Decoded, Unknown};
+use kafka_view_cli::testing::json::{self, Decoded, Unknown};
 use serde_json::{Map, Value};
 use test_support::any_message::AnyMessage;
 use test_support::rng::Rng;

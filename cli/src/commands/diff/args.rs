@@ -1,10 +1,11 @@
 //! The arguments of `diff`.
 
+use crate::input::Form;
 use clap::Args;
 
 /// Arguments of `diff`.
 #[derive(Debug, Args)]
-pub struct Diff {
+pub(crate) struct Diff {
     /// Read both messages as requests of this API, regardless of their headers
     #[arg(long, value_name = "API", group = "api", requires = "version")]
     pub request: Option<String>,
@@ -27,4 +28,10 @@ pub struct Diff {
     pub a: String,
     /// What to compare it with: another file, or another version, such as Fetch:17
     pub b: String,
+    /// The form of the input, if --hex does not detect the right one
+    #[arg(long, value_name = "FORM")]
+    pub from: Option<Form>,
+    /// Show passwords, tokens and keys instead of masking them
+    #[arg(long)]
+    pub show_secrets: bool,
 }

@@ -2,7 +2,6 @@
 
 use super::args::Diff;
 use super::reader::Reader;
-use crate::commands::shared::Shared;
 use crate::error::Error;
 use crate::input;
 use crate::inspect::budget::Budget;
@@ -22,18 +21,13 @@ use std::collections::HashMap;
 use std::io::{BufRead, Write};
 
 /// The differences between the messages in two files.
-pub(super) fn compare_files(
-    args: &Diff,
-    shared: &Shared,
-    stdin: &mut dyn BufRead,
-    notes: &mut dyn Write,
-) -> Result<Vec<Line>, Error> {
+pub(super) fn compare_files(args: &Diff, stdin: &mut dyn BufRead, notes: &mut dyn Write) -> Result<Vec<Line>, Error> {
     input::check_standard_input([Some(&args.a), Some(&args.b)])?;
     if args.version.len() > 2 {
         return Err(Error::Usage("there are two messages, but more versions".to_owned()));
     }
     let version = |at: usize| args.version.get(at).or(args.version.last()).copied();
-    let mut reader = Reader::new(args, shared);
+    let mut reader = Reader::new(args);
     let a = reader.read(&args.a, version(0), stdin, notes)?;
     let b = reader.read(&args.b, version(1), stdin, notes)?;
     let mut lines = Vec::new();

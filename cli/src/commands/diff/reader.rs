@@ -2,10 +2,9 @@
 
 use super::args::Diff;
 use crate::commands::explain::{self, Explain};
-use crate::commands::shared::Shared;
 use crate::error::{Error, Faults};
 use crate::input;
-use crate::inspect::secrets::Mask;
+use crate::inspect::secrets::{Mask, Secrets};
 use crate::inspect::{Decoded, Explained, explain};
 use crate::output::json::decode;
 use kafka_view::messages::Message;
@@ -18,15 +17,15 @@ type Parts = Vec<(Message, Value)>;
 
 pub(super) struct Reader<'a> {
     args: &'a Diff,
-    shared: &'a Shared,
     mask: Mask,
     /// The number of each secret in either message. Masks alone would make all secrets of one length equal.
     secrets: HashMap<String, usize>,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(args: &'a Diff, shared: &'a Shared) -> Self {
-        Reader { args, shared, mask: Mask::new(shared.secrets, false), secrets: HashMap::new() }
+    pub(super) fn new(args: &'a Diff) -> Self {
+        let secrets = if args.show_secrets { Secrets::Show } else { Secrets::Auto };
+        Reader { args, mask: Mask::new(secrets, false), secrets: HashMap::new() }
     }
 
     /// Reads the message in a file.
@@ -45,13 +44,12 @@ impl<'a> Reader<'a> {
             unframed: args.unframed,
             body: args.body,
             hex: args.hex,
-            strict: false,
-            json: false,
-            html: false,
+            from: args.from,
             input: input.to_owned(),
+            ..Explain::default()
         };
         let input = input::name(input);
-        let bytes = explain::read(&how, input, self.shared, stdin, notes)?;
+        let bytes = explain::read(&how, input, stdin, notes)?;
         let (what, starts_with) = (explain::what(&how)?, explain::starts_with(&how));
         let masked = self.mask.stream(&bytes, what, starts_with);
         self.mask.report(notes)?;

@@ -4,7 +4,7 @@
 //! is understood or not.
 
 use crate::names::api_and_version;
-use crate::traffic::{Connection, Dir, MAX_LENGTH};
+use crate::traffic::{Connection, Dir, judge::MAX_LENGTH};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{InFlight, Received, Response};
 use kafka_view::messages::Message;

@@ -1,6 +1,6 @@
 //! The live view: the summary above the latest messages.
 
-use crate::traffic::{COLUMNS, Group, Row, Summary};
+use crate::traffic::summary::{COLUMNS, Group, Row, Summary};
 use crate::value::safe;
 use ratatui::Frame;
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};

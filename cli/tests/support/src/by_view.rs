@@ -1,8 +1,8 @@
-//! [`test_support::by_view`] in the command's types, to compare with [`kafka_view_cli::json::decode`].
+//! [`test_support::by_view`] in the command's types, to compare with [`kafka_view_cli::testing::json::decode`].
 
 use kafka_view::DecodeError;
 use kafka_view::messages::Message;
-use kafka_view_cli::json::{Decoded, Unknown};
+use kafka_view_cli::testing::json::{Decoded, Unknown};
 use test_support::{by_view, json};
 
 /// Decodes a message at the start of `bytes`.

@@ -1,10 +1,11 @@
 //! Properties of the command's input layer, for its tests and its fuzz target.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view_cli::args::{Coding, Command, Records};
-use kafka_view_cli::text::Text;
+use kafka_view_cli::testing::Command;
+use kafka_view_cli::testing::Text;
 use serde_json::Value;
 use std::path::Path;
+use std::sync::LazyLock;
 
 /// The number of notations that [`print()`] knows.
 pub const NOTATIONS: u8 = 14;
@@ -51,9 +52,9 @@ pub fn print(notation: u8, bytes: &[u8]) -> String {
 
 /// Reads a text as a body that is a single bytes field. Returns the field, unless there is an error, and the notes.
 pub fn read(text: &[u8]) -> (Option<Vec<u8>>, String) {
-    let message = Some("SaslAuthenticateRequest".to_owned());
-    let args = Coding { message, version: Some(0), input: "-".to_owned(), hex: true, lines: false };
-    let (is_ok, out, notes) = execute(&Command::Json(args), text);
+    static JSON: LazyLock<Command> =
+        LazyLock::new(|| Command::parse(["json", "SaslAuthenticateRequest", "--version", "0", "--hex"]).unwrap());
+    let (is_ok, out, notes) = execute(&JSON, text);
     let field = |json: Value| BASE64_STANDARD.decode(json["authBytes"].as_str().unwrap()).unwrap();
     (is_ok.then(|| field(serde_json::from_str(&out).unwrap())), notes)
 }
@@ -86,10 +87,9 @@ fn any_index(option: u8, bytes: &[u8], folder: &Path) {
     std::fs::create_dir_all(folder).unwrap();
     std::fs::write(&path, index).unwrap();
     std::fs::write(path.with_extension("log"), segment).unwrap();
-    let [table, json] = [false, true].map(|json| {
-        let input = path.to_str().unwrap().to_owned();
-        execute(&Command::Records(Records { records: false, json, verify: true, topic: None, hex: false, input }), b"")
-    });
+    let records = ["records", "--verify", path.to_str().unwrap()];
+    let [table, json] =
+        [None, Some("--json")].map(|flag| execute(&Command::parse(records.into_iter().chain(flag)).unwrap(), b""));
     std::fs::remove_file(path.with_extension("log")).and_then(|()| std::fs::remove_file(path)).unwrap();
     assert_eq!((table.0, table.2), (json.0, json.2));
     assert!(json.1.lines().all(|line| serde_json::from_str::<Value>(line).is_ok()));
@@ -99,6 +99,6 @@ fn any_index(option: u8, bytes: &[u8], folder: &Path) {
 pub fn execute(command: &Command, mut stdin: &[u8]) -> (bool, String, String) {
     let (mut out, mut notes) = (Vec::new(), Vec::new());
     let mut text = Text { out: &mut out, colour: false, width: None };
-    let error = kafka_view_cli::execute(command, &mut stdin, &mut text, &mut notes).err().map(|it| it.to_string());
+    let error = command.execute(&mut stdin, &mut text, &mut notes).err().map(|it| it.to_string());
     (error.is_none(), String::from_utf8(out).unwrap(), String::from_utf8(notes).unwrap() + &error.unwrap_or_default())
 }

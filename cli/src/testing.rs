@@ -1,0 +1,119 @@
+//! What the tests and the fuzz targets need of the command. Nothing else may use it.
+
+pub use crate::error::Error;
+pub use crate::output::text::Text;
+
+use crate::args::{self, CommandLine};
+use crate::commands::pcap::Process;
+use clap::Parser;
+use std::io::{BufRead, Write};
+
+/// A parsed command line, which runs in the process of its caller.
+#[derive(Debug)]
+pub struct Command(args::Command);
+
+impl Command {
+    /// Parses the arguments after the program's name.
+    ///
+    /// # Errors
+    /// Fails if the command line is wrong.
+    pub fn parse<'a>(args: impl IntoIterator<Item = &'a str>) -> Result<Self, clap::Error> {
+        let parsed = CommandLine::try_parse_from(["kafka-view"].into_iter().chain(args))?;
+        Ok(Command(parsed.command))
+    }
+
+    /// Executes the command. Notes that are not part of the output go to `notes`.
+    ///
+    /// # Errors
+    /// Fails if the command line asks for something that does not exist, the input is invalid, or the output cannot be
+    /// written.
+    pub fn execute(&self, stdin: &mut dyn BufRead, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+        crate::dispatch(&self.0, Process::Test, stdin, text, notes)
+    }
+}
+
+pub mod conversation {
+    pub use crate::traffic::{Conversation, Dir, What};
+
+    use crate::inspect::secrets::{Mask, Secrets};
+    use crate::output::text::Text;
+    use crate::traffic;
+    use std::io::{self, Write};
+
+    /// Prints what `conversation --json` prints, and returns the errors in the messages.
+    ///
+    /// # Errors
+    /// Fails if the output cannot be written.
+    pub fn json(conversation: &mut Conversation<'_>, out: &mut dyn Write) -> io::Result<Vec<String>> {
+        traffic::json(conversation, &Mask::new(Secrets::Auto, true), out, &mut |_| {})
+    }
+
+    /// Prints what `conversation -vv` prints, and returns the errors in the messages.
+    ///
+    /// # Errors
+    /// Fails if the output cannot be written.
+    pub fn print(conversation: &mut Conversation<'_>, text: &mut Text<'_>) -> io::Result<Vec<String>> {
+        traffic::print(conversation, 2, &Mask::new(Secrets::Auto, false), text, &mut |_| {})
+    }
+}
+
+pub mod explain {
+    pub use crate::inspect::rows::Row;
+    pub use crate::inspect::{Explained, StartsWith, What, explain};
+}
+
+pub mod json {
+    pub use crate::input::json::{Unknown, encode};
+    pub use crate::output::json::{Decoded, decode};
+}
+
+pub mod lines {
+    pub use crate::commands::lines::{decode, encode};
+}
+
+pub mod records {
+    pub use crate::output::records::Options;
+
+    use crate::error::Error;
+    use crate::inspect::secrets::{Mask, Secrets};
+    use crate::output::records::{self, Source};
+    use crate::output::text::Text;
+    use std::io::{Read, Write};
+
+    /// Prints the batches of one segment, and calls `progress` with the position after each one.
+    ///
+    /// # Errors
+    /// Returns the errors in the segment.
+    pub fn print(
+        input: &mut dyn Read,
+        options: Options,
+        text: &mut Text<'_>,
+        notes: &mut dyn Write,
+        progress: impl FnMut(u64),
+    ) -> Result<(), Error> {
+        let mask = Mask::new(Secrets::Auto, options.json);
+        let source = Source { file: None, mask: &mask, next_offset: &mut None };
+        records::print(source, input, options, text, notes, progress)
+    }
+}
+
+pub mod sample {
+    pub use crate::commands::sample::{EMPTY_BATCH, frame};
+}
+
+pub mod tap {
+    pub use crate::traffic::tap::view::View;
+    pub use crate::traffic::{Connection, Dir, Entry, Peers, Traffic};
+
+    use crate::error::Error;
+    use crate::inspect::secrets::Secrets;
+    use crate::traffic::{Detail, Selection};
+
+    /// Shows traffic as `tap` does without options.
+    ///
+    /// # Errors
+    /// Fails only if an option is wrong.
+    pub fn traffic() -> Result<Traffic, Error> {
+        Traffic::new(&Selection::default(), Detail::default(), Secrets::Auto)
+    }
+}
