@@ -56,6 +56,23 @@ fn a_leader_that_does_not_answer_is_named_and_shows_in_all_signals() {
 }
 
 #[test]
+fn a_leader_beyond_loopback_gets_no_password_and_the_records_wait() {
+    let (cluster, leader) = (Cluster::start(), Broker::minimal());
+    cluster.come_up();
+    // This address is not loopback, but it leads to the mock on this machine.
+    cluster.broker.state().nodes = vec![(1, format!("0.0.0.0:{}", leader.port))];
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'PASSWORD'";
+    let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n{login}"));
+    site.store("readings", "a");
+    eventually(|| site.gateway.count("allow_plaintext_secrets") + leader.state().connections > 0);
+    assert_eq!(leader.state().connections, 0);
+    site.expect("readings", &[("link_up", 0), ("backlog_records", 1)]);
+
+    site.cluster.broker.state().nodes = vec![(1, site.cluster.broker.address.clone())];
+    assert_eq!(words(&site.drain("readings", 1)), "a");
+}
+
+#[test]
 fn a_missing_topic_is_held_until_it_is_created() {
     let site = Site::offline(READINGS);
     site.cluster.state().missing = "readings";
