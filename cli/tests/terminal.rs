@@ -1,8 +1,7 @@
 //! Trees fit the width of a terminal, and show everything that they show in a file.
 
 use crate::common::{golden, share_fetch_response};
-use kafka_view_cli::testing::Command;
-use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::{Command, Text};
 use ratatui::text::Span;
 
 const EXPLAIN: &str = "explain --response ShareFetch --version 1 -";

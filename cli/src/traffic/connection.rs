@@ -260,15 +260,9 @@ impl Connection {
         self.message(dir, time, &bytes, (missing, if lost > 0 { Why::Lost } else { Why::Limit }), each)
     }
 
-    /// Ends the connection. Returns messages that are incomplete.
+    /// Ends the connection, and passes its incomplete messages to `each`.
     ///
-    /// # Errors
-    /// Fails if `each` fails.
-    pub fn close(self, time: u64, each: &mut Each<'_>) -> io::Result<()> {
-        self.end(time, None, each).map(drop)
-    }
-
-    /// Like `close`, but also returns the outcome. `closed` is the direction that was closed first, and the time.
+    /// `closed` is the direction that was closed first, and the time.
     pub(super) fn end(mut self, time: u64, closed: Option<(Dir, u64)>, each: &mut Each<'_>) -> io::Result<Outcome> {
         self.settle(Dir::C2s, time, 0, each)?;
         let unfinished = self.left(Dir::C2s).map_or(0, |left| self.c2s.buffer.len() + self.c2s.absent + left);
@@ -546,7 +540,7 @@ mod tests {
                     connection.receive(*dir, time, chunk, usize::MAX, &mut each).unwrap();
                 }
             }
-            connection.close(time, &mut |entry| panic!("{entry:?} is left")).unwrap();
+            connection.end(time, None, &mut |entry| panic!("{entry:?} is left")).unwrap();
             assert_eq!(found, [[(Dir::C2s, true); 3], [(Dir::S2c, true); 3]].concat());
         }
     }

@@ -145,12 +145,6 @@ impl Summary {
         *unanswered += failure.unanswered.len();
     }
 
-    /// The number of requests.
-    #[must_use]
-    pub const fn requests(&self) -> u64 {
-        self.all.requests
-    }
-
     /// The APIs, those with most requests first.
     #[must_use]
     pub fn apis(&self) -> Vec<(ApiKey, &Counts)> {

@@ -5,9 +5,8 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use kafka_view::messages::Message;
-use kafka_view_cli::testing::Command;
-use kafka_view_cli::testing::Text;
 use kafka_view_cli::testing::json;
+use kafka_view_cli::testing::{Command, Text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -4,8 +4,7 @@
 //! the dump tool.
 
 use kafka_view::records::{Batches, ControlRecordView, TimestampType};
-use kafka_view_cli::testing::Command;
-use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::{Command, Text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,9 +1,7 @@
 //! Fuzzes captures: the decoder accounts for every byte that TCP counts, and text and JSON are printable.
 #![no_main]
 
-use kafka_view_cli::testing::Command;
-use kafka_view_cli::testing::Error;
-use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::{Command, Error, Text};
 use kafka_view_fuzz_command::assert_printable;
 use libfuzzer_sys::fuzz_target;
 

@@ -1,4 +1,4 @@
-//! Converts messages to JSON through their views. `kafka_view_cli::testing::json::decode` does the same through their tables.
+//! Converts messages to JSON through their views. The command does the same through their tables.
 
 use super::any_message::AnyMessage;
 use super::json::{Decoded, Unknown, camel_case};

@@ -1,8 +1,7 @@
 //! Properties of the command's input layer, for its tests and its fuzz target.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view_cli::testing::Command;
-use kafka_view_cli::testing::Text;
+use kafka_view_cli::testing::{Command, Text};
 use serde_json::Value;
 use std::path::Path;
 use std::sync::LazyLock;
