@@ -4,7 +4,6 @@ use super::cut::CutBatch;
 use crate::error::Faults;
 use crate::input::folder::IndexKind;
 use crate::value::count;
-use kafka_view::Decode;
 use kafka_view::messages::aborted_txn::AbortedTxnView;
 use kafka_view::messages::producer_snapshot::ProducerSnapshotView;
 use kafka_view::records::{HEADER_LEN, crc32c};
