@@ -127,13 +127,11 @@ fn mark_functions(file: &str, source: &str) -> String {
             lines.push(line.to_owned());
             continue;
         }
-        let mut attribute = format!("#[deprecated = \"{file}:{}\"]", lines.len() + 1);
+        let attribute = format!("#[deprecated = \"{file}:{}\"]", lines.len() + 1);
         for above in lines.iter_mut().rev() {
             let code = above.trim_start();
             if code.starts_with("//") || code.starts_with("#[doc =") {
                 above.clear();
-            } else if code.starts_with("#[deprecated") {
-                attribute = "#[doc(hidden)]".to_owned();
             } else if code.is_empty() || code.ends_with(['{', '}', ';']) {
                 break;
             }
