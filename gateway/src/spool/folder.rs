@@ -162,16 +162,26 @@ impl TopicFolder {
         Box::pin(Contents::open(storage, buffer)).await
     }
 
-    /// The disk space held by a file that a crash left behind while the outbox was being created. The next attempt reuses that
+    /// The disk space held by files that a crash left behind while the outbox was being created. The next attempt reuses that
     /// space.
     fn crash_leftover_len(&self) -> u64 {
-        fs::metadata(self.outbox_path()).map_or(0, |file| file.blocks() * 512)
+        [self.outbox_path(), self.legacy_leftover_path()]
+            .iter()
+            .flat_map(fs::metadata)
+            .map(|file| file.blocks() * 512)
+            .sum()
+    }
+
+    /// The file in which release `c303e06` creates an outbox.
+    fn legacy_leftover_path(&self) -> PathBuf {
+        self.0.join("outbox.creating")
     }
 
     /// Opens the outbox. If there is none, it creates one of `size` bytes.
     pub fn open_or_create_outbox(&self, size: u64) -> io::Result<OutboxFile> {
         create_dir_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
+        remove_if_present(&self.legacy_leftover_path())?;
         check_room_for(&self.outbox_path(), size)?;
         OutboxFile::open(self.outbox_path(), size)
     }
@@ -185,6 +195,8 @@ impl TopicFolder {
     }
 
     pub fn remove_resized(&self) -> io::Result<()> {
+        // A crash of release `c303e06` can leave this file.
+        remove_if_present(&self.0.join("outbox.resized.creating"))?;
         remove_if_present(&self.resized_path())
     }
 
@@ -291,7 +303,8 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         let Some(spool) = &listener.spool else { continue };
         let dir = spool.path();
         if spool.expects_expansion() {
-            // If an outbox exists at the literal path, the path is accepted so that the backlog can drain.
+            // Release `c303e06` used a path with `~` or a variable literally. If it has left an outbox there, the path is
+            // accepted so that the backlog can drain.
             if TopicFolder::topics_in(&dir).is_empty() {
                 return Err(DiskError::Unexpanded(spool.dir.clone()));
             }

@@ -78,8 +78,8 @@ impl ProducerStateEntry {
     /// No idempotent batch has this producer ID.
     const NO_PRODUCER: i64 = -1;
 
-    /// Builds a dummy entry that stores the topic's codec in its partition field. Version 1 of the format has no other
-    /// place for the codec in a summary note.
+    /// Builds a dummy entry that stores the topic's codec in its partition field. This is the only way to add the codec to a
+    /// summary note that release `c303e06` can still read.
     pub fn of_codec(codec: Codec) -> Self {
         let mut entry = ProducerStateEntry::new_zeroed();
         entry.latest.producer_id = ProducerStateEntry::NO_PRODUCER.into();
