@@ -20,15 +20,13 @@ pub use masked::masked;
 pub use secret::SecretError;
 pub use spool::{SpoolTopic, is_topic_name};
 pub use subject::Subject;
-pub use types::{Compression, Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
+pub use types::{
+    Compression, Config, Listener, ListenerTls, Login, Mechanism, PLAINTEXT_REMEDY, Upstream, UpstreamTls,
+};
 
 use std::path::{Path, PathBuf};
 use text::FileError;
 use validate::Invalid;
-
-/// The end of each message about a secret that would cross the network unencrypted.
-pub const PLAINTEXT_REMEDY: &str =
-    "add [upstream.tls], or add `allow_plaintext_secrets = true` to [upstream] if you trust the network";
 
 /// Why a configuration cannot be used. The message is one line.
 #[derive(Debug, thiserror::Error)]

@@ -13,6 +13,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+/// The end of each message about a secret that would cross the network unencrypted.
+pub const PLAINTEXT_REMEDY: &str =
+    "add [upstream.tls], or add `allow_plaintext_secrets = true` to [upstream] if you trust the network";
+
 /// All settings. `example.toml` explains them.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]

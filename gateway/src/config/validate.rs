@@ -1,11 +1,10 @@
 //! The rules that the types do not express.
 
-use super::PLAINTEXT_REMEDY;
 use super::address::{Address, is_host};
 use super::limits::{DEFAULT_BUFFER_LEN, Limits};
 use super::masked::masked;
 use super::spool::{Spool, SpoolTopic, is_topic_name};
-use super::types::{Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
+use super::types::{Config, Listener, ListenerTls, Login, Mechanism, PLAINTEXT_REMEDY, Upstream, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
 use tokio_rustls::rustls::pki_types::ServerName;

@@ -1,7 +1,6 @@
 //! Settings that are valid, but probably not what the operator wants.
 
-use super::PLAINTEXT_REMEDY;
-use super::types::{Config, Listener, Login, Mechanism};
+use super::types::{Config, Listener, Login, Mechanism, PLAINTEXT_REMEDY};
 use std::net::{IpAddr, SocketAddr};
 
 /// A socket to the client, and one to the broker.
