@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_adaptive_limit_and_its_released_number_allow_whole_batches() {
+    fn only_the_adaptive_limit_allows_whole_batches() {
         let default = ShareConfig::new("broker", "group", &[]);
         assert_eq!(default.max_records == ShareConfig::ADAPTIVE_MAX_RECORDS, SUPPORTS_WHOLE_BATCHES);
         let allows = |max_records| ShareConfig { max_records, ..default }.allows_whole_batches();

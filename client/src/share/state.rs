@@ -241,12 +241,6 @@ impl ShareConsumer<'_> {
         result
     }
 
-    /// Whether [`poll_ready`](Self::poll_ready) is ready.
-    #[deprecated = "use `poll_ready`, whose name shows that it makes the consumer acquire records"]
-    pub fn is_ready(&mut self) -> bool {
-        self.poll_ready().is_ready()
-    }
-
     /// Returns the record or the error that [`poll_ready`](Self::poll_ready) has found.
     pub(crate) fn take_record(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         self.collector.take_record(&self.cluster.brokers, &mut self.sessions, &mut self.app)

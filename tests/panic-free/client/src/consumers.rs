@@ -72,8 +72,6 @@ pub fn share() {
     let Ok(mut consumer) = ShareConsumer::new(&config, &mut memory, unknown()) else { return };
     consumer.set_decompressor(&mut decompressor);
     drive(&mut consumer);
-    #[expect(deprecated, reason = "released programs call it")]
-    black_box(consumer.is_ready());
     black_box((consumer.poll_ready().is_ready(), consumer.login_failure()));
     black_box(&consumer.poll());
     if let Some(receipt) = black_box(consumer.unreadable()) {
