@@ -124,6 +124,7 @@ macro_rules! whole_responses {
 
 whole_responses! {
     consumer_group_heartbeat::ConsumerGroupHeartbeatRequest,
+    describe_configs::DescribeConfigsRequest,
     find_coordinator::FindCoordinatorRequest,
     init_producer_id::InitProducerIdRequest,
     list_offsets::ListOffsetsRequest,
