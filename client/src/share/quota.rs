@@ -6,8 +6,8 @@
 //! A broker does not state its quota. The pacer estimates it from the bytes before a throttle, stays below that estimate until
 //! the dropped records have come back, and then raises the rate slowly.
 //!
-//! A request quota empties responses in the same way. A consumer that has received next to nothing has learned nothing about a
-//! byte quota, so its pacing ends once the dropped records are back.
+//! A request quota empties responses in the same way. A quiet consumer has learned nothing about a byte quota, so its pacing ends
+//! once the dropped records are back. It keeps its [`Evidence`], so that further throttles add to it.
 
 /// By default, Kafka measures a client's rate over this many samples of a second.
 const QUOTA_WINDOW_SECONDS: u32 = 11;
@@ -19,7 +19,7 @@ const MAX_GROWTH_SECONDS: u32 = 4;
 const REDELIVERY_LOCKS: u64 = 3;
 /// The lowest rate. The estimate can be close to 0 if other clients have used up the quota.
 const MIN_BYTES_PER_SECOND: u32 = 512;
-/// Pacing ends once the responses have stayed far below the rate for this long.
+/// Pacing ends, and the evidence is forgotten, once the responses have stayed far below the rate for this long.
 const PACING_LASTS_MS: u64 = 300_000;
 /// Fewer bytes than this say nothing about a byte quota.
 const MIN_EVIDENCE_LEN: u32 = 32 << 10;
@@ -35,24 +35,30 @@ pub(super) struct QuotaPacer {
     /// The length that the response to the latest request has if there are enough records.
     expected_len: u32,
     pace: Option<Pace>,
+    evidence: Evidence,
+    /// When the pace and the evidence expire.
+    expires_at: u64,
 }
 
 #[derive(Clone, Copy)]
 struct Pace {
     bytes_per_second: u32,
-    /// The bytes that have arrived in the windows before the throttles, or in one later response if that is more.
-    evidence_len: u32,
     /// The pause after the next throttle.
     next_pause_ms: u32,
     throttled_until: u64,
     paused_until: u64,
     next_leader_check_at: u64,
-    ends_at: u64,
     next_fetch_at: u64,
 }
 
 impl QuotaPacer {
-    pub const NEW: Self = QuotaPacer { received: RecentBytes::NONE, expected_len: 0, pace: None };
+    pub const NEW: Self = QuotaPacer {
+        received: RecentBytes::NONE,
+        expected_len: 0,
+        pace: None,
+        evidence: Evidence::NONE,
+        expires_at: 0,
+    };
 
     pub fn next_fetch_at(&self) -> u64 {
         self.pace.map_or(0, |pace| pace.next_fetch_at)
@@ -80,14 +86,17 @@ impl QuotaPacer {
     /// Notes a response of `len` bytes, with or without records.
     pub fn on_response(&mut self, len: u32, now: u64) {
         self.received.add(len, now);
-        self.pace.take_if(|pace| now > pace.ends_at);
+        if now > self.expires_at {
+            self.pace = None;
+            self.evidence = Evidence::NONE;
+        }
     }
 
     /// Delays the next ShareFetch by the time that `len` bytes take at the paced rate.
     pub fn delay_next_fetch(&mut self, len: u32, sent_at: u64) {
         let Some(pace) = &mut self.pace else { return };
         if len >= pace.bytes_per_second / 2 {
-            pace.ends_at = sent_at + PACING_LASTS_MS;
+            self.expires_at = sent_at + PACING_LASTS_MS;
         }
         // The quota admits at least this response in each window.
         pace.bytes_per_second = pace.bytes_per_second.max(len / QUOTA_WINDOW_SECONDS);
@@ -107,11 +116,11 @@ impl QuotaPacer {
         let is_holding = now <= records_return_by.max(rate_proven_at);
         // This response is not evidence yet: it may start a burst on an idle topic. A redelivery never ends the pacing, because
         // under a very low byte quota, the dropped records can take many lock durations to arrive.
-        if !is_holding && pace.evidence_len < MIN_EVIDENCE_LEN && !has_redelivery {
+        if !is_holding && !self.evidence.shows_byte_quota() && !has_redelivery {
             self.pace = None;
             return;
         }
-        pace.evidence_len = pace.evidence_len.max(len);
+        self.evidence.on_paced_response(len, has_redelivery);
         if !is_holding {
             // A rising rate is bound to reach the quota again, and a short pause is enough for that throttle.
             pace.next_pause_ms = (pace.next_pause_ms / 2).max(MIN_PAUSE_MS);
@@ -125,19 +134,18 @@ impl QuotaPacer {
         let throttled_rate = self.pace.map_or(u32::MAX, |pace| pace.bytes_per_second);
         let quota = self.estimate_quota(throttle_ms, now).min(throttled_rate);
         let throttled_until = now + u64::from(throttle_ms);
-        let earlier_evidence_len = self.pace.map_or(0, |pace| pace.evidence_len);
         let pause_ms = self.pace.map_or(MIN_PAUSE_MS, |pace| pace.next_pause_ms);
         let paused_until = now + u64::from(pause_ms);
         self.pace = Some(Pace {
             bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
-            evidence_len: self.received.total(now).saturating_add(earlier_evidence_len),
             next_pause_ms: pause_ms.saturating_mul(2).min(MAX_PAUSE_MS),
             throttled_until,
             paused_until,
             next_leader_check_at: now + u64::from(MIN_PAUSE_MS),
-            ends_at: throttled_until + PACING_LASTS_MS,
             next_fetch_at: paused_until,
         });
+        self.evidence.on_throttled(self.received.total(now));
+        self.expires_at = throttled_until + PACING_LASTS_MS;
     }
 
     /// The quota in bytes per second. Kafka chooses the throttle time so that the received and the dropped bytes would meet the
@@ -148,6 +156,39 @@ impl QuotaPacer {
         let dropped_len = self.expected_len / 2;
         let estimate = received_len.saturating_add(dropped_len) / (QUOTA_WINDOW_SECONDS + throttle_ms / 1000);
         estimate.max(received_len / QUOTA_WINDOW_SECONDS)
+    }
+}
+
+/// What suggests that the throttles come from a byte quota.
+#[derive(Clone, Copy)]
+struct Evidence {
+    /// The bytes that have arrived in the windows before the throttles, or in one paced response if that is more.
+    burst_len: u32,
+    /// The bytes of all paced responses with records.
+    paced_len: u32,
+    /// The number of those responses that had a redelivered record.
+    redeliveries: u8,
+}
+
+impl Evidence {
+    const NONE: Self = Evidence { burst_len: 0, paced_len: 0, redeliveries: 0 };
+
+    fn on_throttled(&mut self, window_len: u32) {
+        self.burst_len = self.burst_len.saturating_add(window_len);
+    }
+
+    fn on_paced_response(&mut self, len: u32, has_redelivery: bool) {
+        self.burst_len = self.burst_len.max(len);
+        self.paced_len = self.paced_len.saturating_add(len);
+        self.redeliveries = self.redeliveries.saturating_add(has_redelivery.into());
+    }
+
+    /// The window of a low quota never holds enough bytes, so the paced bytes count too. A quiet consumer's trickle would add up
+    /// in the same way, but its dropped records come back in a single response.
+    fn shows_byte_quota(&self) -> bool {
+        let has_dropped_backlog = self.redeliveries > 1;
+        let paced_len = if has_dropped_backlog { self.paced_len } else { 0 };
+        self.burst_len.saturating_add(paced_len) >= MIN_EVIDENCE_LEN
     }
 }
 
@@ -226,6 +267,32 @@ mod tests {
             assert!(pacer.max_bytes().is_some());
             pacer.relax(100_000, false, 30_000, 101_000);
             assert_eq!(pacer.max_bytes().is_some(), is_paced);
+        }
+    }
+
+    #[test]
+    fn paced_bytes_are_evidence_if_the_throttle_has_dropped_a_backlog() {
+        for (redeliveries, is_paced) in [(0, false), (1, false), (2, true)] {
+            let mut pacer = QuotaPacer::NEW;
+            pacer.on_throttled(1000, 0);
+            for response in 0..30 {
+                pacer.relax(2000, response < redeliveries, 30_000, 11_000 + response * 1000);
+            }
+            pacer.relax(2000, false, 30_000, 42_000);
+            assert_eq!(pacer.max_bytes().is_some(), is_paced);
+        }
+    }
+
+    #[test]
+    fn evidence_outlasts_the_pacing_until_it_expires() {
+        for (second_throttle_at, is_paced) in [(60_000, true), (400_000, false)] {
+            let mut pacer = QuotaPacer::NEW;
+            for (now, is_paced) in [(0, false), (second_throttle_at, is_paced)] {
+                pacer.on_response(20_000, now);
+                pacer.on_throttled(1000, now);
+                pacer.relax(1000, false, 30_000, now + 42_000);
+                assert_eq!(pacer.max_bytes().is_some(), is_paced);
+            }
         }
     }
 

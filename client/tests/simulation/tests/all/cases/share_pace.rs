@@ -221,6 +221,63 @@ fn a_quota_that_admits_next_to_nothing_costs_no_job_its_last_deliveries() {
     });
 }
 
+/// Has one worker drain 1,800 small jobs under a steady quota. Returns the delivery count of each job, and the elapsed time.
+fn drain_under_quota(bytes_per_second: u64, partitions: usize, batch_records: usize, lock_ms: u64) -> (Vec<i16>, u64) {
+    let mut world = World::new(0, 1);
+    world.cluster.create(Topic::new("t", partitions as i32));
+    world.network.max_chunk = usize::MAX;
+    world.cluster.fetch_quota = Some(FetchQuota::new(bytes_per_second));
+    world.cluster.partitions.iter_mut().for_each(|partition| partition.share.lock_ms = lock_ms);
+    let mut writer = Writer::new(Codec::None);
+    for batch in 0..1800 / batch_records {
+        writer.write_sized(&mut world, batch % partitions, batch_records, 100);
+    }
+    let mut result = (Vec::new(), 0);
+    Fleet::on_heap(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 1, 4 << 20, |fleet| {
+        fleet.job_ms = vec![2];
+        let elapsed_ms = run_jobs(fleet, 1800);
+        result = (fleet.jobs.iter().map(|job| job.2).collect(), elapsed_ms);
+    });
+    result
+}
+
+#[test]
+fn a_worker_learns_a_steady_quota_however_low_it_is() {
+    for bytes_per_second in [1000, 1500, 2000, 3000, 5000, 20_000] {
+        for (partitions, batch_records, lock_ms) in [(1, 20, 30_000), (6, 20, 30_000), (6, 5, 30_000), (6, 20, 15_000)]
+        {
+            let case =
+                format!("{bytes_per_second} B/s, {partitions} partitions, {batch_records} records, {lock_ms} ms");
+            let (deliveries, elapsed_ms) = drain_under_quota(bytes_per_second, partitions, batch_records, lock_ms);
+            let highest = deliveries.iter().max().unwrap();
+            assert!(*highest <= 3, "{case}: {highest} deliveries");
+            let lost: i16 = deliveries.iter().map(|count| count - 1).sum();
+            assert!(lost <= 400, "{case}: {lost} lost deliveries");
+            // The log has a little more than 200 kB.
+            let ideal_ms = 200_000 * 1000 / bytes_per_second;
+            assert!(elapsed_ms < 3 * ideal_ms + lock_ms, "{case}: {elapsed_ms} ms");
+        }
+    }
+}
+
+#[test]
+fn a_throttle_that_drops_one_job_of_a_trickle_does_not_slow_a_later_burst() {
+    for (record_len, lock_seconds) in [(300, 60), (1000, 30), (2500, 30)] {
+        with_workers(1, |fleet, writer| {
+            fleet.world.cluster.partitions[0].share.lock_ms = lock_seconds * 1000;
+            for second in 0..lock_seconds + 55 {
+                fleet.world.cluster.fetch_quota = (second == 20).then(|| FetchQuota::new(record_len / 11));
+                writer.write_sized(fleet.world, 0, 1, record_len as usize);
+                fleet.run_for(1000);
+            }
+            assert_eq!(fleet.jobs.iter().filter(|job| job.2 > 1).count(), 1);
+            (0..20).for_each(|_| writer.write_sized(fleet.world, 0, 10, 1000));
+            let elapsed_ms = run_jobs(fleet, 200);
+            assert!(elapsed_ms < 2000, "records of {record_len} bytes: {elapsed_ms} ms");
+        });
+    }
+}
+
 #[test]
 #[cfg_attr(kafka_view_small, ignore = "only a host acquires whole batches")]
 fn a_paced_worker_acquires_the_rest_of_a_large_batch_if_its_jobs_are_quick_enough() {
