@@ -32,6 +32,8 @@ pub(in crate::owned) struct ErrorFacts {
     pub has_several_brokers: bool,
     /// Whether the application has stopped calling a member of a group.
     pub is_member_blocked: bool,
+    /// The bootstrap list and the group of a share consumer, for the command that configures the group.
+    pub share_group: Option<(String, String)>,
     pub has_tls: bool,
     /// Whether `source` explains a failure of TLS, with its own remedy.
     pub is_tls_failure: bool,

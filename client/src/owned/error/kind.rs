@@ -28,8 +28,9 @@ pub enum ErrorKind {
     Delivery(DeliveryError),
     /// A consumer cannot read a topic, a partition or some records. It goes on with the others.
     Consume(ConsumeError),
-    /// A job of a group consumer's `serve` has returned an error, or has panicked. Its record is not committed, and is the next
-    /// record of its partition. [`topic`](super::ClientError::topic) names the topic, and `source` is the job's own error.
+    /// A job of `serve` has returned an error, or has panicked. In a consumer group, its record is not committed, and is the next
+    /// record of its partition. In a share group, its record is released. [`topic`](super::ClientError::topic) names the topic,
+    /// and `source` is the job's own error.
     #[cfg(feature = "tokio")]
     #[non_exhaustive]
     Job {
