@@ -3,6 +3,7 @@
 //! The inner enums are `repr(u32)`, so that Thumb code copies an error in words instead of bytes.
 
 use crate::limits;
+use crate::platform::IS_HOST;
 use core::fmt;
 use kafka_view::{ApiKey, ErrorCode, ReadError};
 
@@ -348,6 +349,9 @@ pub enum Invalid {
     Compression,
     /// There is no unfinished record to defer.
     NothingToDefer,
+    /// The share group has not chosen its `share.auto.offset.reset`, and Kafka's default can skip records without an error. The
+    /// member keeps asking, and joins once the group has any value.
+    StartOffset,
 }
 
 impl fmt::Display for Invalid {
@@ -384,9 +388,21 @@ impl fmt::Display for Invalid {
             Invalid::FlashReadSize => "the flash driver's READ_SIZE must divide 32",
             Invalid::TokenSource => "an owned client needs its token source in an Arc",
             Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
+            Invalid::StartOffset if IS_HOST => return write_start_offset_advice(f, "HOST:PORT", "GROUP"),
+            Invalid::StartOffset => "the share group must choose its share.auto.offset.reset",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })
     }
+}
+
+/// Explains [`Invalid::StartOffset`], with the command for this cluster and group.
+pub(crate) fn write_start_offset_advice(f: &mut fmt::Formatter<'_>, bootstrap: &str, group: &str) -> fmt::Result {
+    write!(
+        f,
+        "the share group has not chosen a start offset; run `kafka-configs.sh --bootstrap-server {bootstrap:?} --alter \
+         --group {group:?} --add-config share.auto.offset.reset=earliest`; `earliest` misses nothing, but replays the \
+         partitions without a stored start, and `latest` can skip jobs"
+    )
 }
 
 impl From<Invalid> for Error {

@@ -8,8 +8,8 @@
 //! them would use up one of their delivery attempts.
 
 // `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `collector` and
-// `heartbeat` work. `application` knows what the application waits for, and how long its jobs take. A job is the application's
-// work on one record.
+// `heartbeat` work. `start_offset` holds back the first heartbeat. `application` knows what the application waits for, and how
+// long its jobs take. A job is the application's work on one record.
 mod acks;
 mod acquisition;
 mod application;
@@ -41,6 +41,7 @@ mod session;
 mod sessions;
 mod share_fetch_reader;
 mod slow_response;
+mod start_offset;
 mod state;
 mod window;
 

@@ -70,10 +70,13 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The login fails, the broker lacks share groups or refuses the member, or it takes longer than
-    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    /// The login fails, the broker lacks share groups or refuses the member, the group has [no start offset](Invalid::StartOffset),
+    /// or it takes longer than [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        let mut timeout = ConnectingTimeout::Own(self.machine.context().config().request_timeout_ms.into());
+        let context = self.machine.context();
+        // The group may take the whole grace period to choose its start offset.
+        let timeout_ms = context.config().request_timeout_ms.max(context.grace_period_ms());
+        let mut timeout = ConnectingTimeout::Own(timeout_ms.into());
         let has_ended: ShareWaitCondition<'m> =
             |machine| machine.member_epoch() > 0 || machine.context().has_unreported_error();
         while let Some(wait_ms) = timeout.next_wait_ms(self.machine.context()) {

@@ -5,8 +5,8 @@ use super::error_style::ErrorStyle;
 use super::leave_on_drop::{self, LeaveGroupOnDrop, LeaveWaitMode};
 #[cfg(feature = "std")]
 use super::{
-    error::{ClientError, ErrorKind},
-    explain::{Explain, NextErrorExplanation, explain},
+    error::{ClientError, ErrorFacts, ErrorKind},
+    explain::{Explain, NextErrorExplanation},
     monitor::{Monitor, MonitorFeed, MonitoredPartition},
     ready::check_cluster,
     runtime::{HostNetwork, Std},
@@ -45,8 +45,8 @@ use kafka_view::Str;
 /// Each record is locked for this member, by default for 30 seconds. Unless you accept or reject it in that time, it is delivered
 /// again. On tokio, `serve` runs records concurrently, and renews their locks.
 ///
-/// **Kafka's defaults can lose a group's records.** Before the first member joins, follow "Set up the group" in the manual's
-/// `docs/reading.md`.
+/// The group has to choose its `share.auto.offset.reset` before a member joins, and the error for a group that has not done so
+/// shows the command. "Set up the group" in the manual's `docs/reading.md` explains the values, and how to keep rejected records.
 ///
 /// The member has no background task, so it makes progress only during calls of its methods. Call `close` at the end. Dropping
 /// the member still asks to leave the group, and tries to send the queued acknowledgements. A blocking member waits for up to a
@@ -208,8 +208,9 @@ waiting_methods! {
         /// Flushes, releases all other records, and leaves the group.
         async fn close() -> Result<(), Error>;
 
-        /// Checks that the cluster answers, that the login works, and that the topics exist, and then joins the group. See
-        /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
+        /// Checks that the cluster answers, that the login works, that the topics exist, and that the group has chosen its start
+        /// offset, and then joins the group. See [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it
+        /// is lazy.
         async fn ready() -> Result<(), Error> = ready;
     }
 }
@@ -322,7 +323,11 @@ forward! {
 #[cfg(feature = "std")]
 impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> Explain for adapters::ShareConsumer<'_, N, H> {
     fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
-        explain(error.into(), &self.machine, &self.network.diagnostics())
+        let kind = error.into();
+        let config = self.machine.config();
+        let mut facts = ErrorFacts::collect(kind, None, &self.machine, &self.network.diagnostics());
+        facts.share_group = Some((config.client.bootstrap.into(), config.group.into()));
+        ClientError::new(kind, facts)
     }
 }
 

@@ -15,7 +15,8 @@ const MIN_RANGES_PER_SESSION: usize = 16;
 
 /// The settings of a [`ShareConsumer`](super::ShareConsumer). Start with [`new`](Self::new), and assign to the fields.
 ///
-/// The first offset, the isolation level and the lock duration are settings of the group, on the broker.
+/// The start offset, the isolation level and the lock duration are settings of the group, on the broker. The group
+/// [has to choose](crate::Invalid::StartOffset) its start offset.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]

@@ -14,6 +14,7 @@ use super::request::{self, MIN_REQUEST_LEN};
 use super::response;
 use super::sessions::ShareSessions;
 use super::share_fetch_reader::ShareFetchReader;
+use super::start_offset::StartOffsetCheck;
 use crate::cluster::{Brokers, Cluster, Context, CoordinatorFinder, PartitionScope, TopicCache};
 use crate::connection::LoginFailure;
 use crate::coordination::{MAX_TOPICS, Membership, MembershipIntent};
@@ -36,6 +37,8 @@ use kafka_view::share::AcknowledgeType;
 /// After each advance, [`poll`](Self::poll) for records, [`acknowledge`](Self::acknowledge) them, and take all results
 /// from [`acknowledged`](Self::acknowledged). The consumer hands over a record only if this member has acquired it, and the
 /// checksum of its batch has matched.
+///
+/// The member joins only once the group has chosen its `share.auto.offset.reset`. Until then, it reports [`Invalid::StartOffset`].
 pub struct ShareConsumer<'m> {
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
     is_next_job_delayed: bool,
@@ -49,6 +52,7 @@ pub struct ShareConsumer<'m> {
     sessions: ShareSessions<'m>,
     member: Membership,
     coordinator: CoordinatorFinder,
+    start_offset: StartOffsetCheck,
     collector: ShareRecordCollector,
     fetch_readers: PerLane<ShareFetchReader>,
     #[cfg(feature = "std")]
@@ -97,6 +101,7 @@ impl<'m> ShareConsumer<'m> {
             collector: ShareRecordCollector::NEW,
             fetch_readers: PerLane::default(),
             coordinator: CoordinatorFinder::NEW,
+            start_offset: StartOffsetCheck::NEW,
             #[cfg(feature = "std")]
             observer: Observer::NONE,
         })
@@ -143,6 +148,11 @@ impl<'m> ShareConsumer<'m> {
     #[cfg(feature = "std")]
     pub(crate) fn next_error(&self) -> Option<&ConsumeError> {
         self.sessions.fetcher.next_error.peek()
+    }
+
+    #[cfg(feature = "std")]
+    pub(crate) fn config(&self) -> &ShareConfig<'m> {
+        self.sessions.config()
     }
 
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
@@ -320,15 +330,7 @@ impl<'m> ShareConsumer<'m> {
         self.track_metadata_and_backoffs();
         before_responses(&mut self.cluster.brokers, &mut self.sessions);
         self.receive_responses();
-        let intent = self.membership_intent();
-        heartbeat::advance_heartbeats(
-            &mut self.member,
-            &mut self.coordinator,
-            &mut self.cluster.brokers,
-            &mut self.sessions,
-            &self.app,
-            intent,
-        );
+        self.advance_membership();
         self.renew_or_give_up_locks();
         self.queue_gaps_and_releases();
         self.attach_or_detach_partitions();
@@ -378,6 +380,22 @@ impl<'m> ShareConsumer<'m> {
             response::receive_session_response(reader, brokers, &mut self.sessions, &self.app, socket);
             self.sessions.end_session_if_obsolete(brokers, &self.app, socket);
         }
+    }
+
+    fn advance_membership(&mut self) {
+        let intent = self.membership_intent();
+        let brokers = &mut self.cluster.brokers;
+        if self.start_offset.poll(brokers, &mut self.coordinator, self.sessions.config(), intent).is_pending() {
+            return;
+        }
+        heartbeat::advance_heartbeats(
+            &mut self.member,
+            &mut self.coordinator,
+            brokers,
+            &mut self.sessions,
+            &self.app,
+            intent,
+        );
     }
 
     fn renew_or_give_up_locks(&mut self) {

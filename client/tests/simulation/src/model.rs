@@ -2,6 +2,7 @@
 //! client sends. Comments name the classes of Kafka whose behavior it follows.
 
 mod cluster;
+mod configs;
 mod connection;
 mod consumer_group;
 mod cut_off;

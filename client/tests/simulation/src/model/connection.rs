@@ -83,6 +83,7 @@ impl Connection {
             ApiKey::OFFSET_FETCH => cluster.offset_fetch(&request),
             ApiKey::OFFSET_COMMIT => cluster.offset_commit(&request),
             ApiKey::CONSUMER_GROUP_HEARTBEAT => cluster.consumer_group_heartbeat(&request),
+            ApiKey::DESCRIBE_CONFIGS => cluster.describe_configs(&request),
             ApiKey::SHARE_GROUP_HEARTBEAT => cluster.heartbeat(&request),
             ApiKey::SHARE_FETCH => cluster.share_fetch(&request, &mut current.acknowledged),
             ApiKey::SHARE_ACKNOWLEDGE => cluster.share_acknowledge(&request),
@@ -104,7 +105,7 @@ impl Connection {
     }
 
     fn begin(&mut self, cluster: &mut Cluster, api: ApiKey, version: i16) -> Served {
-        if !cluster.profile.versions(api).is_some_and(|versions| versions.contains(&version)) {
+        if !cluster.versions(api).is_some_and(|versions| versions.contains(&version)) {
             event!("unsupported version", "{api} v{version}");
             return Served::Close;
         }

@@ -9,7 +9,7 @@ use kafka_view::{ApiKey, ErrorCode, Uuid};
 
 impl Cluster {
     pub(super) fn api_versions(&self, request: &Request<'_>) -> Reply {
-        let offered = ApiKey::ALL.iter().filter_map(|api| Some((*api, self.profile.versions(*api)?.into_inner())));
+        let offered = ApiKey::ALL.iter().filter_map(|api| Some((*api, self.versions(*api)?.into_inner())));
         let apis = each(offered, |(api_key, (min_version, max_version))| ApiVersion {
             api_key,
             min_version,

@@ -1,5 +1,6 @@
 //! The API versions that a cluster offers, and where it departs from Apache Kafka.
 
+use super::cluster::Cluster;
 use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
 
@@ -32,6 +33,18 @@ pub enum Quirk {
     FencesRaisedEpochs,
     /// Tansu 0.6 answers each batch that starts before the next sequence number with error 46.
     KeepsOnlyNextSequence,
+    /// A proxy can hide an API.
+    Lacks(ApiKey),
+    /// The protocol lets DescribeConfigs leave the source of a config unknown.
+    OmitsConfigSources,
+    /// A broker that ignores the keys in DescribeConfigs returns this many other configs.
+    AddsConfigs(usize),
+}
+
+impl Cluster {
+    pub(super) fn versions(&self, api: ApiKey) -> Option<RangeInclusive<i16>> {
+        self.profile.versions(api).filter(|_| self.quirk != Some(Quirk::Lacks(api)))
+    }
 }
 
 impl Profile {
@@ -49,6 +62,7 @@ impl Profile {
             ApiKey::API_VERSIONS => (0..=5, Some(1), 0),
             ApiKey::INIT_PRODUCER_ID => (0..=5, Some(1), 2),
             ApiKey::SASL_AUTHENTICATE => (0..=2, Some(1), 0),
+            ApiKey::DESCRIBE_CONFIGS => (1..=4, None, 4),
             ApiKey::CONSUMER_GROUP_HEARTBEAT => (0..=1, None, 0),
             ApiKey::SHARE_GROUP_HEARTBEAT => (1..=1, None, 1),
             ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE if self == Profile::EarlyShareGroups => return Some(1..=1),

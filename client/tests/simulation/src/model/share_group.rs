@@ -9,14 +9,27 @@ use std::collections::BTreeMap;
 const HEARTBEAT_INTERVAL_MS: i32 = 5000;
 const SESSION_TIMEOUT_MS: u64 = 45_000;
 
-#[derive(Default)]
 pub struct ShareGroup {
     pub members: BTreeMap<String, Member>,
     /// Partitions that are assigned only to members outside the simulation.
     pub withheld: Vec<usize>,
     /// How often a member joined.
     pub joins: usize,
+    /// The group's `share.auto.offset.reset`, if it has chosen one. Whatever it says, the partitions start at offset 0.
+    pub start_offset: Option<&'static str>,
     epoch: i32,
+}
+
+impl Default for ShareGroup {
+    fn default() -> Self {
+        ShareGroup {
+            members: BTreeMap::new(),
+            withheld: Vec::new(),
+            joins: 0,
+            start_offset: Some("earliest"),
+            epoch: 0,
+        }
+    }
 }
 
 #[derive(Default)]

@@ -26,6 +26,7 @@ mod routing;
 mod scale;
 mod share;
 mod share_pace;
+mod share_start;
 mod split;
 mod streaming;
 mod wake;

@@ -1,12 +1,13 @@
 //! Blocking clients after a failed call.
 
 use super::wire::Wire;
-use client_simulation::{World, model::Profile};
+use client_simulation::World;
+use client_simulation::model::{Profile, Topic};
 use kafka_view::ApiKey;
 use kafka_view_client::blocking::{Producer, ShareConsumer};
 use kafka_view_client::producer::{self, ProducerConfig};
 use kafka_view_client::share::{self, ShareConfig};
-use kafka_view_client::{Error, NetworkError};
+use kafka_view_client::{Error, Invalid, NetworkError};
 use std::{cell::RefCell, time::Duration};
 
 #[test]
@@ -31,4 +32,20 @@ fn a_share_consumer_stops_running_at_a_permanent_error() {
     assert_eq!(size_of_val(&memory), size_of::<usize>());
     let mut consumer = ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap();
     assert_eq!(consumer.run_for(Duration::from_secs(60)), Err(Error::Unsupported(ApiKey::SHARE_GROUP_HEARTBEAT)));
+}
+
+#[test]
+fn a_share_consumer_is_ready_once_its_group_has_a_start_offset() {
+    let world = RefCell::new(World::new(0, 1));
+    world.borrow_mut().cluster.group.start_offset = None;
+    let config = ShareConfig::new("broker-0", "group", &["t"]);
+    world.borrow_mut().cluster.create(Topic::new("t", 1));
+    let mut memory = share::Memory::<_>::new(vec![0; config.memory_len(2, 1000)]);
+    let mut consumer = ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap();
+    let refusal = Error::from(Invalid::StartOffset);
+    assert_eq!(consumer.ready(), Err(refusal));
+    assert_eq!(consumer.recv().unwrap_err(), refusal.into());
+    assert_eq!(consumer.run_for(Duration::from_secs(60)), Err(refusal));
+    world.borrow_mut().cluster.group.start_offset = Some("earliest");
+    assert_eq!(consumer.ready(), Ok(()));
 }

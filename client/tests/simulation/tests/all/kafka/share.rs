@@ -8,12 +8,12 @@ use kafka_view::messages::incremental_alter_configs::{
 };
 use kafka_view::messages::share_group_describe::ShareGroupDescribeRequest;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::Error;
 use kafka_view_client::adapters::StdNetwork;
 use kafka_view_client::blocking::{Cluster, ShareConsumer};
 use kafka_view_client::cluster::{self, Target};
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::{ConsumeError, Memory, RecordPart, ShareConfig, Unreadable};
+use kafka_view_client::{Client, Error, Invalid};
 use std::time::{Duration, Instant};
 
 /// Creates a topic, and a group of the same name that reads its committed records from the start.
@@ -211,4 +211,14 @@ fn large_records_from_three_leaders_are_read_in_pieces() {
     member.close().unwrap();
     received.sort_unstable();
     assert!(received == sent);
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn a_member_joins_only_a_group_that_has_chosen_its_start_offset() {
+    let topic = create_with_group("started");
+    let client = Client::new(config(Plain).bootstrap).grace_period(Duration::from_millis(PATIENCE_MS));
+    client.share_consumer(topic, &[topic]).unwrap().close().unwrap();
+    let error = client.grace_period(Duration::from_secs(3)).share_consumer("undecided", &[topic]).unwrap_err();
+    assert_eq!(error.reason(), Some(Error::Invalid(Invalid::StartOffset)), "{error}");
 }
