@@ -4,7 +4,7 @@ use super::facts::{ErrorFacts, ResendMethod};
 use super::kind::ErrorKind;
 use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Unreadable};
-use crate::error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource};
+use crate::error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource, write_start_offset_advice};
 use crate::outbox::{Obstacle, OutboxError};
 #[cfg(feature = "tokio")]
 use crate::owned::delivery_error::DeliveryError;
@@ -148,6 +148,10 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
             facts.topic.as_ref().map_or(Ok(()), |topic| write!(f, "topic {topic:?} is invalid: "))?;
             write!(f, "{cause}")
         }
+        Error::Invalid(Invalid::StartOffset) => match &facts.share_group {
+            Some((bootstrap, group)) => write_start_offset_advice(f, bootstrap, group),
+            None => write!(f, "{cause}"),
+        },
         _ if facts.peer.is_some() => write!(f, "{peer}: {cause}"),
         _ => write!(f, "{cause}"),
     }
