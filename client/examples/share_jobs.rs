@@ -1,7 +1,7 @@
 //! Runs eight jobs of a share group at a time, until Ctrl-C. A record is the number of seconds that its job takes, which may
 //! exceed the group's lock duration.
 //!
-//! First follow "Set up the group" in `docs/reading.md`, because Kafka's defaults can lose jobs.
+//! The group needs a start offset: see "Set up the group" in `docs/reading.md`.
 //!
 //! `cargo run --example share_jobs -- localhost:9092 workers jobs`
 
@@ -13,11 +13,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [broker, group, topic] = args.as_slice() else { return Err("usage: share_jobs BROKER GROUP TOPIC".into()) };
     let mut worker = Client::new(broker).tokio().share_consumer(group, &[topic]).await?;
-    worker.serve(8, tokio::signal::ctrl_c(), |job| run(job.offset, job.value.unwrap_or_default().to_vec())).await?;
+    let stop = tokio::signal::ctrl_c();
+    let result = worker.serve(8, stop, |job| run(job.offset, job.value.unwrap_or_default().to_vec())).await;
     if let Err(error) = worker.close().await {
         eprintln!("some jobs may run again: {error}");
     }
-    Ok(())
+    Ok(result?)
 }
 
 async fn run(offset: i64, value: Vec<u8>) -> AcknowledgeType {

@@ -44,6 +44,9 @@ pub enum Error {
     Internal,
     /// The broker closes the connection whenever it gets a certain large record, as it does for a request above its size limit.
     RequestTooLarge,
+    /// A job of a share consumer's `serve` has panicked, and its record is released. A [`ClientError`](crate::ClientError) has
+    /// the kind `Job` instead, which names the record.
+    JobPanicked,
 }
 
 impl Error {
@@ -98,6 +101,7 @@ impl fmt::Display for Error {
             Error::RequestTooLarge => {
                 f.write_str("the broker keeps closing the connection on a large record, which may exceed its request limit")
             }
+            Error::JobPanicked => f.write_str("a job has panicked, so its record is released"),
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
     }

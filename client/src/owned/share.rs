@@ -16,6 +16,8 @@ use super::{
 use super::{runtime::Tokio, waiting::box_future};
 use crate::adapters::{self, Network};
 use crate::error::Error;
+#[cfg(feature = "tokio")]
+use crate::group::ServeError;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
 #[cfg(feature = "std")]
 use crate::{
@@ -98,22 +100,24 @@ where
     ///
     /// # async fn example() -> Result<(), kafka_view_client::ClientError> {
     /// let mut worker = Client::new("localhost:9092").tokio().share_consumer("resizers", &["images"]).await?;
-    /// worker.serve(8, tokio::signal::ctrl_c(), |image| resize(image.value.unwrap_or_default().to_vec())).await?;
+    /// let stop = tokio::signal::ctrl_c();
+    /// let result = worker.serve(8, stop, |image| resize(image.value.unwrap_or_default().to_vec())).await;
     /// if let Err(error) = worker.close().await {
     ///     eprintln!("some jobs may run again: {error}");
     /// }
-    /// # Ok(()) }
+    /// result
+    /// # }
     /// ```
     ///
-    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. If a job
-    /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Canceling it
-    /// aborts the jobs.
+    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. Once
+    /// `stop` is ready, this method waits for the running jobs and returns. Canceling it aborts the jobs.
     ///
     /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
     ///
     /// # Errors
     ///
-    /// `limit` is 0, or `recv` or `acknowledge` fails. The running jobs finish first.
+    /// `limit` is 0, a job panics, or `recv` or `acknowledge` fails. The running jobs finish first. A panic releases the job's
+    /// record, and the error has the kind [`ErrorKind::Job`].
     pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
@@ -289,8 +293,14 @@ impl<H: FnMut(&Acknowledged<'_>) + Send> ServeJobs<Tokio> for ShareConsumer<Toki
         stop: impl Future + Send,
         start: impl FnMut(Acquired<'_>) -> F + Send,
     ) -> Result<(), ClientError> {
-        let result = self.with(|client| box_future(client.serve(limit, stop, start))).await;
-        result.map_err(|error| self.with_ref(|client| client.explain(error)))
+        let result = self.with(|client| box_future(client.serve_with_job_errors(limit, stop, start))).await;
+        result.map_err(|error| match error {
+            ServeError::Consume(error) => self.with_ref(|client| client.explain(error)),
+            ServeError::Job { topic, partition, offset, error } => {
+                let facts = ErrorFacts { topic: Some(topic), source: Some(error.into()), ..ErrorFacts::default() };
+                ClientError::new(ErrorKind::Job { partition, offset }, facts)
+            }
+        })
     }
 }
 

@@ -272,6 +272,12 @@ impl ShareConsumer<'_> {
         self.app.job_time.on_concurrent_job_ended(now.uptime());
     }
 
+    /// The topic, partition and offset of a receipt's record.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn locate(&self, receipt: Receipt) -> (&str, i32, i64) {
+        (receipt.topic(self.topics()), receipt.partition(), *receipt.offsets().start())
+    }
+
     /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject or release the records if they are corrupt.
     ///
     /// If the cause [`is_configuration`](super::Unreadable::is_configuration), the records are intact, so [`close`](Self::close)

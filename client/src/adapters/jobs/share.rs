@@ -8,28 +8,43 @@ use crate::adapters::driver::drive;
 use crate::adapters::network::Network;
 use crate::adapters::share::ShareConsumer;
 use crate::error::{Error, Invalid};
-use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, JobLocks};
+use crate::group::ServeError;
+use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, JobLocks, Receipt};
 use core::pin::pin;
+use tokio::task::JoinError;
 
 impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// Runs up to `limit` jobs at a time, each in a tokio task, and renews their locks for as long as they take.
     ///
-    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. If a job
-    /// panics, its record is released. Once `stop` is ready, this method waits for the running jobs and returns. Then
-    /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this method aborts the jobs.
+    /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. Once
+    /// `stop` is ready, this method waits for the running jobs and returns. Then [`close`](Self::close) the consumer, which also
+    /// reports failed acknowledgements. Canceling this method aborts the jobs.
     ///
     /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
     ///
     /// # Errors
     ///
-    /// `limit` is 0. The errors of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) are returned after the
-    /// running jobs have finished.
+    /// `limit` is 0, a job panics, or [`recv`](Self::recv) or [`acknowledge`](Self::acknowledge) fails. The first error is
+    /// returned after the running jobs have finished. A panic releases the job's record, and causes [`Error::JobPanicked`].
     pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
         stop: impl Future,
         start: impl FnMut(Acquired<'_>) -> F,
     ) -> Result<(), ConsumeError> {
+        self.serve_with_job_errors(limit, stop, start).await.map_err(|error| match error {
+            ServeError::Consume(error) => error,
+            ServeError::Job { .. } => Error::JobPanicked.into(),
+        })
+    }
+
+    /// Like [`serve`](Self::serve), with an error that names the record of a job and holds its panic.
+    pub(crate) async fn serve_with_job_errors<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future,
+        start: impl FnMut(Acquired<'_>) -> F,
+    ) -> Result<(), ServeError> {
         self.machine.set_concurrency(Some(u32::try_from(limit).unwrap_or(u32::MAX)));
         let guard = EndConcurrencyOnDrop(self);
         guard.0.run_jobs(limit, stop, start).await
@@ -40,7 +55,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         limit: usize,
         stop: impl Future,
         mut start: impl FnMut(Acquired<'_>) -> F,
-    ) -> Result<(), ConsumeError> {
+    ) -> Result<(), ServeError> {
         let mut jobs = RunningJobs::new(limit)?;
         let mut locks = JobLocks::default();
         if self.machine.is_closing() {
@@ -50,7 +65,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         // Once this result is set, no new job starts. It is returned when the last running job has finished.
         let mut final_result = None;
         loop {
-            if let Some(result) = final_result.filter(|_| jobs.is_empty() && !locks.has_finished_jobs()) {
+            if let Some(result) = final_result.take_if(|_| jobs.is_empty() && !locks.has_finished_jobs()) {
                 return result;
             }
             let is_stopping = final_result.is_some();
@@ -67,19 +82,14 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                         locks.on_job_started(&mut self.machine, receipt);
                         continue;
                     }
-                    Err(error) => Err(error),
+                    Err(error) => Err(error.into()),
                 },
                 ServeLoopEvent::Consumer(Ok(false)) => continue,
                 ServeLoopEvent::Consumer(Err(error)) => Err(error.into()),
-                ServeLoopEvent::JobEnded(receipt, result) => {
-                    let kind = result.unwrap_or(AcknowledgeType::RELEASE); // the job has panicked
-                    self.machine.on_concurrent_job_ended(self.network.now());
-                    locks.on_job_ended(receipt, kind);
-                    match locks.queue_acknowledgements(&mut self.machine) {
-                        Ok(_) => continue,
-                        Err(error) => Err(error.into()),
-                    }
-                }
+                ServeLoopEvent::JobEnded(receipt, result) => match self.end_job(&mut locks, receipt, result) {
+                    Ok(()) => continue,
+                    Err(error) => Err(error),
+                },
                 ServeLoopEvent::Stop => Ok(()),
             };
             // The first error is the one to return.
@@ -87,6 +97,27 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 final_result = Some(result);
             }
         }
+    }
+
+    /// Acknowledges the record of a job that has ended. A panic is an error, because its cause may make all jobs panic, and their
+    /// releases would use up the deliveries of every record.
+    fn end_job(
+        &mut self,
+        locks: &mut JobLocks,
+        receipt: Receipt,
+        result: Result<AcknowledgeType, JoinError>,
+    ) -> Result<(), ServeError> {
+        self.machine.on_concurrent_job_ended(self.network.now());
+        let kind = result.as_ref().copied().unwrap_or(AcknowledgeType::RELEASE);
+        locks.on_job_ended(receipt, kind);
+        let queued = locks.queue_acknowledgements(&mut self.machine);
+        if let Err(panic) = result {
+            let (topic, partition, offset) = self.machine.locate(receipt);
+            warn!("the job for offset {} of {}-{} has panicked", offset, topic, partition);
+            return Err(ServeError::Job { topic: topic.into(), partition, offset, error: panic.into() });
+        }
+        queued?;
+        Ok(())
     }
 
     /// Drives the consumer until it has a record or an error for `take_record`, and then returns `true`. Returns `false` earlier if

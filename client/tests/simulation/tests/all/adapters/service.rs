@@ -15,6 +15,7 @@ mod owned_outbox;
 mod partition_count;
 mod properties;
 mod property_templates;
+mod share;
 #[cfg(not(kafka_view_small))]
 mod slow_links;
 mod tcp_broker;

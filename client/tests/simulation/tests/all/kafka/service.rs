@@ -15,8 +15,9 @@ use kafka_view_client::consumer::Start;
 use kafka_view_client::owned::{Consumer, Pipeline, PipelineError, ShareConsumer, SharedProducer};
 use kafka_view_client::producer::{ProduceError, Record};
 use kafka_view_client::share::{AcknowledgeType, Acquired};
-use kafka_view_client::{Client, OwnedRecord, Properties};
+use kafka_view_client::{Client, Error, OwnedRecord, Properties};
 use std::collections::BTreeSet;
+use std::future::pending;
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
@@ -326,7 +327,7 @@ fn killed_pipelines_lose_nothing() {
     assert_eq!(assert_committed_are_stored(input, output).len(), COUNT as usize);
 }
 
-/// Six jobs outlast their locks, while the others pass through the two remaining places. One panics once.
+/// Six jobs outlast their locks, while others pass through the two remaining places. One panics once, which ends the first call.
 #[tokio::test]
 #[ignore = "needs Kafka 4.2: tests/kafka/run client"]
 async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
@@ -342,7 +343,7 @@ async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
     let mut worker =
         ShareConsumer::new(TokioNetwork::new().unwrap(), &properties.share(&[topic]).unwrap(), LEN).unwrap();
     let mut panicked = None;
-    let start = |record: Acquired<'_>| {
+    let mut start = |record: Acquired<'_>| {
         let (shared, mut log) = (Arc::clone(&log), log.lock().unwrap());
         log.deliveries.push((number(record.value), record.delivery_count));
         log.running += 1;
@@ -361,6 +362,7 @@ async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
+    assert_eq!(worker.serve(8, pending::<()>(), &mut start).await, Err(Error::JobPanicked.into()));
     worker.serve(8, stop, start).await.unwrap();
     assert_eq!(worker.with(|worker| worker.machine().lock_timeout_ms()), Some(15_000));
     worker.close().await.unwrap();

@@ -6,9 +6,11 @@ use client_simulation::model::{Fault, Profile, SharePartition};
 use client_simulation::trace;
 use embassy_futures::join::{join, join_array};
 use kafka_view::ApiKey;
+use kafka_view_client::Error;
 use kafka_view_client::adapters::ShareConsumer;
 use kafka_view_client::share::{AcknowledgeType, Memory, ShareConfig};
 use std::cell::RefMut;
+use std::future::pending;
 
 #[derive(Debug)]
 struct StartedJob {
@@ -119,4 +121,47 @@ async fn disabled_renewals_cause_one_warning_that_names_the_setting() {
     stage.run(work(&stage, 20, |_| 2000)).await;
     let warnings = trace::take_client_log(log::Level::Warn);
     assert!(matches!(&warnings[..], [only] if only.contains("share.renew.acknowledge.enable")), "{warnings:?}");
+}
+
+#[tokio::test]
+async fn a_panic_releases_its_record_and_ends_serve_after_the_running_jobs() {
+    let stage = Stage::new(1, 100);
+    let config = ShareConfig::new("broker-0", "group", &[TOPIC]);
+    let mut memory = Memory::on_heap(4 * MIB);
+    let mut worker = ShareConsumer::new(stage.network(), &config, &mut memory).unwrap();
+    let serve = worker.serve(4, pending::<()>(), |job| {
+        let offset = job.offset;
+        let timer = stage.timer(if offset == 1 { 1000 } else { 20_000 });
+        async move {
+            timer.await;
+            assert_ne!(offset, 1, "this job panics on purpose");
+            AcknowledgeType::ACCEPT
+        }
+    });
+    assert_eq!(stage.run(serve).await, Err(Error::JobPanicked.into()));
+    stage.run(worker.flush()).await.unwrap();
+
+    let partition = share_partition(&stage);
+    let is_verdict = |(offset, kind): &&(i64, AcknowledgeType)| *offset < 4 && *kind != AcknowledgeType::RENEW;
+    let mut verdicts = Vec::from_iter(partition.acknowledged.iter().filter(is_verdict).copied());
+    verdicts.sort_by_key(|(offset, _)| *offset);
+    let [accept, release] = [AcknowledgeType::ACCEPT, AcknowledgeType::RELEASE];
+    assert_eq!(verdicts, [(0, accept), (1, release), (2, accept), (3, accept)]);
+    assert!(partition.acquired.iter().all(|(_, delivery_count)| *delivery_count == 1));
+}
+
+#[tokio::test]
+async fn jobs_that_all_panic_cost_no_record_more_than_one_delivery() {
+    let stage = Stage::new(1, 100);
+    share_partition(&stage).delivery_limit = 5;
+    let config = ShareConfig::new("broker-0", "group", &[TOPIC]);
+    let mut memory = Memory::on_heap(4 * MIB);
+    let mut worker = ShareConsumer::new(stage.network(), &config, &mut memory).unwrap();
+    let serve = worker.serve(4, stage.sleep(10_000), |_| async { panic!("the database is down") });
+    assert_eq!(stage.run(serve).await, Err(Error::JobPanicked.into()));
+    stage.run(worker.close()).await.unwrap();
+
+    let jobs = stage.run(work(&stage, 100, |_| 10)).await;
+    assert_eq!(jobs.len(), 100);
+    assert!(jobs.iter().all(|job| job.delivery_count <= 2), "{jobs:?}");
 }
