@@ -146,9 +146,9 @@ macro_rules! with_each_sensor {
 
 #[test]
 fn a_wake_takes_fixed_connections_round_trips_and_bytes() {
-    let one_broker = [(1, 6, 716), (1, 5, 435), (1, 5, 521)];
-    let via_leader = [(1, 6, 770), (1, 5, 473), (1, 5, 575)];
-    let via_other_address = [(2, 11, 1165), (1, 5, 473), (1, 5, 575)];
+    let one_broker = [(1, 6, 722), (1, 5, 435), (1, 5, 521)];
+    let via_leader = [(1, 6, 776), (1, 5, 473), (1, 5, 575)];
+    let via_other_address = [(2, 11, 1177), (1, 5, 473), (1, 5, 575)];
     for (nodes, bootstrap, costs) in [
         (1, "broker-0", one_broker),
         (1, "bootstrap", one_broker),
