@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_in_a_range_has_its_own_error_and_unchecked_the_released_one() {
+    fn checked_names_each_mistake_in_a_range_that_an_outbox_refuses() {
         for (range, mistake) in [
             (1..4097, Invalid::FlashStart),
             (0..4608, Invalid::FlashEnd),

@@ -11,7 +11,7 @@ use crate::time::NEVER;
 use core::fmt;
 use core::ops::RangeInclusive;
 use kafka_view::schema::{Event, Value, Walk};
-use kafka_view::{ApiKey, Array, Decode, Request, Str, VersionError, Window};
+use kafka_view::{ApiKey, Decode, Request, VersionError, Window};
 
 /// A sans-IO connection to one broker, for any request that gets a response.
 ///
@@ -93,23 +93,6 @@ impl<'m> Connection<'m> {
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.login.failure(&self.pipeline)
-    }
-
-    /// The broker's explanation of [`AuthError::Rejected`](crate::AuthError::Rejected).
-    #[must_use]
-    #[deprecated = "use `login_failure`, which every client has"]
-    pub fn rejection_message(&self) -> Option<Str<'_>> {
-        if let Some(LoginFailure::Rejected(message)) = self.login_failure() { message } else { None }
-    }
-
-    /// The mechanisms that the broker listed with [`AuthError::Mechanism`](crate::AuthError::Mechanism).
-    #[deprecated = "use `login_failure`, which every client has"]
-    pub fn offered_mechanisms(&self) -> impl Iterator<Item = Str<'_>> {
-        let offered = match self.login_failure() {
-            Some(LoginFailure::Mechanisms(offered)) => offered,
-            _ => Array::default(),
-        };
-        offered.iter()
     }
 
     /// The uptime at which the login has to be renewed, if the broker limits its lifetime.

@@ -12,11 +12,12 @@ mod repair;
 mod x509;
 
 pub use defect::Defect;
-pub use format::Format;
+pub(super) use format::Format;
 pub use handshake::{Wording, explain};
-pub use repair::{Content, Files, conversion_advice, ec_key_advice, reissue_advice};
-pub use x509::{CertificateFields, certificate_fields, is_ec};
+pub(super) use repair::{Content, Files, conversion_advice, ec_key_advice, reissue_advice};
+pub(super) use x509::is_ec;
+pub use x509::{CertificateFields, certificate_fields};
 
 /// The problem with a key that rustls cannot load.
-pub const UNUSABLE_KEY: &str =
+pub(super) const UNUSABLE_KEY: &str =
     "the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519";

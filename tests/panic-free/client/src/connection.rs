@@ -22,8 +22,6 @@ pub fn connection() {
     drive(&mut connection);
     black_box((connection.is_ready(), connection.is_closed(), connection.error(), connection.reauthenticate_at()));
     black_box(connection.login_failure());
-    #[expect(deprecated, reason = "released programs call them")]
-    black_box((connection.rejection_message(), connection.offered_mechanisms().last()));
     black_box((connection.versions(ApiKey(unknown())), connection.status(unknown())));
     black_box(&connection.response::<MetadataRequest<'_>>(unknown()));
     black_box(&connection.send(&unknown::<MetadataRequest<'_>>(), unknown(), unknown()));
