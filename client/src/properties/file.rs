@@ -2,6 +2,9 @@
 
 use super::error::PropertyError;
 use super::keys;
+use super::pairs::PropertyPair;
+use core::char::REPLACEMENT_CHARACTER;
+use encoding_rs::UTF_8;
 use java_properties::{LineContent, PropertiesIter};
 use std::format;
 use std::string::String;
@@ -11,21 +14,19 @@ use std::vec::Vec;
 const KEYS_WITHOUT_ESCAPES: [keys::PropertyKey; 5] =
     [keys::USERNAME, keys::PASSWORD, keys::CA_FILE, keys::CERTIFICATE_FILE, keys::KEY_FILE];
 
-/// Decodes a file as UTF-16 if it starts with a UTF-16 byte order mark. Otherwise tries UTF-8, and falls back to Latin-1, which
-/// is Java's default.
-pub(super) fn decode(bytes: &[u8]) -> String {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&Vec::from_iter(bytes.chunks(2).filter_map(|pair| pair.try_into().ok()).map(unit)))
-    };
-    match bytes {
-        [0xff, 0xfe, ..] => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => utf16(u16::from_be_bytes),
-        _ => core::str::from_utf8(bytes).map_or_else(|_| bytes.iter().copied().map(char::from).collect(), String::from),
-    }
+/// Like [`parse`], for the bytes of a file. They are UTF-8, unless a byte order mark selects UTF-16.
+pub(super) fn parse_bytes(bytes: &[u8]) -> Result<Vec<(String, String)>, PropertyError> {
+    let (text, _, is_lossy) = UTF_8.decode(bytes);
+    parse_decoded(&text, is_lossy)
 }
 
 /// Returns the keys and values in the order of their lines.
 pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> {
+    parse_decoded(text, false)
+}
+
+/// If `is_lossy`, a replacement character in the text stands for bytes that could not be decoded.
+fn parse_decoded(text: &str, is_lossy: bool) -> Result<Vec<(String, String)>, PropertyError> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     // Concatenated files have byte order marks in the middle.
     let lines = Vec::from_iter(text.lines().map(|line| line.trim_start_matches('\u{feff}')));
@@ -44,6 +45,14 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
     for line in PropertiesIter::new(escaped.as_bytes()) {
         match line.map(|line| (line.line_number(), line.consume_content())) {
             Ok((_, LineContent::Comment(_))) => {}
+            // UTF-16 without a byte order mark is valid UTF-8, with a NUL beside each letter.
+            Ok((number, LineContent::KVPair(key, _))) if key.contains('\0') => return Err(encoding_error(number)),
+            Ok((number, LineContent::KVPair(key, value))) if is_lossy && has_replacement(&key, &value) => {
+                // The value may continue over several lines.
+                let mut continued = lines.iter().skip(number.saturating_sub(1));
+                let offset = continued.position(|line| line.contains(REPLACEMENT_CHARACTER));
+                return Err(encoding_error(number + offset.unwrap_or(0)));
+            }
             Ok((_, LineContent::KVPair(key, value))) if looks_like_property(&key, &value) => pairs.push((key, value)),
             Ok((number, _)) => {
                 let problem =
@@ -62,6 +71,18 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
         }
     }
     Ok(pairs)
+}
+
+/// Whether a property has a replacement character outside of the comment after its value.
+fn has_replacement(name: &str, value: &str) -> bool {
+    // `Properties::get` returns an application's own value whole, so a `#` within a word belongs to such a value.
+    let can_have_comment = keys::find(name).is_some() || value.contains(" #");
+    let value = if can_have_comment { PropertyPair { name, value }.without_comment().value } else { value };
+    name.contains(REPLACEMENT_CHARACTER) || value.contains(REPLACEMENT_CHARACTER)
+}
+
+fn encoding_error(line: usize) -> PropertyError {
+    PropertyError::without_key(format!("line {line} cannot be decoded; save the file as UTF-8"))
 }
 
 /// Whether a line looks like a property.

@@ -88,7 +88,7 @@ impl PropertyPairs {
 
 impl PropertyPair<'_> {
     /// Removes a comment after the value. Java's format has no such comments, but people write them.
-    fn without_comment(self) -> Self {
+    pub fn without_comment(self) -> Self {
         match self.value.split_once('#') {
             Some((value, _)) if !keys::can_value_contain_hash(self.name) => {
                 PropertyPair { value: value.trim_end(), ..self }

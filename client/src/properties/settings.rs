@@ -77,15 +77,16 @@ impl Properties {
         Self::default()
     }
 
-    /// Reads a file in UTF-8, Latin-1, or UTF-16 with a byte order mark. See [`parse`](Self::parse).
+    /// Reads a file in UTF-8, or in UTF-16 with a byte order mark. See [`parse`](Self::parse).
     ///
     /// # Errors
     ///
-    /// The file cannot be read, or `parse` fails.
+    /// The file cannot be read, a key or a value is in another encoding, or `parse` fails.
     pub fn from_file(path: impl AsRef<Path>) -> Result<Self, PropertyError> {
         let path = path.as_ref();
-        let text = file::decode(&read_file(path).map_err(PropertyError::without_key)?);
-        Self::parse(&text).map_err(|error| PropertyError::without_key(format!("{}: {error}", path.display())))
+        let bytes = read_file(path).map_err(PropertyError::without_key)?;
+        let pairs = file::parse_bytes(&bytes);
+        pairs.map(Self::from_iter).map_err(|error| PropertyError::without_key(format!("{}: {error}", path.display())))
     }
 
     /// Parses text in Java's properties format. In the values of librdkafka's keys for credentials and paths, a backslash is an

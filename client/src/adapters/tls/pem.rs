@@ -3,6 +3,8 @@
 
 use super::diagnosis::{Content, Format, conversion_advice};
 use super::error::tls_error;
+use core::char::REPLACEMENT_CHARACTER;
+use encoding_rs::UTF_8;
 use pkcs8::der::{Decode, asn1::AnyRef};
 use pkcs8::{EncryptedPrivateKeyInfo, pkcs5};
 use rustls::pki_types::pem::{self, PemObject};
@@ -20,6 +22,7 @@ const COMMENT_MARKERS: [&str; 3] = ["#", ";", "//"];
 pub struct Pem {
     bytes: Vec<u8>,
     path: Option<PathBuf>,
+    skips_indented_sections: bool,
 }
 
 /// The password for an encrypted key.
@@ -32,19 +35,13 @@ pub enum KeyPassword<'a> {
 
 impl Pem {
     pub fn new(bytes: Vec<u8>, path: Option<&Path>) -> Self {
-        Pem { bytes, path: path.map(PathBuf::from) }
+        Pem { bytes, path: path.map(PathBuf::from), skips_indented_sections: false }
     }
 
     /// If any section begins at the start of a line, drops the sections that do not, as OpenSSL does. An operator may have disabled
     /// a CA by indenting it. The client does not call this, because text in a program is often indented unevenly.
-    pub fn without_indented_sections(mut self) -> Self {
-        let text = to_ascii(&self.bytes).replace("----------BEGIN ", "-----\n-----BEGIN ");
-        let lines = || text.split(['\n', '\r']);
-        if lines().any(|line| line.starts_with("-----BEGIN ")) {
-            let kept = lines().filter(|line| line.starts_with(DASHES) || !has_boundary(line));
-            self.bytes = kept.flat_map(|line| [line, "\n"]).collect::<String>().into();
-        }
-        self
+    pub fn without_indented_sections(self) -> Self {
+        Pem { skips_indented_sections: true, ..self }
     }
 
     pub(crate) fn from_text(text: &[u8]) -> Self {
@@ -76,13 +73,13 @@ impl Pem {
 
     /// Parses the first unencrypted key, or else decrypts the first encrypted one.
     pub(super) fn private_key(&self, password: KeyPassword<'_>) -> io::Result<PrivateKeyDer<'static>> {
-        let text = normalize(&self.bytes);
+        let text = self.text(Content::Key)?;
         if text.contains("Proc-Type:4,ENCRYPTED") {
             return Err(self.format_error(Format::LegacyEncryption, Content::Key));
         }
         match PrivateKeyDer::from_pem_slice(text.as_bytes()) {
             Err(pem::Error::NoItemsFound) => self.decrypt(&text, password),
-            result => result.map_err(|error| self.parse_error(&error, Content::Key)),
+            result => result.map_err(|error| self.parse_error(&error, &text, Content::Key)),
         }
     }
 
@@ -95,10 +92,31 @@ impl Pem {
         }
     }
 
+    /// The text in the form that the PEM parser accepts.
+    fn text(&self, content: Content) -> io::Result<String> {
+        if let Some(format) = Format::of_binary(&self.bytes) {
+            return Err(self.format_error(format, content));
+        }
+        // A byte order mark can select UTF-16.
+        let (text, _, _) = UTF_8.decode(&self.bytes);
+        // Text that also serves a C library ends with a NUL.
+        let mut text = text.trim_end_matches('\0').replace("\r\n", "\n").replace('\r', "\n");
+        if let Some(line) = find_undecodable_line(&text) {
+            return Err(self.error(&format!("line {line} cannot be decoded; save the file as UTF-8")));
+        }
+        // PEM is ASCII, but concatenated files have byte order marks in the middle.
+        text.retain(|character| character.is_ascii());
+        if self.skips_indented_sections {
+            text = remove_indented_boundaries(&text);
+        }
+        Ok(normalize(&text))
+    }
+
     fn sections<T: PemObject>(&self, content: Content) -> io::Result<Vec<T>> {
-        match Result::<Vec<_>, _>::from_iter(T::pem_slice_iter(normalize(&self.bytes).as_bytes())) {
-            Ok(sections) if sections.is_empty() => Err(self.absence_error(content)),
-            result => result.map_err(|error| self.parse_error(&error, content)),
+        let text = self.text(content)?;
+        match Result::<Vec<_>, _>::from_iter(T::pem_slice_iter(text.as_bytes())) {
+            Ok(sections) if sections.is_empty() => Err(self.absence_error(&text, content)),
+            result => result.map_err(|error| self.parse_error(&error, &text, content)),
         }
     }
 
@@ -107,7 +125,7 @@ impl Pem {
         // The PEM parser skips labels that it does not know.
         let text = text.replace("ENCRYPTED PRIVATE KEY", "PRIVATE KEY");
         let encrypted = PrivateKeyDer::from_pem_slice(text.as_bytes());
-        let encrypted = encrypted.map_err(|error| self.parse_error(&error, Content::Key))?;
+        let encrypted = encrypted.map_err(|error| self.parse_error(&error, &text, Content::Key))?;
         AnyRef::from_der(encrypted.secret_der()).map_err(|_| self.damage_error())?;
         let info = EncryptedPrivateKeyInfo::from_der(encrypted.secret_der()).ok();
         let info = info.filter(|info| info.encryption_algorithm.pbes2().is_some()).ok_or_else(legacy_error)?;
@@ -125,9 +143,9 @@ impl Pem {
     }
 
     /// Replaces the parser's error, which may quote a key.
-    fn parse_error(&self, error: &pem::Error, content: Content) -> io::Error {
+    fn parse_error(&self, error: &pem::Error, text: &str, content: Content) -> io::Error {
         match error {
-            pem::Error::NoItemsFound => self.absence_error(content),
+            pem::Error::NoItemsFound => self.absence_error(text, content),
             pem::Error::MissingSectionEnd { .. } => {
                 self.error("a PEM section has no END line, so the file may be cut off")
             }
@@ -139,20 +157,18 @@ impl Pem {
         self.error("a PEM section is damaged: it needs complete base64 between its BEGIN and END lines")
     }
 
-    /// Says what the bytes contain in place of `content`.
-    fn absence_error(&self, content: Content) -> io::Error {
+    /// Says what the text contains in place of `content`.
+    fn absence_error(&self, text: &str, content: Content) -> io::Error {
         let wanted = match content {
             Content::Certificates => "certificate",
             Content::Key => "private key",
             Content::RevocationLists => "CRL",
         };
-        let text = normalize(&self.bytes);
         let label = text.lines().find_map(|line| line.strip_prefix("-----BEGIN ")?.strip_suffix(DASHES));
-        match (Format::of_binary(&self.bytes), label, content) {
-            (Some(format), ..) => self.format_error(format, content),
-            (None, Some("PKCS7"), Content::Certificates) => self.format_error(Format::Pkcs7, content),
-            (None, Some(label), _) => self.error(&format!("no {wanted} in PEM format, but a section {label:?}")),
-            (None, None, _) => self.error(&format!("no {wanted} in PEM format")),
+        match (label, content) {
+            (Some("PKCS7"), Content::Certificates) => self.format_error(Format::Pkcs7, content),
+            (Some(label), _) => self.error(&format!("no {wanted} in PEM format, but a section {label:?}")),
+            (None, _) => self.error(&format!("no {wanted} in PEM format")),
         }
     }
 
@@ -161,16 +177,37 @@ impl Pem {
     }
 }
 
+/// The number of the first line that is in another encoding. Text outside of the sections is a comment, and may be in any
+/// encoding that extends ASCII.
+fn find_undecodable_line(text: &str) -> Option<usize> {
+    let mut is_in_section = false;
+    for (line, number) in text.lines().zip(1..).filter(|(line, _)| !is_commented_out(line)) {
+        is_in_section |= line.contains("-----BEGIN ");
+        // UTF-16 without a byte order mark is valid UTF-8, with a NUL beside each letter.
+        if line.contains('\0') || (is_in_section && line.contains(REPLACEMENT_CHARACTER)) {
+            return Some(number);
+        }
+        is_in_section &= !line.contains("-----END ");
+    }
+    None
+}
+
+/// If any section begins at the start of a line, removes the boundaries that do not.
+fn remove_indented_boundaries(text: &str) -> String {
+    let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
+    if !text.lines().any(|line| line.starts_with("-----BEGIN ")) {
+        return text;
+    }
+    let kept = text.lines().filter(|line| line.starts_with(DASHES) || !has_boundary(line));
+    kept.flat_map(|line| [line, "\n"]).collect()
+}
+
 /// Puts each `BEGIN` and `END` boundary on a line of its own, and removes other whitespace and boundaries that are commented out.
 ///
-/// This repairs common damage to PEM text: UTF-16 and byte order marks from an editor, indentation from YAML, and lines that a
-/// properties file or `cat` has joined.
-fn normalize(bytes: &[u8]) -> String {
-    let text = to_ascii(bytes);
-    let is_commented_out =
-        |line: &str| has_boundary(line) && COMMENT_MARKERS.iter().any(|marker| line.trim_start().starts_with(marker));
+/// This repairs common damage to PEM text: indentation from YAML, and lines that a properties file or `cat` has joined.
+fn normalize(text: &str) -> String {
     let mut normalized = String::new();
-    for line in text.split(['\n', '\r']).filter(|line| !is_commented_out(line)) {
+    for line in text.lines().filter(|line| !is_commented_out(line)) {
         for (index, part) in line.split(DASHES).enumerate() {
             if index > 0 && is_boundary(part) {
                 normalized += &format!("\n{DASHES}{part}{DASHES}\n");
@@ -182,9 +219,8 @@ fn normalize(bytes: &[u8]) -> String {
     normalized
 }
 
-/// PEM is ASCII, which UTF-16 only pads with zeros.
-fn to_ascii(bytes: &[u8]) -> String {
-    bytes.iter().filter(|byte| matches!(byte, 1..=0x7f)).map(|byte| char::from(*byte)).collect()
+fn is_commented_out(line: &str) -> bool {
+    has_boundary(line) && COMMENT_MARKERS.iter().any(|marker| line.trim_start().starts_with(marker))
 }
 
 fn has_boundary(line: &str) -> bool {
@@ -242,6 +278,35 @@ mod tests {
         assert_eq!(count(indented("  ").repeat(2)), 2);
         assert_eq!(count(format!("\u{feff}{}", section("AQID").trim_end()).repeat(2)), 2);
         assert_eq!(bodies(&(section("//8A") + &indented("  "))).len(), 2);
+    }
+
+    fn utf16(text: &str) -> [Vec<u8>; 2] {
+        [u16::to_le_bytes, u16::to_be_bytes].map(|unit| text.encode_utf16().flat_map(unit).collect())
+    }
+
+    #[test]
+    fn a_byte_order_mark_selects_the_encoding_and_a_comment_may_have_another() {
+        let plain = section("AQID");
+        let marked = format!("\u{feff}{}", plain.replace('\n', "\r\n"));
+        let commented = [b"friendlyName: Z\xe4hler\n", plain.as_bytes(), b"# Z\xe4hler\n"].concat();
+        let terminated = format!("{plain}\0").into_bytes();
+        for bytes in utf16(&marked).into_iter().chain([marked.into_bytes(), commented, terminated]) {
+            assert_eq!(*Pem::from_text(&bytes).certificates().unwrap()[0], [1, 2, 3], "{bytes:?}");
+        }
+    }
+
+    #[test]
+    fn a_section_in_another_encoding_is_an_error_that_names_the_line() {
+        let plain = section("AQID");
+        let [little_endian, big_endian] = utf16(&plain);
+        let appended = [plain.as_bytes(), &little_endian].concat();
+        let latin_1 = b"-----BEGIN CERTIFICATE-----\r\nAQ\xa0ID\r\n-----END CERTIFICATE-----".to_vec();
+        for (bytes, line) in [(little_endian, 1), (big_endian, 1), (appended, 4), (latin_1, 2)] {
+            let pem = Pem::from_text(&bytes).without_indented_sections();
+            let expected = format!("line {line} cannot be decoded; save the file as UTF-8");
+            assert_eq!(format!("{}", pem.certificates().unwrap_err()), expected);
+            assert_eq!(format!("{}", pem.private_key(KeyPassword::Given("")).unwrap_err()), expected);
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Properties as providers and people write them. All credentials are made up.
 
+use super::tcp_broker::TestFile;
 use kafka_view_client::Properties;
 use kafka_view_client::adapters::{Blocking, Network};
 use kafka_view_client::consumer::Reset;
@@ -121,7 +122,7 @@ fn files_are_read_as_editors_save_them() {
         text.into(),
         format!("\u{feff}{}\r\n", text.replace('\n', "\r\n")).into_bytes(),
         text.replace('\n', "\r").into_bytes(),
-        text.chars().map(|latin| latin as u8).collect(),
+        [b"# Z\xe4hler\nacks=all # gr\xfcn\nretries=3 # gr\xfcn\n", text.as_bytes()].concat(),
         utf16(u16::to_le_bytes),
         utf16(u16::to_be_bytes),
     ];
@@ -134,6 +135,27 @@ fn files_are_read_as_editors_save_them() {
     }
     std::fs::remove_file(&path).unwrap();
     assert!(Properties::from_file(&path).unwrap_err().to_string().starts_with(&path));
+}
+
+#[test]
+fn a_key_or_value_in_another_encoding_is_an_error_that_names_the_line() {
+    let utf16 = |unit: fn(u16) -> [u8; 2]| Vec::from_iter("acks=1\nlinger.ms=5".encode_utf16().flat_map(unit));
+    let cases = [
+        (b"acks=1\r\nsasl.password=hunter\xe4".to_vec(), 2),
+        (b"acks=1\nsasl.password=hunter #\xe4".to_vec(), 2),
+        (b"acks=1\nmy.secret=hunter#\xe4".to_vec(), 2),
+        (b"# \xe4\nsasl.jaas.config=a \\\n  password=hunter\xe4;".to_vec(), 3),
+        (b"z\xe4hler.id=1".to_vec(), 1),
+        (utf16(u16::to_le_bytes), 1),
+        (utf16(u16::to_be_bytes), 1),
+    ];
+    for (bytes, line) in cases {
+        let file = TestFile::with_content("undecodable.properties", bytes);
+        let expected = format!("{}: line {line} cannot be decoded; save the file as UTF-8", file.0.display());
+        assert_eq!(Properties::from_file(&file.0).unwrap_err().to_string(), expected);
+    }
+    let file = TestFile::with_content("undecodable.properties", "my.symbol=\u{fffd}");
+    assert_eq!(Properties::from_file(&file.0).unwrap().get("my.symbol"), Some("\u{fffd}"));
 }
 
 #[test]
