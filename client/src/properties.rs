@@ -2,6 +2,7 @@
 //!
 //! The module `file` parses a properties file, `pairs` stores the keys and values, and `keys` lists the supported names.
 //! `security` derives the servers, TLS and SASL from the pairs, and `settings` builds networks and configurations.
+//! `unimplemented` refuses the settings that would be unsafe to ignore.
 
 mod error;
 mod file;
@@ -10,6 +11,7 @@ mod keys;
 mod pairs;
 mod security;
 mod settings;
+mod unimplemented;
 
 pub use error::PropertyError;
 pub use settings::Properties;

@@ -1,6 +1,7 @@
 //! The supported keys, each with its names in the Java client and in librdkafka.
 
-/// All names of one setting. If the Java client has the setting, its name comes first.
+/// All names of one setting. If the Java client has the setting, its name comes first. kcat's names for topic settings start
+/// with `topic.`.
 pub(super) type PropertyKey = &'static [&'static str];
 
 /// Declares a constant for each key, and one for the list of them all.
@@ -24,6 +25,10 @@ keys! { GENERAL:
     METADATA_MAX_AGE     "metadata.max.age.ms" "topic.metadata.refresh.interval.ms";
     METADATA_MAX_IDLE    "metadata.max.idle.ms";
     CREATE_TOPICS        "allow.auto.create.topics";
+    RECOVERY_STRATEGY    "metadata.recovery.strategy";
+    TOPIC_BLACKLIST      "topic.blacklist";
+    INTERCEPTORS         "interceptor.classes";
+    PLUGINS              "plugin.library.paths";
 
     ACKS                 "acks" "request.required.acks";
     IDEMPOTENCE          "enable.idempotence";
@@ -34,20 +39,27 @@ keys! { GENERAL:
     COMPRESSION          "compression.type" "compression.codec";
     DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
     TRANSACTIONAL_ID     "transactional.id";
+    PARTITIONER          "partitioner" "topic.partitioner";
+    PARTITIONER_CLASS    "partitioner.class";
+    IGNORE_KEYS          "partitioner.ignore.keys";
+    GAPLESS              "enable.gapless.guarantee";
 
     GROUP                "group.id";
-    RESET                "auto.offset.reset";
+    RESET                "auto.offset.reset" "topic.auto.offset.reset";
     ISOLATION            "isolation.level";
     FETCH_WAIT           "fetch.max.wait.ms" "fetch.wait.max.ms";
     FETCH_MIN_BYTES      "fetch.min.bytes";
     FETCH_MAX_BYTES      "fetch.max.bytes";
     PARTITION_BYTES      "max.partition.fetch.bytes" "fetch.message.max.bytes";
     MAX_RECORDS          "max.poll.records";
+    OFFSET_STORE         "offset.store.method" "topic.offset.store.method";
 
     GROUP_PROTOCOL       "group.protocol";
     ASSIGNOR             "group.remote.assignor";
+    CLASSIC_ASSIGNORS    "partition.assignment.strategy";
     AUTO_COMMIT          "enable.auto.commit";
     AUTO_COMMIT_INTERVAL "auto.commit.interval.ms";
+    AUTO_OFFSET_STORE    "enable.auto.offset.store";
 }
 
 keys! { SASL:

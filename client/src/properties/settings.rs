@@ -3,7 +3,7 @@
 use super::error::PropertyError;
 use super::pairs::{PropertyPair, PropertyPairs};
 use super::security::SecuritySettings;
-use super::{file, keys};
+use super::{file, keys, unimplemented};
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
 use crate::adapters::{StdNetwork, Tls, read_file};
@@ -57,8 +57,9 @@ const RESETS: [(&str, Reset); 8] = [
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// A key that is not given keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored, unless it is about
-/// security, in which case it is an error. `Debug` shows no values.
+/// A key that is not given keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored. A setting that
+/// the client lacks is an error if it is about security, or if it changes where records go or which are delivered. `Debug` shows
+/// no values.
 ///
 /// Without a `Client`, build both a network and a configuration from the same properties. The network gets the TLS settings, and
 /// the configuration gets the SASL settings.
@@ -203,6 +204,7 @@ impl Properties {
     pub fn client(&self) -> Result<Config<'_>, PropertyError> {
         let security = self.security()?;
         let pairs = &self.pairs;
+        unimplemented::refuse_for_any_client(pairs)?;
         let mut config = Config::new(&security.servers);
         let or_never = |pair: PropertyPair<'_>| Ok(pair.parse_optional_time_limit()?.unwrap_or(u32::MAX));
         config.sasl = security.sasl(self.tokens.as_ref().map(|tokens| tokens as _))?;
@@ -228,11 +230,12 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// The errors of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions.
+    /// The errors of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions or for
+    /// another partitioner.
     pub fn producer(&self) -> Result<ProducerConfig<'_>, PropertyError> {
         let mut config = ProducerConfig { client: self.client()?, ..ProducerConfig::new("") };
         let pairs = &self.pairs;
-        pairs.validate_if_set(keys::TRANSACTIONAL_ID, |pair| Err(pair.error("transactions are not supported")))?;
+        unimplemented::refuse_for_producer(pairs)?;
         pairs.parse_into(keys::ACKS, &mut config.acks, |pair| pair.parse_one_of(&ACKS))?;
         config.idempotent = config.acks == Acks::All;
         pairs.parse_into(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.parse_bool()? {
@@ -280,6 +283,7 @@ impl Properties {
     fn common_consumer_config(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
         let mut config = ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") };
         let pairs = &self.pairs;
+        unimplemented::refuse_for_consumer(pairs)?;
         config.group = pairs.get(keys::GROUP).map(|pair| pair.value);
         pairs.parse_into(keys::RESET, &mut config.reset, |pair| pair.parse_one_of(&RESETS))?;
         pairs.parse_into(keys::ISOLATION, &mut config.read_committed, |pair| {
@@ -326,6 +330,7 @@ impl Properties {
                 pair.parse_positive_u32().map(Some)
             })?;
         }
+        unimplemented::refuse_for_group(pairs, &config)?;
         Ok(config)
     }
 
@@ -351,7 +356,7 @@ impl Properties {
         let mut config = ShareConfig { client, ..ShareConfig::new("", group, topics) };
         for key in [keys::RESET, keys::ISOLATION] {
             pairs.validate_if_set(key, |pair| {
-                Err(pair.error(format!("set share.{} on the group instead", pair.name)))
+                Err(pair.error(format!("set share.{} on the group instead", pair.name.trim_start_matches("topic."))))
             })?;
         }
         pairs.parse_into(keys::MAX_RECORDS, &mut config.max_records, PropertyPair::parse_positive_u32)?;

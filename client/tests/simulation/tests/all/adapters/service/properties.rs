@@ -292,6 +292,63 @@ fn a_value_that_cannot_be_honored_is_an_error() {
     assert_eq!(error.to_string(), "auto.offset.reset: set share.auto.offset.reset on the group instead");
 }
 
+/// Whether a producer, a partition consumer, a group consumer and a share consumer refuse the key in the first line.
+fn refusals(lines: &str) -> [bool; 4] {
+    let properties = parse(lines).with("group.id", "g");
+    let errors = [
+        properties.producer().err(),
+        properties.consumer().err(),
+        properties.group(&["t"]).err(),
+        properties.share(&["t"]).err(),
+    ];
+    errors.map(|error| error.inspect(|error| assert_eq!(error.key(), lines.split('=').next())).is_some())
+}
+
+#[test]
+fn a_setting_that_would_change_where_records_go_or_which_are_delivered_is_an_error() {
+    for partitioner in ["consistent_random", "consistent", "random", "murmur2", "fnv1a", "fnv1a_random"] {
+        assert_eq!(refusals(&format!("partitioner={partitioner}")), [true, false, false, false], "{partitioner}");
+    }
+    let cases = [
+        ("topic.partitioner=consistent_random", [true, false, false, false]),
+        ("partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner", [true, false, false, false]),
+        ("partitioner.ignore.keys=true", [true, false, false, false]),
+        ("enable.gapless.guarantee=true", [true, false, false, false]),
+        ("interceptor.classes=com.example.Encrypt", [true; 4]),
+        ("plugin.library.paths=encrypt", [true; 4]),
+        ("topic.blacklist=^private", [true; 4]),
+        ("metadata.recovery.strategy=none", [true; 4]),
+        ("offset.store.method=file", [false, true, true, false]),
+        ("enable.auto.offset.store=false", [false, false, true, false]),
+        ("partition.assignment.strategy=range,roundrobin", [false, false, true, false]),
+        ("topic.auto.offset.reset=latest", [false, false, false, true]),
+    ];
+    for (line, expected) in cases {
+        assert_eq!(refusals(line), expected, "{line}");
+    }
+    assert_eq!(parse("topic.auto.offset.reset=latest").consumer().unwrap().reset, Reset::Latest);
+}
+
+#[test]
+fn a_setting_that_describes_what_the_client_does_is_accepted() {
+    for lines in [
+        "partitioner=murmur2_random",
+        "partitioner.class=org.apache.kafka.clients.producer.internals.DefaultPartitioner",
+        "partitioner.ignore.keys=false",
+        "enable.gapless.guarantee=false",
+        "interceptor.classes=",
+        "metadata.recovery.strategy=rebootstrap",
+        "offset.store.method=broker",
+        "enable.auto.offset.store=true",
+        "enable.auto.offset.store=false\nenable.auto.commit=false",
+        "partition.assignment.strategy=cooperative-sticky, roundrobin",
+        "partition.assignment.strategy=range\ngroup.remote.assignor=range",
+    ] {
+        assert_eq!(refusals(lines), [false; 4], "{lines}");
+        assert_eq!(parse(lines).unsupported().next(), None, "{lines}");
+    }
+}
+
 #[test]
 fn a_program_overrides_the_file_under_either_name() {
     let properties =
