@@ -5,6 +5,7 @@
 //!
 //! | level | for |
 //! |---|---|
+//! | `error` | lost records that no call can report |
 //! | `warn` | whatever keeps records from moving, with the broker at fault |
 //! | `info` | changes of the cluster, the group or the producer ID |
 //! | `debug` | connections and retries |
@@ -23,6 +24,11 @@ macro_rules! emit {
             let _ = ($(&$argument,)*);
         }
     }};
+}
+
+#[cfg(feature = "std")]
+macro_rules! error {
+    ($($statement:tt)+) => { emit!(error, $($statement)+) };
 }
 
 macro_rules! warn {

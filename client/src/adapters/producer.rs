@@ -36,6 +36,17 @@ struct DeliveryReporter<H> {
     /// The context of the first record in the latest `undelivered`.
     #[cfg(feature = "std")]
     first_undelivered: producer::FailureContext,
+    /// The queue as the latest flush of an owned producer has left it.
+    #[cfg(feature = "std")]
+    queue_after_flush: Option<QueueSnapshot>,
+}
+
+/// The state of a producer's queue. It changes whenever a record is accepted or gets its outcome.
+#[cfg(feature = "std")]
+#[derive(Clone, Copy, PartialEq)]
+struct QueueSnapshot {
+    record_count: usize,
+    dequeued_batch_count: usize,
 }
 
 /// What a call waits for.
@@ -243,12 +254,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    /// The context of the first record in the latest [`ProduceError::Undelivered`].
-    #[cfg(feature = "std")]
-    pub(crate) fn first_undelivered(&self) -> &producer::FailureContext {
-        &self.reporter.first_undelivered
-    }
-
     /// Does the I/O that is due, and calls `send`. While `send` fails with `Error::Full`, this waits for memory and calls it
     /// again.
     ///
@@ -310,6 +315,36 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     }
 }
 
+/// For the producers of a `Client`.
+#[cfg(feature = "std")]
+impl<N, H> Producer<'_, N, H> {
+    /// The context of the first record in the latest [`ProduceError::Undelivered`].
+    pub(crate) fn first_undelivered(&self) -> &producer::FailureContext {
+        &self.reporter.first_undelivered
+    }
+
+    /// Removes and returns the failures that no call has returned yet.
+    pub(crate) fn take_undelivered(&mut self) -> Option<ProduceError> {
+        self.reporter.undelivered.take()
+    }
+
+    pub(crate) fn on_flush_ended(&mut self) {
+        self.reporter.queue_after_flush = Some(self.queue_snapshot());
+    }
+
+    /// Whether a flush has already returned with exactly the records that are queued.
+    pub(crate) fn is_unchanged_since_flush(&self) -> bool {
+        self.reporter.queue_after_flush == Some(self.queue_snapshot())
+    }
+
+    fn queue_snapshot(&self) -> QueueSnapshot {
+        QueueSnapshot {
+            record_count: self.machine.queued_record_count(),
+            dequeued_batch_count: self.machine.dequeued_batch_count(),
+        }
+    }
+}
+
 impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
     fn new(handler: Option<H>, undelivered: Option<ProduceError>) -> Self {
         DeliveryReporter {
@@ -317,6 +352,8 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
             undelivered,
             #[cfg(feature = "std")]
             first_undelivered: Default::default(),
+            #[cfg(feature = "std")]
+            queue_after_flush: None,
         }
     }
 

@@ -270,6 +270,7 @@ macro_rules! constructors {
             let settings = &self.settings;
             let mut producer = Producer::new(self.network()?, &settings.producer_config()?, settings.memory_len)?;
             producer.apply_settings(settings);
+            producer.finish_on_drop();
             if !settings.is_lazy {
                 producer.ready()$(.$await)??;
             }
@@ -285,6 +286,7 @@ macro_rules! constructors {
             let config = settings.producer_config()?;
             let mut producer = Producer::with_handler(self.network()?, &config, settings.memory_len, handler)?;
             producer.apply_settings(settings);
+            producer.finish_on_drop();
             if !settings.is_lazy {
                 producer.ready()$(.$await)??;
             }

@@ -19,6 +19,12 @@ use crate::producer::{Delivery, Flushed, Memory, ProduceError, ProducerConfig, R
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
+#[cfg(feature = "std")]
+use std::string::ToString;
+
+/// How long the drop of a blocking producer waits for its queued records.
+#[cfg(feature = "std")]
+const DROP_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Sends records from one thread or task. [`Client::producer`](crate::Client::producer) creates it.
 ///
@@ -33,7 +39,11 @@ use kafka_view::records::RecordBatch;
 /// # Ok::<(), kafka_view_client::ClientError>(())
 /// ```
 ///
-/// `send` only queues a record. **Call `flush` before you drop the producer**, because queued records are dropped with it.
+/// `send` only queues a record, and `flush` tells you whether the records are stored.
+///
+/// Dropping a `Producer<Std>` flushes for up to 5 seconds, unless the thread is panicking, or a flush has just failed or timed
+/// out. Other producers cannot wait in a drop, so **call `flush` before you drop them**. A producer from a `Client` logs an error
+/// with the number of records that its drop loses.
 ///
 /// The producer has no background task, so records leave only during calls of its methods. Wait with `run_for` instead of
 /// sleeping, or use a [`SharedProducer`](super::SharedProducer), which sends in the background.
@@ -44,6 +54,8 @@ use kafka_view::records::RecordBatch;
 /// handler of outcomes, if there is one.
 pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
     cell: ProducerCell<N, H>,
+    /// A `Drop` impl cannot have stricter bounds than its type, so a `Client` supplies the function that the drop calls.
+    on_drop: Option<fn(&mut ProducerCell<N, H>)>,
 }
 
 /// The producer, together with the configuration and the memory that it borrows.
@@ -90,10 +102,10 @@ waiting_methods! {
         ///
         /// Records were not stored, or may not have been. Or the client has an error that retrying is unlikely to fix, and the
         /// records stay queued.
-        async fn flush() -> Result<(), ProduceError>;
+        async fn flush() -> Result<(), ProduceError> = flush;
 
         /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
-        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError>;
+        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError> = flush_timeout;
 
         /// Sends and receives for a time. Use it instead of sleeping. It ends early with the errors of `flush`.
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
@@ -133,7 +145,7 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
             Memory::on_heap(memory_len),
             |config, memory| adapters::Producer::new(network, config, memory).map(add_handler),
         )?;
-        Ok(Producer { cell })
+        Ok(Producer { cell, on_drop: None })
     }
 }
 
@@ -184,6 +196,60 @@ impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> ApplySettings for Producer
     fn apply_settings(&mut self, settings: &ClientSettings) {
         self.with(|client| settings.apply_to(&mut client.machine));
     }
+}
+
+#[cfg(feature = "std")]
+#[allow(private_bounds, reason = "the method is private too")]
+impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
+    /// Makes a drop flush if it may block, and log the records that are lost.
+    ///
+    /// A pipeline's producer needs neither, because the inputs of its queued records are not committed.
+    pub(super) fn finish_on_drop(&mut self) {
+        self.on_drop = Some(|cell| cell.with_client_mut(finish));
+    }
+}
+
+impl<N, H> Drop for Producer<N, H> {
+    fn drop(&mut self) {
+        if let Some(on_drop) = self.on_drop {
+            on_drop(&mut self.cell);
+        }
+    }
+}
+
+#[cfg(feature = "std")]
+fn finish<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(client: &mut adapters::Producer<'_, N, H>) {
+    let may_block = N::IS_BLOCKING && !std::thread::panicking();
+    let mut flush_error = None;
+    if may_block && !client.machine.is_empty() && !client.is_unchanged_since_flush() {
+        flush_error = adapters::block_on(client.flush_timeout(DROP_FLUSH_TIMEOUT)).err();
+    }
+    for error in flush_error.into_iter().chain(client.take_undelivered()) {
+        error!("a producer was dropped with an error: {}", client.explain(error).to_string().as_str());
+    }
+    let count = client.machine.queued_record_count();
+    if count > 0 {
+        error!("a producer was dropped with queued records, so {} may not have been stored", count);
+    }
+}
+
+#[cfg(feature = "std")]
+async fn flush<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
+    client: &mut adapters::Producer<'_, N, H>,
+) -> Result<(), ClientError> {
+    let result = client.flush().await;
+    client.on_flush_ended();
+    result.map_err(|error| client.explain(error))
+}
+
+#[cfg(feature = "std")]
+async fn flush_timeout<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
+    client: &mut adapters::Producer<'_, N, H>,
+    timeout: Duration,
+) -> Result<Flushed, ClientError> {
+    let result = client.flush_timeout(timeout).await;
+    client.on_flush_ended();
+    result.map_err(|error| client.explain(error))
 }
 
 #[cfg(feature = "std")]

@@ -41,6 +41,13 @@ impl OverflowBatch {
         Some(OverflowBatch { encoded, queued_at, start, len: len.try_into().ok()? })
     }
 
+    /// The batches of an overflow, oldest first.
+    #[cfg(feature = "std")]
+    pub fn all(overflow: &[u8]) -> impl Iterator<Item = Self> {
+        let first = Self::read_description(overflow, 0);
+        core::iter::successors(first, |batch| Self::read_description(overflow, batch.range().end))
+    }
+
     /// The newest batch of an overflow.
     pub fn last(overflow: &[u8]) -> Option<Self> {
         let mut last = Self::read_description(overflow, 0)?;

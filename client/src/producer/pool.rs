@@ -316,6 +316,16 @@ impl<'m> BatchPool<'m> {
         self.slots().map(|slot| &self[slot])
     }
 
+    /// The number of records in all batches, including overflow batches.
+    #[cfg(feature = "std")]
+    pub fn record_count(&self) -> usize {
+        let in_slot = |slot| {
+            let overflow = OverflowBatch::all(self.overflow(slot)).map(|batch| batch.encoded.record_count());
+            self[slot].encoded.record_count() + overflow.sum::<usize>()
+        };
+        self.slots().map(in_slot).sum()
+    }
+
     /// The latest uptime at which the delivery timeout of any batch has started, including overflow batches.
     pub fn latest_queued_at(&self) -> Option<u64> {
         let queued_at = |slot| {

@@ -256,6 +256,12 @@ impl<'m> Producer<'m> {
         self.is_flush_waiting = is_awaited;
     }
 
+    /// The number of accepted records whose delivery has not been taken.
+    #[cfg(feature = "std")]
+    pub(crate) fn queued_record_count(&self) -> usize {
+        self.accumulator.pool.record_count()
+    }
+
     /// A number that changes whenever there may be room after [`Error::Full`].
     pub(crate) fn dequeued_batch_count(&self) -> usize {
         self.accumulator.pool.dequeued_count()

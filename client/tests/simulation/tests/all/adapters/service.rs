@@ -6,6 +6,7 @@ mod builder;
 mod busy_select;
 mod deadline;
 mod departure;
+mod dropped_producer;
 mod handles;
 #[cfg(not(kafka_view_small))]
 mod large_records;

@@ -1,0 +1,146 @@
+//! What becomes of the records of a producer that is dropped without a flush.
+
+use super::deadline::{Deadline, HOUR_MS};
+use super::tcp_broker::TcpBroker;
+use crate::adapters::TOPIC;
+use client_simulation::model::Topic;
+use client_simulation::trace::{self, take_client_log};
+use kafka_view_client::owned::{Producer, Std};
+use kafka_view_client::producer::{Flushed, Record};
+use kafka_view_client::{Client, Sasl};
+use log::Level;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::{Duration, Instant};
+
+/// Its records leave only in a flush. Errors are logged from here on.
+fn lingering(broker: &TcpBroker) -> Client {
+    trace::enable();
+    broker.client().configure_producer(|config| {
+        config.linger_ms = HOUR_MS;
+        config.delivery_timeout_ms = None;
+    })
+}
+
+fn queue(producer: &mut Producer<Std>, count: usize) {
+    for _ in 0..count {
+        producer.try_send(&Record::new(TOPIC, b"value").partition(0)).unwrap();
+    }
+}
+
+#[track_caller]
+fn assert_loss_is_logged(count: usize) {
+    let expected = format!("a producer was dropped with queued records, so {count} may not have been stored");
+    assert_eq!(take_client_log(Level::Error), [expected]);
+}
+
+/// A producer whose `flush_timeout` has just given up on three records. Their partition has its leader back.
+fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer<Std> {
+    broker.cluster().elect(0, -1, 0, 0);
+    let mut producer = lingering(broker).producer().unwrap();
+    queue(&mut producer, 3);
+    assert_eq!(producer.flush_timeout(Duration::from_millis(20)).unwrap(), Flushed::TimedOut);
+    broker.cluster().elect(0, 0, 0, 0);
+    producer
+}
+
+/// Drops the producer that `prepare` returns. Starts over with a new broker if a busy machine has used up the time of the drop.
+fn drop_in_time(prepare: impl Fn(&TcpBroker) -> Producer<Std>) -> TcpBroker {
+    let deadline = Deadline::start();
+    loop {
+        let broker = TcpBroker::start();
+        let producer = prepare(&broker);
+        let start = Instant::now();
+        drop(producer);
+        if start.elapsed() < Duration::from_secs(4) {
+            return broker;
+        }
+        take_client_log(Level::Error);
+        deadline.check();
+    }
+}
+
+#[test]
+fn a_blocking_producer_flushes() {
+    let broker = drop_in_time(|broker| {
+        let mut producer = lingering(broker).producer().unwrap();
+        queue(&mut producer, 100);
+        producer
+    });
+    assert_eq!(broker.values().len(), 100);
+    assert_eq!(take_client_log(Level::Error), [""; 0]);
+}
+
+#[test]
+fn a_drop_gives_up_in_an_outage_although_the_records_never_expire() {
+    let broker = TcpBroker::start();
+    broker.cluster().elect(0, -1, 0, 0);
+    let mut producer = lingering(&broker).producer().unwrap();
+    queue(&mut producer, 7);
+    drop(producer);
+    assert_loss_is_logged(7);
+}
+
+#[test]
+fn a_record_that_is_refused_during_the_drop_is_logged() {
+    drop_in_time(|broker| {
+        broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+        let mut producer = lingering(broker).producer().unwrap();
+        producer.try_send(&Record::new("small", &[0; 300])).unwrap();
+        producer
+    });
+    let log = take_client_log(Level::Error);
+    assert!(matches!(&log[..], [line] if line.contains("1 record was not stored")), "{log:?}");
+}
+
+#[test]
+fn a_panic_does_not_wait_for_a_flush() {
+    let broker = TcpBroker::start();
+    let mut producer = lingering(&broker).producer().unwrap();
+    let panics = AssertUnwindSafe(move || {
+        queue(&mut producer, 3);
+        panic!("on purpose");
+    });
+    catch_unwind(panics).unwrap_err();
+    assert_loss_is_logged(3);
+    assert_eq!(broker.values().len(), 0);
+}
+
+#[test]
+fn a_drop_does_not_repeat_a_flush_that_has_given_up() {
+    let broker = TcpBroker::start();
+    drop(after_a_flush_in_vain(&broker));
+    assert_loss_is_logged(3);
+    assert_eq!(broker.values().len(), 0);
+}
+
+#[test]
+fn a_drop_does_not_repeat_a_flush_that_has_failed() {
+    let broker = TcpBroker::start();
+    let client = lingering(&broker).sasl(Sasl::plain("user", "password"));
+    let mut producer = client.lazy().producer().unwrap();
+    queue(&mut producer, 3);
+    producer.flush().unwrap_err();
+    drop(producer);
+    assert_loss_is_logged(3);
+}
+
+#[test]
+fn a_record_after_a_flush_that_has_given_up_gets_its_chance() {
+    let broker = drop_in_time(|broker| {
+        let mut producer = after_a_flush_in_vain(broker);
+        queue(&mut producer, 1);
+        producer
+    });
+    assert_eq!(broker.values().len(), 4);
+}
+
+#[tokio::test]
+async fn an_async_producer_logs_the_number_of_its_records() {
+    let broker = TcpBroker::start();
+    let mut producer = lingering(&broker).tokio().producer().await.unwrap();
+    for partition in [0, 1, 1] {
+        producer.try_send(&Record::new(TOPIC, b"value").partition(partition)).unwrap();
+    }
+    drop(producer);
+    assert_loss_is_logged(3);
+}
