@@ -56,6 +56,8 @@ mod error;
 mod error_style;
 #[cfg(feature = "std")]
 mod explain;
+#[cfg(feature = "tokio")]
+mod failure_reports;
 mod group;
 mod leave_on_drop;
 #[cfg(feature = "std")]

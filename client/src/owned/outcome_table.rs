@@ -6,11 +6,12 @@
 
 use super::delivery_error::DeliveryError;
 use super::error::{ClientError, ErrorFacts, ErrorKind};
+use super::failure_reports::FailureReports;
 use super::reply::lock;
 use super::runtime::Tokio;
 use crate::adapters::TokioNetwork;
 use crate::error::Error;
-use crate::producer::{Delivery, FailureContext, Outcome, ProduceError};
+use crate::producer::{Delivery, FailureContext, Outcome};
 use core::fmt;
 use core::marker::PhantomData;
 use core::pin::Pin;
@@ -129,35 +130,6 @@ impl SharedOutcomeCells {
     }
 }
 
-/// Counts the records that have failed since the producer started, and keeps the cause of the latest failure.
-#[derive(Clone, Copy, Default)]
-pub(super) struct DeliveryFailureCounts {
-    refused: usize,
-    unknown: usize,
-    latest_cause: Option<Error>,
-}
-
-impl DeliveryFailureCounts {
-    /// Fails if records have failed since the `earlier` counts were read.
-    pub fn ensure_no_failures_since(self, earlier: DeliveryFailureCounts) -> Result<(), ProduceError> {
-        let refused = self.refused.wrapping_sub(earlier.refused);
-        let unknown = self.unknown.wrapping_sub(earlier.unknown);
-        match self.latest_cause {
-            Some(cause) if refused > 0 || unknown > 0 => Err(ProduceError::Undelivered { refused, unknown, cause }),
-            _ => Ok(()),
-        }
-    }
-
-    fn count_failure(&mut self, error: DeliveryError) {
-        let (count, cause) = match error {
-            DeliveryError::Refused(cause) => (&mut self.refused, cause),
-            DeliveryError::Unknown(cause) => (&mut self.unknown, cause),
-        };
-        *count = count.wrapping_add(1);
-        self.latest_cause = Some(cause);
-    }
-}
-
 /// The pages that still lack outcomes. A record's ID is `key * PAGE_LEN + index`, where `key` is its page's key in the slab.
 #[derive(Default)]
 pub(super) struct OutcomeTable {
@@ -166,7 +138,7 @@ pub(super) struct OutcomeTable {
     open_page: Option<usize>,
     /// The keys of the pages that have received outcomes since their waiting tasks were last woken.
     changed_pages: Vec<usize>,
-    failures: DeliveryFailureCounts,
+    pub failures: FailureReports,
     /// The circumstances of the latest failure.
     latest_failure_facts: ErrorFacts,
 }
@@ -273,8 +245,8 @@ impl OutcomeTable {
             .collect()
     }
 
-    pub fn failures(&self) -> DeliveryFailureCounts {
-        self.failures
+    pub fn has_pending_records(&self) -> bool {
+        self.pending_cells().next().is_some()
     }
 
     pub fn latest_failure_facts(&self) -> &ErrorFacts {

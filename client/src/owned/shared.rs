@@ -5,7 +5,8 @@
 use super::connect_error::ConnectError;
 use super::error::{ClientError, ErrorFacts, ErrorKind};
 use super::error_style::ErrorStyle;
-use super::outcome_table::{DeliveryFailureCounts, Queued};
+use super::failure_reports::{HandleId, ReportScope};
+use super::outcome_table::Queued;
 use super::partition_count::PartitionCountLookup;
 use super::ready::READY_POLL_INTERVAL_MS;
 use super::reply::{lock, reply_channel};
@@ -39,19 +40,16 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// ```
 ///
 /// The handle is cheap to clone. When the last handle is dropped, the producer closes in the background. If the runtime shuts
-/// down before that has finished, the records that are still pending fail with an unknown outcome. So await `close` at the end.
+/// down before that has finished, the records that are still pending fail with an unknown outcome, and the producer logs an error
+/// with their number. So await `close` at the end.
 ///
 /// A `Client` creates a `SharedProducer<Tokio>`. Without a parameter, the type is a producer on
 /// [a network of your own](super#a-network-of-your-own).
 pub struct SharedProducer<N = TokioNetwork> {
-    state_owner: Arc<CloseProducerOnDrop>,
-    /// The producer's failure counts when this handle was cloned or last flushed. The next flush reports only newer failures.
-    failures_at_last_flush: Mutex<DeliveryFailureCounts>,
+    state: Arc<Mutex<SharedProducerState>>,
+    id: HandleId,
     network: PhantomData<fn() -> N>,
 }
-
-/// Closes the producer when the last handle is gone.
-struct CloseProducerOnDrop(Arc<Mutex<SharedProducerState>>);
 
 /// Sending. For a producer from [`Client`](crate::Client), every `N::Error` is a [`ClientError`].
 // One block serves both kinds of producer, because a path such as `SharedProducer::flush` would otherwise be ambiguous.
@@ -94,8 +92,7 @@ impl<N: SharedReport> SharedProducer<N> {
     /// A handle reports each failure only once, so give each task that flushes its own clone. To find out which records failed,
     /// await their outcomes.
     pub async fn flush(&self) -> Result<(), N::Error<ProduceError>> {
-        let facts = || lock(&self.state_owner.0).outcomes.latest_failure_facts().clone();
-        self.await_outcomes().await.map_err(|error| N::report(error, facts))
+        self.flush_and_report(ReportScope::Flush).await
     }
 
     /// Refuses further records from all handles, and flushes. The background task then ends, and closes its connections.
@@ -105,10 +102,16 @@ impl<N: SharedReport> SharedProducer<N> {
     ///
     /// # Errors
     ///
-    /// The errors of [`flush`](Self::flush).
+    /// The errors of [`flush`](Self::flush), and every earlier failure that no handle has reported. So a fresh clone can close
+    /// the producer.
     pub async fn close(&self) -> Result<(), N::Error<ProduceError>> {
-        lock(&self.state_owner.0).close();
-        self.flush().await
+        lock(&self.state).close();
+        self.flush_and_report(ReportScope::Close).await
+    }
+
+    async fn flush_and_report(&self, scope: ReportScope) -> Result<(), N::Error<ProduceError>> {
+        let facts = || lock(&self.state).outcomes.latest_failure_facts().clone();
+        self.await_outcomes(scope).await.map_err(|error| N::report(error, facts))
     }
 }
 
@@ -134,7 +137,7 @@ impl SharedProducer<Tokio> {
     /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
     pub async fn ready(&self) -> Result<(), ClientError> {
         let (reply, result) = reply_channel();
-        lock(&self.state_owner.0).start_ready_check(reply);
+        lock(&self.state).start_ready_check(reply);
         result.await
     }
 
@@ -148,7 +151,7 @@ impl SharedProducer<Tokio> {
     pub async fn partition_count(&self, topic: &str) -> Result<u32, ClientError> {
         let mut lookup = PartitionCountLookup::new(topic);
         loop {
-            if let Poll::Ready(result) = lock(&self.state_owner.0).poll_partition_count(&mut lookup) {
+            if let Poll::Ready(result) = lock(&self.state).poll_partition_count(&mut lookup) {
                 return result;
             }
             tokio::time::sleep(Duration::from_millis(READY_POLL_INTERVAL_MS)).await;
@@ -161,7 +164,7 @@ impl SharedProducer<Tokio> {
     /// little longer than [`request_timeout_ms`](crate::Config::request_timeout_ms).
     #[must_use]
     pub fn last_failure(&self) -> Option<ClientError> {
-        lock(&self.state_owner.0).last_failure()
+        lock(&self.state).last_failure()
     }
 }
 
@@ -204,7 +207,7 @@ impl SharedProducer {
     /// The latest connection error. It is cleared when a broker answers again after a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<ConnectError> {
-        lock(&self.state_owner.0).last_error()
+        lock(&self.state).last_error()
     }
 }
 
@@ -214,16 +217,18 @@ impl<N> SharedProducer<N> {
         network: TokioNetwork<S>,
     ) -> Self {
         let state = Arc::new(Mutex::new(state));
-        tokio::spawn(producer_task(Arc::clone(&state), network));
-        SharedProducer {
-            state_owner: Arc::new(CloseProducerOnDrop(state)),
-            failures_at_last_flush: Mutex::default(),
-            network: PhantomData,
-        }
+        let producer = Self::new_handle(&state);
+        tokio::spawn(producer_task(state, network));
+        producer
+    }
+
+    fn new_handle(state: &Arc<Mutex<SharedProducerState>>) -> Self {
+        let id = lock(state).outcomes.failures.add_handle();
+        SharedProducer { state: Arc::clone(state), id, network: PhantomData }
     }
 
     async fn queue(&self, record: &Record<'_>) -> Result<Queued, Error> {
-        let mut call = SendCall::new(&self.state_owner.0);
+        let mut call = SendCall::new(&self.state);
         loop {
             match poll_fn(|context| call.poll_send(record, context)).await {
                 SendCallProgress::Done(result) => return result,
@@ -232,20 +237,18 @@ impl<N> SharedProducer<N> {
         }
     }
 
-    /// Flushes, and fails if records have failed since this handle's last flush.
-    async fn await_outcomes(&self) -> Result<(), ProduceError> {
-        let earlier_failures = *lock(&self.failures_at_last_flush);
+    /// Flushes, and fails if records within the scope have failed.
+    async fn await_outcomes(&self, scope: ReportScope) -> Result<(), ProduceError> {
+        let start = lock(&self.state).outcomes.failures.start_of(self.id);
         let pending = {
-            let mut state = lock(&self.state_owner.0);
+            let mut state = lock(&self.state);
             state.flush();
             state.outcomes.pending_outcome_futures()
         };
         for queued in pending {
             let _ = queued.await;
         }
-        let failures = lock(&self.state_owner.0).outcomes.failures();
-        *lock(&self.failures_at_last_flush) = failures;
-        failures.ensure_no_failures_since(earlier_failures)
+        lock(&self.state).outcomes.failures.report(self.id, start, scope)
     }
 }
 
@@ -268,24 +271,24 @@ impl SharedReport for TokioNetwork {
 
 impl<N> Clone for SharedProducer<N> {
     fn clone(&self) -> Self {
-        let failures = lock(&self.state_owner.0).outcomes.failures();
-        SharedProducer {
-            state_owner: Arc::clone(&self.state_owner),
-            failures_at_last_flush: Mutex::new(failures),
-            network: PhantomData,
-        }
+        Self::new_handle(&self.state)
     }
 }
 
-impl Drop for CloseProducerOnDrop {
+/// Closes the producer when the last handle is gone.
+impl<N> Drop for SharedProducer<N> {
     fn drop(&mut self) {
-        lock(&self.0).close();
+        let mut state = lock(&self.state);
+        state.outcomes.failures.remove_handle(self.id);
+        if !state.outcomes.failures.has_handles() {
+            state.close();
+        }
     }
 }
 
 impl<N> fmt::Debug for SharedProducer<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let last_error = lock(&self.state_owner.0).last_error();
+        let last_error = lock(&self.state).last_error();
         f.debug_struct("SharedProducer").field("last_error", &last_error).finish_non_exhaustive()
     }
 }

@@ -24,6 +24,7 @@ use core::task::{Context, Poll, Waker};
 use kafka_view::records::partition_for_key;
 use std::boxed::Box;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::string::ToString;
 use std::sync::Mutex;
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -276,11 +277,16 @@ impl SharedProducerState {
         })
     }
 
-    /// Closes the producer, and fails all calls and records that still wait.
+    /// Closes the producer, and fails all calls and records that still wait. Logs the failures that no `close` is about to report.
     pub fn on_task_ended(&mut self) {
+        let has_close_finished =
+            self.is_closed && self.outcomes.failures.has_handles() && !self.outcomes.has_pending_records();
         self.close();
         self.ready_calls = ReadyCalls::default();
         self.outcomes.fail_pending_records(Invalid::Closed.into(), ErrorFacts::default());
+        if let Some(error) = self.outcomes.failures.unreported().filter(|_| !has_close_finished) {
+            error!("a shared producer has ended without `close`: {}", error.to_string().as_str());
+        }
     }
 
     fn wake_background_task(&mut self) {

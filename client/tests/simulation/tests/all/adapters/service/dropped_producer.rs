@@ -144,3 +144,43 @@ async fn an_async_producer_logs_the_number_of_its_records() {
     drop(producer);
     assert_loss_is_logged(3);
 }
+
+#[test]
+fn a_shared_producer_logs_the_records_that_the_end_of_its_runtime_loses() {
+    for is_handle_kept in [false, true] {
+        let broker = TcpBroker::start();
+        broker.cluster().elect(0, -1, 0, 0);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let _handle = runtime.block_on(async {
+            let producer = lingering(&broker).tokio().shared_producer().await.unwrap();
+            for _ in 0..3 {
+                producer.send_record(&Record::new(TOPIC, b"value").partition(0)).await.unwrap();
+            }
+            is_handle_kept.then_some(producer)
+        });
+        drop(runtime);
+        let log = take_client_log(Level::Error);
+        assert!(matches!(&log[..], [line] if line.contains("(0 refused, 3 unknown)")), "{log:?}");
+    }
+}
+
+#[test]
+fn a_shared_producer_logs_a_failure_unless_close_returns_it() {
+    for is_closed in [false, true] {
+        let broker = TcpBroker::start();
+        broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let producer = lingering(&broker).tokio().shared_producer().await.unwrap();
+            let queued = producer.send("small", None, &[0; 300]).await.unwrap();
+            if is_closed {
+                producer.close().await.unwrap_err();
+            }
+            drop(producer);
+            queued.await.unwrap_err();
+        });
+        drop(runtime);
+        let log = take_client_log(Level::Error);
+        assert_eq!(log.iter().filter(|line| line.contains("(1 refused, 0 unknown)")).count(), usize::from(!is_closed));
+    }
+}

@@ -217,6 +217,22 @@ async fn a_refused_record_has_its_outcome_and_fails_one_flush_of_each_handle() {
 }
 
 #[tokio::test]
+async fn closing_through_a_fresh_clone_reports_the_failures_that_no_handle_has_reported() {
+    let cluster = shared(1);
+    cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+    let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
+    let too_large = Record::new("small", &[0; 300]).timestamp(0);
+    for _ in 0..2 {
+        producer.send_record(&too_large).await.unwrap().await.unwrap_err();
+    }
+    let other = producer.clone();
+    other.send_record(&too_large).await.unwrap();
+    assert!(matches!(other.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
+    assert!(matches!(producer.clone().close().await, Err(ProduceError::Undelivered { refused: 2, unknown: 0, .. })));
+    assert_eq!(producer.clone().close().await, Ok(()));
+}
+
+#[tokio::test]
 async fn a_task_that_waits_for_a_dead_leader_does_not_hold_up_the_others() {
     let producer = SharedProducer::connect(network(&shared(3)), &config(), LEN).await.unwrap();
     let (value, pause) = ([0; 2000], Duration::from_millis(300));
