@@ -41,6 +41,8 @@ mod keepalive;
 mod network;
 mod outbox;
 mod producer;
+#[cfg(feature = "std")]
+mod reach;
 mod share;
 #[cfg(feature = "std")]
 mod std_network;
@@ -79,6 +81,8 @@ pub(crate) use outbox::fail_if_held_too_long;
 pub use producer::Producer;
 #[cfg(feature = "tokio")]
 pub(crate) use producer::SEND_RETRY_MS;
+#[cfg(feature = "std")]
+pub(crate) use reach::Reach;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};

@@ -111,7 +111,7 @@ impl core::error::Error for Error {}
 
 /// Why a socket failed.
 ///
-/// The variants after [`Other`](Self::Other) come from a device's TLS connector, such as `kafka-view-tls`. A host's networks
+/// The variants for single causes of a TLS failure come from a device's connector, such as `kafka-view-tls`. A host's networks
 /// report [`Tls`](Self::Tls), and keep the details in their `last_error`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
@@ -160,6 +160,8 @@ pub enum NetworkError {
     /// The peer asked for a client certificate, and the connection ended before the peer accepted or refused it. A refusal looks
     /// like this if its alert is lost. So does a broken link, so another attempt may succeed.
     TlsClientAuthInterrupted,
+    /// A `Client` has not connected, because it would send its password or token to another machine without TLS.
+    PlaintextLogin,
 }
 
 impl NetworkError {
@@ -195,6 +197,7 @@ impl fmt::Display for NetworkError {
             NetworkError::TlsClientAuthInterrupted => {
                 "TLS was cut off at the client certificate; if it always is, the broker may be refusing it"
             }
+            NetworkError::PlaintextLogin => "the login needs TLS",
         })
     }
 }

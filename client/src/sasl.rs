@@ -63,6 +63,12 @@ impl<'a> Sasl<'a> {
         self.mechanism
     }
 
+    /// Whether an eavesdropper on a link without TLS can read the password or the token.
+    #[cfg(feature = "std")]
+    pub(crate) fn reveals_secret(&self) -> bool {
+        !self.mechanism.starts_with("SCRAM-")
+    }
+
     /// Writes the answer to the broker's challenge, or reports that the login is done. For the first message, `challenge` is
     /// empty.
     pub(crate) fn respond(

@@ -2,6 +2,7 @@
 
 use super::dial::{ConnectDeadline, ConnectPatience};
 use super::driver::MAX_WRITE_SLICES;
+use super::reach::{Reach, is_beyond_reach};
 #[cfg(feature = "rustls")]
 pub(super) use super::tls_session::TlsSession;
 use crate::error::NetworkError;
@@ -38,6 +39,7 @@ pub(super) struct HostNetworkCore {
     /// The latest error of each address that has failed recently. The oldest is first.
     peer_errors: Vec<PeerError>,
     pub suspects: SuspectAddresses,
+    pub reach: Reach,
     patience: ConnectPatience,
     /// The text and uptime of each recent warning.
     #[cfg(feature = "log")]
@@ -175,6 +177,7 @@ impl HostNetworkCore {
             last_error: None,
             peer_errors: Vec::new(),
             suspects: SuspectAddresses::default(),
+            reach: Reach::Anywhere,
             patience: ConnectPatience::default(),
             #[cfg(feature = "log")]
             recent_warnings: Vec::new(),
@@ -238,10 +241,11 @@ impl HostNetworkCore {
     /// details of errors that the `NetworkError` does not explain.
     pub fn record_error(&mut self, peer: &str, error: io::Error) -> NetworkError {
         let kind = error.kind();
+        let class = classify_io_error(&error);
         let error = PeerError { peer: peer.into(), source: error.into() };
         // The client's own warning names only the `NetworkError`, which says little for these three variants.
         #[cfg(feature = "log")]
-        if matches!(classify_io_error(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
+        if matches!(class, NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
             let text = std::format!("{error}");
             let level = if self.admit_warning(&text) { log::Level::Warn } else { log::Level::Debug };
             log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
@@ -252,7 +256,7 @@ impl HostNetworkCore {
         }
         self.peer_errors.push(error.clone());
         self.last_error = Some(io::Error::new(kind, error));
-        classify_io_error(kind)
+        class
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
@@ -290,7 +294,7 @@ impl NetworkDiagnostics<'_> {
     /// The latest error of a socket to `peer`, which is a host and a port, if that error was reported as `reported`.
     pub fn socket_error(&self, peer: &str, reported: NetworkError) -> Option<Arc<io::Error>> {
         let error = self.peer_errors.iter().find(|error| error.peer == peer)?;
-        (classify_io_error(error.source.kind()) == reported).then(|| Arc::clone(&error.source))
+        (classify_io_error(&error.source) == reported).then(|| Arc::clone(&error.source))
     }
 
     /// Whether a socket's error is a failure of TLS, whose message already has the cause and the remedy.
@@ -299,12 +303,13 @@ impl NetworkDiagnostics<'_> {
         if super::tls::is_handshake_error(error) {
             return true;
         }
-        classify_io_error(error.kind()) == NetworkError::Tls
+        classify_io_error(error) == NetworkError::Tls
     }
 }
 
-fn classify_io_error(kind: ErrorKind) -> NetworkError {
-    match kind {
+fn classify_io_error(error: &io::Error) -> NetworkError {
+    match error.kind() {
+        _ if is_beyond_reach(error) => NetworkError::PlaintextLogin,
         ErrorKind::NotFound => NetworkError::Resolve,
         ErrorKind::ConnectionRefused => NetworkError::Refused,
         ErrorKind::UnexpectedEof

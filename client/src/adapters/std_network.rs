@@ -10,6 +10,7 @@ use super::host::{
 };
 use super::keepalive;
 use super::network::{Blocking, Network};
+use super::reach::Reach;
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
 use crate::address::Address;
@@ -126,6 +127,10 @@ impl<S: Read + Write> StdNetwork<S> {
         self.host.last_error.as_ref()
     }
 
+    pub(crate) fn set_reach(&mut self, reach: Reach) {
+        self.host.reach = reach;
+    }
+
     pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
         self.host.diagnostics()
     }
@@ -175,7 +180,8 @@ impl<S: Read + Write> StdNetwork<S> {
         deadline: ConnectDeadline,
     ) -> io::Result<StdSocket<S>> {
         deadline.on_resolved();
-        let race = Race::new(self.host.suspects.sort_suspects_last(resolved), MIN_STAGGER, Instant::now());
+        let reachable = self.host.reach.select(resolved)?;
+        let race = Race::new(self.host.suspects.sort_suspects_last(reachable), MIN_STAGGER, Instant::now());
         let mut entry = StdSocket {
             host_name: address.host.into(),
             peer: address.to_string(),

@@ -3,6 +3,7 @@
 use super::dial::ConnectDeadline;
 use super::host::{NetworkDiagnostics, insert_socket};
 use super::network::Network;
+use super::reach::Reach;
 use super::std_network::StdNetwork;
 use crate::address::Address;
 use crate::error::NetworkError;
@@ -37,6 +38,10 @@ impl ThreadedDnsNetwork {
     /// The waker that ends the current or the next `wait`.
     pub fn waker(&self) -> Arc<mio::Waker> {
         Arc::clone(&self.waker)
+    }
+
+    pub fn set_reach(&mut self, reach: Reach) {
+        self.inner.set_reach(reach);
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {

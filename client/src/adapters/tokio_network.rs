@@ -10,6 +10,7 @@ use super::host::{
 };
 use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
+use super::reach::Reach;
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
 use crate::address::Address;
@@ -35,8 +36,8 @@ const YIELD_INTERVAL_MS: u64 = 2;
 
 /// A connection attempt. It returns the stream, and the peer's IP address if the network has chosen the address itself.
 type ConnectFuture<S> = Pin<Box<dyn Future<Output = io::Result<(S, Option<SocketAddr>)>> + Send>>;
-/// Starts a connection attempt, given the broker's address, the deadline to report progress to, and the IP addresses to try last.
-type BoxedConnector<S> = Box<dyn FnMut(Address<'_>, ConnectDeadline, &SuspectAddresses) -> ConnectFuture<S> + Send>;
+/// Starts a connection attempt, given the broker's address, the deadline to report progress to, and the rules for IP addresses.
+type BoxedConnector<S> = Box<dyn FnMut(Address<'_>, ConnectDeadline, &HostNetworkCore) -> ConnectFuture<S> + Send>;
 
 /// The network of the async clients on tokio. It spawns no tasks, and a slow broker does not delay the others.
 pub struct TokioNetwork<S = TcpStream> {
@@ -75,11 +76,15 @@ impl TokioNetwork {
     ///
     /// The system has no entropy.
     pub fn new() -> io::Result<Self> {
-        let network = Self::with_boxed_connector(Box::new(|address, deadline, suspects| {
+        let network = Self::with_boxed_connector(Box::new(|address, deadline, core| {
             let host = String::from(address.host);
             let port = address.port;
-            let suspects = suspects.clone();
-            Box::pin(async move { connect_with_keepalive(resolve(&host, port).await?, suspects, deadline).await })
+            let suspects = core.suspects.clone();
+            let reach = core.reach;
+            Box::pin(async move {
+                let addresses = reach.select(resolve(&host, port).await?)?;
+                connect_with_keepalive(addresses, suspects, deadline).await
+            })
         }))?;
         let reset_on_close = |stream: &TcpStream| reset_on_close(stream);
         Ok(TokioNetwork { has_keepalive: keepalive::IS_KEEPALIVE_TUNABLE, reset_on_close, ..network })
@@ -159,6 +164,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
+    }
+
+    pub(crate) fn set_reach(&mut self, reach: Reach) {
+        self.host.reach = reach;
     }
 
     pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
@@ -255,7 +264,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         let deadline = self.host.start_attempt(deadline_ms);
         let session =
             self.host.start_tls(address.host, &deadline).map_err(|error| self.host.record_error(&peer, error))?;
-        let attempt = (self.connect)(address, deadline.clone(), &self.host.suspects);
+        let attempt = (self.connect)(address, deadline.clone(), &self.host);
         let history = self.host.new_connection_health(deadline);
         insert_socket(
             &mut self.sockets,
@@ -411,8 +420,8 @@ mod tests {
     fn an_address_that_accepts_connections_in_vain_goes_last() {
         let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let resolved = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
-        let connect: BoxedConnector<_> = Box::new(move |_, deadline, suspects| {
-            Box::pin(connect_with_keepalive(resolved.into(), suspects.clone(), deadline))
+        let connect: BoxedConnector<_> = Box::new(move |_, deadline, core| {
+            Box::pin(connect_with_keepalive(resolved.into(), core.suspects.clone(), deadline))
         });
         let mut network = TokioNetwork::with_boxed_connector(connect).unwrap();
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {

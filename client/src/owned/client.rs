@@ -126,7 +126,9 @@ impl Client {
             let facts = ErrorFacts { source: Some(Arc::new(error)), unknown_keys, ..ErrorFacts::default() };
             ClientError::new(ErrorKind::Properties, facts)
         })?;
-        let settings = ClientSettings { tls, ..ClientSettings::new(BaseSettings::Properties(properties.into())) };
+        let allows_plaintext_secrets = properties.has_plaintext_login();
+        let base = BaseSettings::Properties(properties.into());
+        let settings = ClientSettings { tls, allows_plaintext_secrets, ..ClientSettings::new(base) };
         Ok(Client { settings, network: PhantomData })
     }
 
@@ -150,9 +152,22 @@ impl<N> Client<N> {
 
     /// Logs in with SASL, as in `Sasl::scram_sha_512(user, password)`. The credentials are copied.
     ///
+    /// PLAIN and OAUTHBEARER send their secret as it is. Without [`tls`](Self::tls), they therefore work only on loopback, unless
+    /// you call [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
+    ///
     /// Wrap a [`TokenSource`](crate::TokenSource) of your own in an `Arc`, so that it can be copied too.
     pub fn sasl(mut self, sasl: Sasl<'_>) -> Self {
         self.settings.sasl = Some(OwnedSasl::new(&sasl).map(Arc::new).ok_or(Invalid::TokenSource));
+        self
+    }
+
+    /// Lets PLAIN and OAUTHBEARER send their password or token to other machines without TLS, where anyone on the network can read
+    /// it. `security.protocol=SASL_PLAINTEXT` in the properties has the same effect.
+    ///
+    /// Otherwise, such a client accepts only `localhost` and loopback addresses as bootstrap servers, and connects to no broker
+    /// beyond loopback. The error is [`NetworkError::PlaintextLogin`](crate::NetworkError::PlaintextLogin).
+    pub fn allow_plaintext_secrets(mut self) -> Self {
+        self.settings.allows_plaintext_secrets = true;
         self
     }
 
@@ -268,7 +283,8 @@ macro_rules! constructors {
         /// Creates a producer, and [checks the cluster](Client#mistakes-show-at-the-start).
         pub $($async)? fn producer(&self) -> Result<Producer<$network>, ClientError> {
             let settings = &self.settings;
-            let mut producer = Producer::new(self.network()?, &settings.producer_config()?, settings.memory_len)?;
+            let config = settings.producer_config()?;
+            let mut producer = Producer::new(self.network(&config.client)?, &config, settings.memory_len)?;
             producer.apply_settings(settings);
             producer.finish_on_drop();
             if !settings.is_lazy {
@@ -284,7 +300,7 @@ macro_rules! constructors {
         {
             let settings = &self.settings;
             let config = settings.producer_config()?;
-            let mut producer = Producer::with_handler(self.network()?, &config, settings.memory_len, handler)?;
+            let mut producer = Producer::with_handler(self.network(&config.client)?, &config, settings.memory_len, handler)?;
             producer.apply_settings(settings);
             producer.finish_on_drop();
             if !settings.is_lazy {
@@ -296,7 +312,8 @@ macro_rules! constructors {
         /// Creates a consumer of the partitions that you assign to it, and [checks the cluster](Client#mistakes-show-at-the-start).
         pub $($async)? fn consumer(&self) -> Result<Consumer<$network>, ClientError> {
             let settings = &self.settings;
-            let mut consumer = Consumer::new(self.network()?, &settings.consumer_config()?, settings.memory_len)?;
+            let config = settings.consumer_config()?;
+            let mut consumer = Consumer::new(self.network(&config.client)?, &config, settings.memory_len)?;
             consumer.apply_settings(settings);
             if !settings.is_lazy {
                 consumer.ready()$(.$await)??;
@@ -308,7 +325,8 @@ macro_rules! constructors {
         /// It needs Kafka 4.0 or later. `group` replaces any `group.id` in the properties.
         pub $($async)? fn group_consumer(&self, group: &str, topics: &[&str]) -> Result<GroupConsumer<$network>, ClientError> {
             let settings = &self.settings;
-            let mut member = GroupConsumer::new(self.network()?, &settings.group_config(group, topics)?, settings.memory_len)?;
+            let config = settings.group_config(group, topics)?;
+            let mut member = GroupConsumer::new(self.network(&config.consumer.client)?, &config, settings.memory_len)?;
             member.apply_settings(settings);
             if !settings.is_lazy {
                 member.ready()$(.$await)??;
@@ -335,7 +353,7 @@ macro_rules! constructors {
         {
             let settings = &self.settings;
             let config = settings.share_config(group, topics)?;
-            let mut member = ShareConsumer::with_handler(self.network()?, &config, settings.memory_len, handler)?;
+            let mut member = ShareConsumer::with_handler(self.network(&config.client)?, &config, settings.memory_len, handler)?;
             member.apply_settings(settings);
             if !settings.is_lazy {
                 member.ready()$(.$await)??;
@@ -349,7 +367,9 @@ macro_rules! constructors {
             let settings = &self.settings;
             let input = settings.group_config(group, topics)?;
             let output = settings.producer_config()?;
-            let mut pipeline = Pipeline::new(self.network()?, &input, self.network()?, &output, settings.memory_len)?;
+            let input_network = self.network(&input.consumer.client)?;
+            let output_network = self.network(&output.client)?;
+            let mut pipeline = Pipeline::new(input_network, &input, output_network, &output, settings.memory_len)?;
             pipeline.apply_settings(settings);
             if !settings.is_lazy {
                 pipeline.ready()$(.$await)??;
@@ -357,8 +377,10 @@ macro_rules! constructors {
             Ok(pipeline)
         }
 
-        fn network(&self) -> Result<$network, ClientError> {
-            self.settings.$new_network().map($network)
+        fn network(&self, config: &Config<'_>) -> Result<$network, ClientError> {
+            let mut network = self.settings.$new_network()?;
+            network.set_reach(self.settings.reach(config)?);
+            Ok($network(network))
         }
     };
 }

@@ -3,15 +3,16 @@
 //! A configuration starts from the defaults or the properties. The builder's plain settings come next, and its closures last.
 
 use super::error::{ClientError, ErrorFacts};
-use crate::adapters::StdNetwork;
 #[cfg(feature = "rustls")]
 use crate::adapters::Tls;
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
+use crate::adapters::{Reach, StdNetwork};
+use crate::address::Address;
 use crate::cluster::{ClusterClient, is_legal_topic_name};
 use crate::config::Config;
 use crate::consumer::ConsumerConfig;
-use crate::error::{Error, Invalid};
+use crate::error::{Error, Invalid, NetworkError};
 use crate::group::GroupConfig;
 #[cfg(all(feature = "file", unix))]
 use crate::outbox::{OutboxConfig, StoredRecord};
@@ -48,6 +49,7 @@ pub(super) struct ClientSettings {
     pub sasl: Option<Result<Arc<OwnedSasl>, Invalid>>,
     #[cfg(feature = "rustls")]
     pub tls: Option<Tls>,
+    pub allows_plaintext_secrets: bool,
     pub offset_group: Option<String>,
     pub memory_len: usize,
     pub memory_limit: usize,
@@ -89,6 +91,7 @@ impl ClientSettings {
             sasl: None,
             #[cfg(feature = "rustls")]
             tls: None,
+            allows_plaintext_secrets: false,
             offset_group: None,
             memory_len: DEFAULT_MEMORY_LEN,
             memory_limit: DEFAULT_MEMORY_LIMIT,
@@ -121,6 +124,28 @@ impl ClientSettings {
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
         Ok(network)
+    }
+
+    /// Where the network of a client with this configuration may connect.
+    ///
+    /// Fails if a bootstrap server is out of reach, so that an outbox or a lazy client shows the mistake at its start too.
+    pub fn reach(&self, config: &Config<'_>) -> Result<Reach, ClientError> {
+        let reveals_secret = config.sasl.is_some_and(|sasl| sasl.reveals_secret()) && !self.has_tls();
+        let reach = if reveals_secret && !self.allows_plaintext_secrets { Reach::Loopback } else { Reach::Anywhere };
+        match Address::parse_list(config.bootstrap).flatten().find(|server| !reach.includes_host(server.host)) {
+            Some(server) => {
+                let facts = ErrorFacts::of_bootstrap_server(server);
+                Err(ClientError::new(Error::from(NetworkError::PlaintextLogin).into(), facts))
+            }
+            None => Ok(reach),
+        }
+    }
+
+    fn has_tls(&self) -> bool {
+        #[cfg(feature = "rustls")]
+        return self.tls.is_some();
+        #[cfg(not(feature = "rustls"))]
+        false
     }
 
     /// Gives a new sans-IO client the settings that are not part of its configuration.

@@ -120,6 +120,7 @@ impl SharedProducer<Tokio> {
     pub(super) fn with_settings(settings: &ClientSettings) -> Result<Self, ClientError> {
         let mut network = settings.tokio_network()?;
         let config = settings.producer_config()?;
+        network.set_reach(settings.reach(&config.client)?);
         let mut state = SharedProducerState::new(&config, settings.memory_len, network.entropy(), network.clock())?;
         state.producer.with_client_mut(|machine| settings.apply_to(machine));
         Ok(Self::spawn(state, network))

@@ -91,6 +91,11 @@ impl SecuritySettings {
         Ok(SecuritySettings { servers, has_tls: protocol.has_tls, login })
     }
 
+    /// Whether the protocol is `SASL_PLAINTEXT`.
+    pub fn has_plaintext_login(&self) -> bool {
+        self.login.is_some() && !self.has_tls
+    }
+
     pub fn sasl<'a>(&'a self, tokens: Option<&'a dyn TokenSource>) -> Result<Option<Sasl<'a>>, PropertyError> {
         let error = |problem| Err(PropertyError::new("sasl.mechanism", problem));
         match (&self.login, tokens) {

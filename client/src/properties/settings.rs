@@ -146,6 +146,11 @@ impl Properties {
         self.pairs.iter_with_comments().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
     }
 
+    /// Whether the properties choose `SASL_PLAINTEXT`.
+    pub(crate) fn has_plaintext_login(&self) -> bool {
+        self.security().is_ok_and(SecuritySettings::has_plaintext_login)
+    }
+
     fn security(&self) -> Result<&SecuritySettings, PropertyError> {
         let security = self.security.get_or_init(|| {
             let security = SecuritySettings::new(&self.pairs)?;

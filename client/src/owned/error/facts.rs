@@ -2,12 +2,14 @@
 
 use super::kind::ErrorKind;
 use crate::adapters::NetworkDiagnostics;
+use crate::address::Address;
 use crate::cluster::{BlamedPeer, Brokers, ClusterClient};
 use crate::connection::LoginFailure;
 use crate::consumer::ConsumeError;
 use crate::error::{Error, NetworkError};
 use crate::producer::{FailureContext, GiveUpReason};
 use kafka_view::{ApiKey, Str};
+use std::format;
 use std::path::PathBuf;
 use std::string::{String, ToString};
 use std::sync::Arc;
@@ -119,6 +121,13 @@ impl ErrorFacts {
     ) -> Self {
         let facts = Self::collect(kind, Some((&context.topic, context.partition)), client, network);
         ErrorFacts { give_up_reason: context.give_up_reason, ..facts }
+    }
+
+    /// The facts about a bootstrap server to which the client has not connected.
+    pub fn of_bootstrap_server(address: Address<'_>) -> Self {
+        let peer =
+            ErrorPeer { name: format!("bootstrap server {address}"), broker_id: None, address: address.to_string() };
+        ErrorFacts { peer: Some(peer), ..Self::default() }
     }
 
     /// Whether records have reached their delivery timeout although no connection to their leader has failed.

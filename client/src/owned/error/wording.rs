@@ -129,6 +129,9 @@ fn write_cause(f: &mut Formatter<'_>, cause: Error, facts: &ErrorFacts) -> fmt::
         },
         Error::Network(NetworkError::TimedOut) | Error::TimedOut => write!(f, "{peer} did not answer in time"),
         Error::Network(NetworkError::Tls) => write!(f, "TLS with {peer} failed"),
+        Error::Network(NetworkError::PlaintextLogin) => {
+            write!(f, "the login to {peer} would send the password or token without TLS")
+        }
         Error::Network(_) => {
             write!(f, "the connection to {peer} failed")?;
             facts.source.as_ref().map_or(Ok(()), |source| write!(f, ": {source}"))
@@ -264,6 +267,9 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
         _ if facts.is_tls_failure => return None,
         Error::TimedOut if facts.is_member_blocked => "check what blocks its loop, and wait with `run_for`",
         Error::Network(NetworkError::Tls) => return None,
+        Error::Network(NetworkError::PlaintextLogin) => {
+            "turn TLS on with `Client::tls`, or if you trust the network, call `Client::allow_plaintext_secrets`"
+        }
         Error::Network(NetworkError::Closed) => match facts.hint {
             Some(LoginFailure::MayExpectSasl) => {
                 "log in with `Client::sasl`, or with security.protocol and sasl.mechanism"

@@ -14,6 +14,8 @@ mod mistakes;
 mod owned;
 mod owned_outbox;
 mod partition_count;
+#[cfg(target_os = "linux")]
+mod plaintext_login;
 mod properties;
 mod property_templates;
 mod share;

@@ -44,7 +44,7 @@ fn on_tokio<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// The error with which every kind of client fails, both blocking and on tokio.
-fn error_of_all(client: Client) -> ClientError {
+pub(super) fn error_of_all(client: Client) -> ClientError {
     let client = impatient(client);
     let file = TestFile::new(&format!("{:?}.outbox", std::thread::current().id()));
     let mut errors = vec![
@@ -71,7 +71,7 @@ fn error_of_all(client: Client) -> ClientError {
 }
 
 #[track_caller]
-fn assert_mentions(error: &ClientError, parts: &[&str]) {
+pub(super) fn assert_mentions(error: &ClientError, parts: &[&str]) {
     for part in parts {
         assert!(error.to_string().contains(part), "no {part:?} in: {error}");
     }
