@@ -153,6 +153,7 @@ fn open_and_run(
     commands: &Receiver<OutboxCommand>,
 ) -> Result<(Reply<()>, Result<(), ClientError>), ClientError> {
     let config = settings.outbox_config()?;
+    network.set_reach(settings.reach(&config.producer.client)?);
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
     let refusals = RefCell::default();
