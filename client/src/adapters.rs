@@ -15,6 +15,9 @@
 //! All protocol state is in the clients, and none in their futures. You can drop any future, for example in a `select!`,
 //! and keep using the client. Each method documents what cancellation means for its arguments.
 
+#[cfg(feature = "x509")]
+#[doc(hidden)]
+pub mod basic_constraints;
 mod cluster;
 mod connection;
 mod consumer;

@@ -4,6 +4,7 @@ use crate::algorithms;
 use core::time::Duration;
 use heapless::Vec;
 use kafka_view_client::NetworkError;
+use kafka_view_client::adapters::basic_constraints::may_issue;
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use webpki::{EndEntityCert, Error, KeyUsage};
 
@@ -109,7 +110,8 @@ fn check_path(
     let anchors = [webpki::anchor_from_trusted_cert(&root)?];
     let usage = KeyUsage::server_auth();
     match leaf.verify_for_usage(algorithms::FOR_CERTIFICATES, &anchors, intermediates, date, usage, None, None) {
-        Ok(_) => Ok(()),
+        Ok(_) if leaf.der() == root || may_issue(&root) => Ok(()),
+        Ok(_) => Err(Error::EndEntityUsedAsCa),
         // `openssl req -x509` marks a self-signed certificate as a CA. rustls-webpki objects to that after it has checked the
         // dates. Such a certificate needs no further proof if it is itself a root.
         Err(Error::CaUsedAsEndEntity) if leaf.der() == root => Ok(()),

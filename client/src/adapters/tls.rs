@@ -8,6 +8,8 @@ mod identity;
 mod pem;
 mod settings;
 #[allow(clippy::missing_errors_doc, clippy::must_use_candidate, missing_docs, reason = "it is not part of the API")]
+mod trust;
+#[allow(clippy::missing_errors_doc, clippy::must_use_candidate, missing_docs, reason = "it is not part of the API")]
 mod verifier;
 
 pub(super) use error::{explain_handshake_error, is_handshake_error, tls_error};
@@ -22,5 +24,6 @@ pub use settings::Tls;
 pub mod setup {
     pub use super::identity::{defect_error, load_identity};
     pub use super::pem::{KeyPassword, Pem};
-    pub use super::verifier::{BrokerVerifier, TrustedCertificates};
+    pub use super::trust::{ChainVerifier, TrustedCertificates};
+    pub use super::verifier::BrokerVerifier;
 }

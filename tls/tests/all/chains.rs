@@ -255,7 +255,7 @@ fn any_of_several_roots_suffices() {
 /// rustls refuses such a certificate if it is marked as a CA, which is the default of `openssl req -x509`.
 #[test]
 fn a_self_signed_certificate_can_be_its_own_root() {
-    for is_ca in [IsCa::NoCa, IsCa::Ca(BasicConstraints::Unconstrained)] {
+    for is_ca in [IsCa::NoCa, IsCa::ExplicitNoCa, IsCa::Ca(BasicConstraints::Unconstrained)] {
         let self_signed = || {
             let mut broker = Entity::leaf(Key::P256, &[HOST]);
             broker.params.is_ca = is_ca;
@@ -276,6 +276,19 @@ fn a_self_signed_certificate_can_be_its_own_root() {
         broker.expire();
         let root = broker.self_signed();
         assert_eq!(ping(&root, HOST, root.clone(), &broker), Err(TlsExpired));
+    }
+}
+
+/// rustls takes every root for a CA.
+#[test]
+fn a_root_with_ca_false_vouches_for_no_other_certificate() {
+    for mut pki in [Pki::new(Key::P256, vec![Entity::ca("Root", Key::P256)]), Pki::private_ca()] {
+        let authority = pki.root();
+        pki.entities[pki.trusted].params.is_ca = IsCa::NoCa;
+        assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Ok(()));
+        pki.entities[pki.trusted].params.is_ca = IsCa::ExplicitNoCa;
+        assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Err(TlsInvalidCertificate));
+        assert_eq!(Device::trusting(&[&pki.root(), &authority]).ping(Echo::new(&pki)), Ok(()));
     }
 }
 

@@ -5,14 +5,13 @@
 //! dates, its purpose and its name are left to check. As with any certificate, the handshake proves that the broker has the key.
 
 use super::diagnosis::{CertificateFields, Defect, certificate_fields};
-use super::pem::Pem;
+use super::trust::{ChainVerifier, TrustedCertificates};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{VerifierBuilderError, WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use std::io;
+use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 use std::string::ToString;
 use std::sync::Arc;
 use std::vec::Vec;
@@ -23,14 +22,13 @@ use x509_cert::ext::pkix::{ExtendedKeyUsage, SubjectAltName};
 
 #[derive(Debug)]
 pub struct BrokerVerifier {
-    webpki: Arc<WebPkiServerVerifier>,
-    trusted: Vec<CertificateDer<'static>>,
+    chains: ChainVerifier<WebPkiServerVerifier>,
 }
 
 impl BrokerVerifier {
     pub fn new(trusted: TrustedCertificates, provider: Arc<CryptoProvider>) -> Result<Self, VerifierBuilderError> {
-        let webpki = WebPkiServerVerifier::builder_with_provider(trusted.roots.into(), provider).build()?;
-        Ok(BrokerVerifier { webpki, trusted: trusted.certificates })
+        let build = |roots| WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build();
+        Ok(BrokerVerifier { chains: ChainVerifier::new(&trusted, build)? })
     }
 }
 
@@ -43,7 +41,10 @@ impl ServerCertVerifier for BrokerVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let reason = match self.webpki.verify_server_cert(certificate, intermediates, host, ocsp_response, now) {
+        let verify = |webpki: &WebPkiServerVerifier| {
+            webpki.verify_server_cert(certificate, intermediates, host, ocsp_response, now)
+        };
+        let reason = match self.chains.verify(certificate, verify) {
             Err(Error::InvalidCertificate(reason)) => reason,
             result => return result,
         };
@@ -53,7 +54,7 @@ impl ServerCertVerifier for BrokerVerifier {
                 _ => Err(reason.into()),
             };
         };
-        if self.trusted.contains(certificate) {
+        if self.chains.is_trusted(certificate) {
             verify_self_signed(certificate, &fields, host, now)?;
             return Ok(ServerCertVerified::assertion());
         }
@@ -70,7 +71,10 @@ impl ServerCertVerifier for BrokerVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki.verify_tls12_signature(message, certificate, signature).map_err(blame_handshake_signature)
+        self.chains
+            .for_handshake()
+            .verify_tls12_signature(message, certificate, signature)
+            .map_err(blame_handshake_signature)
     }
 
     fn verify_tls13_signature(
@@ -79,52 +83,14 @@ impl ServerCertVerifier for BrokerVerifier {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.webpki.verify_tls13_signature(message, certificate, signature).map_err(blame_handshake_signature)
+        self.chains
+            .for_handshake()
+            .verify_tls13_signature(message, certificate, signature)
+            .map_err(blame_handshake_signature)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.webpki.supported_verify_schemes()
-    }
-}
-
-/// The certificates that are named as CAs.
-pub struct TrustedCertificates {
-    /// Only the subjects and the public keys.
-    pub roots: RootCertStore,
-    /// The whole certificates, where they are known. Only these can be a broker's own.
-    pub certificates: Vec<CertificateDer<'static>>,
-}
-
-impl TrustedCertificates {
-    pub fn from_roots(roots: RootCertStore) -> Self {
-        TrustedCertificates { roots, certificates: Vec::new() }
-    }
-
-    pub fn from_pem(pem: &Pem) -> io::Result<Self> {
-        let mut trusted = Self::from_roots(RootCertStore::empty());
-        for certificate in pem.certificates()? {
-            trusted.add(certificate).map_err(|_| pem.damage_error())?;
-        }
-        Ok(trusted)
-    }
-
-    /// Trusts those of the certificates that can be parsed.
-    pub(super) fn skip_damaged(certificates: Vec<CertificateDer<'static>>) -> Self {
-        let mut trusted = Self::from_roots(RootCertStore::empty());
-        for certificate in certificates {
-            let _ = trusted.add(certificate);
-        }
-        trusted
-    }
-
-    fn add(&mut self, certificate: CertificateDer<'static>) -> Result<(), Error> {
-        self.roots.add(CertificateDer::from_slice(&certificate))?;
-        self.certificates.push(certificate);
-        Ok(())
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.roots.is_empty()
+        self.chains.for_handshake().supported_verify_schemes()
     }
 }
 

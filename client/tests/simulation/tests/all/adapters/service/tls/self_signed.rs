@@ -7,7 +7,7 @@ use rcgen::{
     KeyPair, date_time_ymd,
 };
 use rustls::version::{TLS12, TLS13};
-use test_certificates::{Entity, Identity};
+use test_certificates::{Entity, Identity, Key};
 
 /// A self-signed certificate and its key, in PEM format.
 struct SelfSigned {
@@ -43,10 +43,10 @@ fn with_new_key(params: &CertificateParams) -> Entity {
     Entity { params: params.clone(), key: KeyPair::generate().unwrap() }
 }
 
-/// Parameters with and without CA:TRUE, and with and without a subjectAltName.
+/// Parameters with CA:TRUE, CA:FALSE or neither, and with and without a subjectAltName.
 fn kinds(host: &str) -> Vec<CertificateParams> {
     let mut kinds = Vec::new();
-    for is_ca in [IsCa::Ca(BasicConstraints::Unconstrained), IsCa::NoCa] {
+    for is_ca in [IsCa::Ca(BasicConstraints::Unconstrained), IsCa::NoCa, IsCa::ExplicitNoCa] {
         for alt_names in [vec![host.to_owned()], vec![]] {
             let mut params = CertificateParams::new(alt_names).unwrap();
             params.is_ca = is_ca;
@@ -146,7 +146,11 @@ fn the_purpose_and_critical_extensions_are_verified() {
 #[test]
 fn another_certificate_with_the_same_subject_is_refused() {
     for params in kinds(HOST) {
-        let cause = if params.is_ca == IsCa::NoCa { "another authority of the same name" } else { "unknown authority" };
+        let cause = if matches!(params.is_ca, IsCa::Ca(_)) {
+            "unknown authority"
+        } else {
+            "another authority of the same name"
+        };
         SelfSigned::new(&params).assert_refused(&SelfSigned::new(&params).trusted(), cause);
     }
 }
@@ -183,4 +187,26 @@ fn a_certificate_from_a_ca_with_ca_true_is_to_be_reissued_by_that_ca() {
     let port = serve_identity(&broker.pem(), &broker.key_pem(), &TLS13);
     let error = on_both(&authority.trusted(), port, 1).unwrap_err();
     assert!(error.contains("CA:TRUE") && error.contains("has your CA reissue it"), "{error}");
+}
+
+#[test]
+fn a_trusted_certificate_with_ca_false_vouches_for_no_other() {
+    let authority = Authority::new();
+    let connect = |trusted: &str, broker: &Identity| {
+        let port = serve_identity(&broker.pem(), &broker.key_pem(), &TLS13);
+        on_both(&Tls::from_ca_pem(trusted.as_bytes()).unwrap(), port, 1)
+    };
+    for params in kinds("other.example") {
+        for signer in [Identity::self_signed(with_new_key(&params)), authority.0.issue(with_new_key(&params))] {
+            let issued = signer.issue(Entity::new("leaf", Key::P256, &[HOST]));
+            let bundle = signer.pem() + &authority.0.pem();
+            for trusted in [&signer.pem(), &bundle] {
+                match connect(trusted, &issued) {
+                    Ok(()) => assert_ne!(params.is_ca, IsCa::ExplicitNoCa),
+                    Err(error) => assert!(params.is_ca == IsCa::ExplicitNoCa && error.contains("CA:FALSE"), "{error}"),
+                }
+            }
+            assert_eq!(connect(&bundle, &authority.issue(HOST)), Ok(()));
+        }
+    }
 }
