@@ -258,6 +258,23 @@ fn a_good_certificate_can_be_the_wrong_one() {
 }
 
 #[test]
+fn a_trusted_certificate_with_ca_false_vouches_for_no_other_broker() {
+    let site = Site(Scratch::new());
+    let mut entity = Entity::new("pinned", Key::P256, &["localhost"]);
+    entity.params.is_ca = rcgen::IsCa::ExplicitNoCa;
+    let pinned = Identity::self_signed(entity);
+    site.0.write("pinned.pem", pinned.pem());
+    site.0.write("broker.key", pinned.key_pem());
+    let (_gateway, handshakes) = site.connect("localhost", "pinned.pem", "pinned.pem");
+    handshakes.recv_timeout(PATIENCE).unwrap();
+
+    let issued = pinned.issue(Entity::leaf(Key::P256, &["localhost"]));
+    site.0.write("issued.pem", issued.pem());
+    site.0.write("broker.key", issued.key_pem());
+    site.connect("localhost", "issued.pem", "pinned.pem").0.wait_for("CA:FALSE");
+}
+
+#[test]
 fn a_self_signed_broker_is_trusted_if_it_is_configured_current_and_has_the_right_name() {
     let site = Site(Scratch::new());
     let install = |file, entity| {

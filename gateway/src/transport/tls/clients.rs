@@ -4,7 +4,7 @@ use super::certificate::Certificate;
 use super::{Error, provider, read_pem};
 use crate::config::{ListenerTls, Subject};
 use kafka_view_client::adapters::tls_diagnosis::{CertificateFields, certificate_fields};
-use kafka_view_client::adapters::tls_setup::TrustedCertificates;
+use kafka_view_client::adapters::tls_setup::{ChainVerifier, TrustedCertificates};
 use std::cmp::Reverse;
 use std::path::Path;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ type Authority = CertificateFields;
 #[derive(Debug)]
 pub struct Clients {
     /// Checks everything but the subject.
-    verifier: Arc<dyn ClientCertVerifier>,
+    verifier: ChainVerifier<dyn ClientCertVerifier>,
     /// The names of the CAs, by which a client chooses its certificate.
     pub(super) hints: Arc<[DistinguishedName]>,
     certificates: Vec<CertificateDer<'static>>,
@@ -37,22 +37,24 @@ impl Clients {
         let Some(path) = &config.client_ca else { return Ok(None) };
         let trusted = TrustedCertificates::from_pem(&read_pem(path)?)?;
         let authorities: Vec<_> = trusted.certificates.iter().filter_map(certificate_fields).collect();
-        let builder = WebPkiClientVerifier::builder_with_provider(trusted.roots.into(), provider());
-        let verifier = match &config.client_crl {
-            None => builder.build()?,
-            Some(path) => builder.with_crls(revocations(path, &authorities)?).build().map_err(|error| match error {
-                VerifierBuilderError::InvalidCrl(_) => Error::Crl(path.clone()),
-                other => other.into(),
-            })?,
+        let crls = config.client_crl.as_deref().map(|path| revocations(path, &authorities)).transpose()?;
+        let build = |roots| {
+            let builder = WebPkiClientVerifier::builder_with_provider(roots, provider());
+            builder.with_crls(crls.iter().flatten().cloned()).build()
         };
-        let hints = verifier.root_hint_subjects().into();
+        let verifier = ChainVerifier::new(&trusted, build).map_err(|error| match (error, &config.client_crl) {
+            (VerifierBuilderError::InvalidCrl(_), Some(path)) => Error::Crl(path.clone()),
+            (other, _) => other.into(),
+        })?;
+        let hints = verifier.for_handshake().root_hint_subjects().into();
         let certificates = trusted.certificates;
         Ok(Some(Clients { verifier, hints, certificates, authorities, subjects: config.client_subjects.clone() }))
     }
 
     /// Checks that the listener admits a certificate at this time.
     pub fn verify(&self, certificate: &Certificate, now: UnixTime) -> Result<(), rustls::Error> {
-        self.verifier.verify_client_cert(&certificate.own, &certificate.intermediates, now)?;
+        let Certificate { own, intermediates } = certificate;
+        self.verifier.verify(own, |verifier| verifier.verify_client_cert(own, intermediates, now))?;
         let Some(subjects) = &self.subjects else { return Ok(()) };
         match certificate.subject() {
             Some(name) if subjects.iter().any(|subject| subject.matches(&name)) => Ok(()),
