@@ -52,7 +52,8 @@ impl FailureReports {
     }
 
     pub fn remove_handle(&mut self, handle: HandleId) {
-        self.handles.remove(handle.0);
+        let removed = self.handles.try_remove(handle.0);
+        debug_assert!(removed.is_some(), "a handle is dropped once");
     }
 
     pub fn has_handles(&self) -> bool {
@@ -71,13 +72,15 @@ impl FailureReports {
 
     /// A call reads this before it waits, so that concurrent calls on one handle all report a failure.
     pub fn start_of(&self, handle: HandleId) -> HandleStart {
-        self.handles[handle.0]
+        let start = self.handles.get(handle.0);
+        debug_assert!(start.is_some(), "a handle stays until it is dropped");
+        start.copied().unwrap_or_default()
     }
 
     /// Returns the failures for a call that began at `start`, and marks them as reported.
     pub fn report(&mut self, handle: HandleId, start: HandleStart, scope: ReportScope) -> Result<(), ProduceError> {
         let own = self.total.minus(start.total);
-        let older = self.handles[handle.0].unreported;
+        let older = self.start_of(handle).unreported;
         let (reported, left) = match scope {
             ReportScope::Flush => (own, older),
             ReportScope::Close => (own.plus(older), FailureCounts::default()),
@@ -89,7 +92,9 @@ impl FailureReports {
                 other.unreported = other.unreported.min(left);
             }
         }
-        self.handles[handle.0] = HandleStart { total: self.total, unreported: left };
+        if let Some(next_start) = self.handles.get_mut(handle.0) {
+            *next_start = HandleStart { total: self.total, unreported: left };
+        }
         self.error_for(reported).map_or(Ok(()), Err)
     }
 
