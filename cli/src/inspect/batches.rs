@@ -4,7 +4,7 @@ use super::cut::CutBatch;
 use super::payload::{decompress, in_payload, in_records};
 use super::record::{self, Cursor};
 use super::record_field;
-use super::rows::{Region, Row, Rows};
+use super::rows::{Region, Role, Row, Rows};
 use crate::error::Fault;
 use crate::value::{blob, count, date};
 use kafka_view::compression::Codec;
@@ -25,15 +25,22 @@ pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, p
         match entry {
             Ok(batch) => {
                 let index = found.len();
-                found.push(rows.rows.len());
+                let first_row = rows.rows.len();
+                let earlier_faults = rows.faults.len();
+                found.push(first_row);
                 let path = || format!("{}, batch {index}", path());
                 let place = FaultLocation { at, path: &path, wrapper: None };
                 if batch.magic() < 2 {
-                    add_message(rows, &batch, start..end, place);
+                    add_message(rows, &batch, Role::Batch, start..end, place);
                 } else {
                     add_batch(rows, &batch, start..end, place);
                 }
                 rows.close_to(depth, end);
+                if rows.faults.len() > earlier_faults {
+                    for row in rows.rows.iter_mut().skip(first_row) {
+                        row.is_damaged = matches!(row.role, Role::Batch | Role::Compressed);
+                    }
+                }
             }
             Err(error) => {
                 add_unreadable(rows, error, start..end, batches.rest());
@@ -162,7 +169,7 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
         ),
     };
     let row = Row::new("RecordBatch", format!("v{}", batch.magic()), span.clone(), Region::Batch);
-    rows.open(row.value(value).about(about));
+    rows.open(row.value(value).about(about).role(Role::Batch));
     let crc = batch.compute_crc();
     add_header(rows, batch, span.start, batch.batch_length(), &about_crc("crc32c", batch, crc));
     if let Err(error) = batch.verify_crc_with(|_| crc) {
@@ -220,8 +227,8 @@ fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, 
     let codec = batch.codec();
     let name = if batch.magic() < 2 { "value" } else { "records" };
     let size = count(batch.payload().len(), "byte", "bytes");
-    let row =
-        Row::new(name, codec.to_string(), span.clone(), Region::Record).value(format!("compressed ({codec}), {size}"));
+    let row = Row::new(name, codec.to_string(), span.clone(), Region::Record).role(Role::Compressed);
+    let row = row.value(format!("compressed ({codec}), {size}"));
     let (payload, codec_fault) = decompress(batch, &rows.budget);
     let codec_fault = codec_fault.map(|fault| fault.shifted(place.at as u64).in_field((place.path)()));
     if payload.is_empty() {
@@ -263,7 +270,7 @@ fn add_inner_messages(rows: &mut Rows, payload: &[u8], place: FaultLocation<'_>)
     for (i, message) in messages.enumerate() {
         end = message.start().saturating_add(message.size());
         if rows.has_room(i) {
-            add_message(rows, &message, message.start()..end, place);
+            add_message(rows, &message, Role::Record(i), message.start()..end, place);
             rows.close_to(depth, end);
             shown_to = end;
         } else {
@@ -336,7 +343,7 @@ fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, length: i32, 
 }
 
 /// Adds the message of magic 0 or 1 that occupies `span` of the input. If it is compressed, it contains other messages.
-fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, role: Role, span: Range<usize>, place: FaultLocation<'_>) {
     let (magic, codec, crc) = (batch.magic(), batch.codec(), batch.compute_crc());
     let (about, about_offset) = match codec {
         Codec::None => ("A record in the format before Kafka 0.11.", "Offset of the record; a producer counts from 0."),
@@ -346,7 +353,7 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, pla
         ),
     };
     rows.count_element();
-    let row = Row::new("Message", format!("v{magic}"), span.clone(), Region::Batch);
+    let row = Row::new("Message", format!("v{magic}"), span.clone(), Region::Batch).role(role);
     rows.open(row.value(format!("offset {}", batch.base_offset())).about(about));
     let numbers = [
         number("offset", "int64", 8, batch.base_offset(), about_offset),
@@ -380,7 +387,9 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, pla
                     }
                     Some(bytes) => blob(bytes),
                 };
-                rows.add(Row::new(name, "bytes", from..cursor.at, Region::Record).value(value));
+                // The key of a compressed message belongs to no record.
+                let role = if codec == Codec::None { Role::Field(name) } else { Role::Encoding };
+                rows.add(Row::new(name, "bytes", from..cursor.at, Region::Record).value(value).role(role));
             }
         }
     }

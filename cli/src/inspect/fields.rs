@@ -1,7 +1,7 @@
 //! Turns a header or body into rows, guided by its schema.
 
 use super::part::Part;
-use super::rows::{Region, Row, Rows};
+use super::rows::{Region, Role, Row, Rows};
 use super::{batches, embedded, error_message, expected};
 use crate::names::type_name;
 use crate::value::{blob, count, first_sentence, hexed, number, quoted, snake_case};
@@ -75,7 +75,7 @@ pub fn add(rows: &mut Rows, part: &Part<'_>) -> Result<usize, usize> {
                 }
                 Hidden::add_row(hidden, rows, part, end);
                 rows.faults.push(part.fault(error).in_field(path).expected(expected));
-                rows.close_to(depth, end);
+                rows.break_off(depth, end);
                 return Err(end);
             }
         }
@@ -289,12 +289,18 @@ fn begin_struct(
     let (name, about) =
         part.message.names().struct_info(node).map_or(("", ""), |of| (of.name, first_sentence(of.about)));
     let marker = span.clone();
+    let whole = Role::Part { message: part.message, version: part.version };
     rows.open(match (field, step.index) {
-        (None, _) if !part.is_body() => Row::new(name, format!("v{}", part.version), span, part.region()).about(about),
-        (None, _) => {
-            Row::new(name, "struct", span, part.region()).about(format!("The message body, version {}.", part.version))
+        (None, _) if !part.is_body() => {
+            Row::new(name, format!("v{}", part.version), span, part.region()).about(about).role(whole)
         }
-        (Some(_), Some(i)) => Row::new(format!("{name}[{i}]"), name, span, part.region()).value("struct").about(about),
+        (None, _) => Row::new(name, "struct", span, part.region())
+            .about(format!("The message body, version {}.", part.version))
+            .role(whole),
+        (Some(_), Some(i)) => Row::new(format!("{name}[{i}]"), name, span, part.region())
+            .value("struct")
+            .about(about)
+            .role(Role::Element(i as usize)),
         (Some((_, info)), None) => field_row(part, info, name.to_owned(), span).value("struct"),
     });
     if !marker.is_empty() {
@@ -309,7 +315,7 @@ fn begin_struct(
 fn field_row(part: &Part<'_>, info: &FieldInfo, kind: String, span: Range<usize>) -> Row {
     // Kafka's protocol guide writes header fields in snake_case.
     let name = if part.is_header() { snake_case(info.name) } else { info.name.to_owned() };
-    Row::new(name, kind, span, part.region()).about(info.about)
+    Row::new(name, kind, span, part.region()).about(info.about).role(Role::Field(info.name))
 }
 
 /// The row of the length of an array or of records.
@@ -349,7 +355,8 @@ fn value_row(
         _ => with_length("null".to_owned(), None),
     };
     let row = match step.index {
-        Some(i) => Row::new(format!("{}[{i}]", field_type.name()), field_type.name(), span, part.region()),
+        Some(i) => Row::new(format!("{}[{i}]", field_type.name()), field_type.name(), span, part.region())
+            .role(Role::Element(i as usize)),
         None => field_row(part, info, type_name(part.message, field), span),
     };
     let more = match value {

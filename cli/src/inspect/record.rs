@@ -1,7 +1,7 @@
 //! Turns a record of magic 2 into rows, and finds the offsets of its fields.
 
 use super::control;
-use super::rows::{Region, Row, Rows};
+use super::rows::{Region, Role, Row, Rows};
 use crate::value::{blob, count, date, quoted};
 use kafka_view::records::{Record, RecordBatch};
 use kafka_view::varint;
@@ -102,12 +102,13 @@ pub(super) fn add(
     };
     rows.count_element();
     let row = Row::new(format!("Record[{index}]"), "record", cursor.at..cursor.at, Region::Record);
-    rows.open(row.value(format!("offset {}", record.offset)).about(about));
+    rows.open(row.value(format!("offset {}", record.offset)).about(about).role(Role::Record(index)));
     let time = date(record.timestamp).unwrap_or_else(|| record.timestamp.to_string());
-    let mut add = |name: &str, kind, read: ReadText, about: &str| {
+    let mut add = |name: &'static str, kind, read: ReadText, about: &str| {
         let from = cursor.at;
         let value = read(cursor);
-        rows.add(Row::new(name, kind, from..cursor.at, Region::Record).value(value).about(about));
+        let role = if kind == "bytes" { Role::Field(name) } else { Role::Encoding };
+        rows.add(Row::new(name, kind, from..cursor.at, Region::Record).value(value).about(about).role(role));
     };
     add("length", "varint", |cursor| cursor.number_text(), "Number of bytes after this field.");
     add("attributes", "int8", |cursor| i8::from_be_bytes([cursor.byte()]).to_string(), "Unused.");
@@ -122,7 +123,7 @@ pub(super) fn add(
 fn add_headers(rows: &mut Rows, record: &Record<'_>, cursor: &mut Cursor<'_>) {
     let from = cursor.at;
     let headers = count(record.headers.len(), "element", "elements");
-    let row = Row::new("headers", "[]header", from..from, Region::Record).value(headers);
+    let row = Row::new("headers", "[]header", from..from, Region::Record).value(headers).role(Role::Field("headers"));
     rows.open(row.about("Names and values that the application added."));
     let value = cursor.number_text();
     rows.add(Row::new("length", "varint", from..cursor.at, Region::Record).value(value));
@@ -137,7 +138,7 @@ fn add_headers(rows: &mut Rows, record: &Record<'_>, cursor: &mut Cursor<'_>) {
         }
         shown_to = cursor.at;
         let value = header.value.map_or_else(|| "null".to_owned(), blob);
-        let row = Row::new(format!("header[{i}]"), "header", from..cursor.at, Region::Record);
+        let row = Row::new(format!("header[{i}]"), "header", from..cursor.at, Region::Record).role(Role::Element(i));
         rows.add(row.value(format!("{} = {value}", quoted(header.key.as_bytes()))));
     }
     rows.add_hidden(hidden, "headers", shown_to..cursor.at, Region::Record);

@@ -3,6 +3,7 @@
 use super::budget::Budget;
 use crate::error::Fault;
 use crate::value::count;
+use kafka_view::messages::Message;
 use serde_json::{Value, json};
 use std::ops::Range;
 
@@ -27,6 +28,25 @@ pub enum Region {
     Rest,
 }
 
+/// What a row stands for among the values of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Nothing of its own: a length, a number in a batch header, or bytes that are not shown.
+    Encoding,
+    /// A header, a body, or a message in a bytes field.
+    Part { message: Message, version: i16 },
+    /// The field with this name in a struct or a record.
+    Field(&'static str),
+    /// The element with this index in an array or in the headers of a record.
+    Element(usize),
+    /// A batch, or a message of magic 0 or 1 that is not inside another.
+    Batch,
+    /// The compressed records of a batch.
+    Compressed,
+    /// The record with this index in a batch.
+    Record(usize),
+}
+
 /// A row of the object tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
@@ -48,6 +68,10 @@ pub struct Row {
     pub about: String,
     /// The part of the message that it belongs to.
     pub region: Region,
+    /// What it stands for.
+    pub role: Role,
+    /// Whether an error leaves its value incomplete or in doubt.
+    pub is_damaged: bool,
 }
 
 impl Row {
@@ -64,6 +88,8 @@ impl Row {
             size,
             about: String::new(),
             region,
+            role: Role::Encoding,
+            is_damaged: false,
         }
     }
 
@@ -83,6 +109,12 @@ impl Row {
     #[must_use]
     pub fn about(self, about: impl Into<String>) -> Self {
         Row { about: about.into(), ..self }
+    }
+
+    /// Sets the role.
+    #[must_use]
+    pub fn role(self, role: Role) -> Self {
+        Row { role, ..self }
     }
 
     /// The row as JSON, including the name of its message.
@@ -160,6 +192,16 @@ impl Rows {
                 row.size = end.saturating_sub(row.offset);
             }
         }
+    }
+
+    /// Like [`Rows::close_to`], for rows that an error interrupts.
+    pub fn break_off(&mut self, depth: usize, end: usize) {
+        for at in self.open.iter().skip(depth) {
+            if let Some(row) = self.rows.get_mut(*at) {
+                row.is_damaged = true;
+            }
+        }
+        self.close_to(depth, end);
     }
 
     /// Closes the innermost open row.
