@@ -116,6 +116,33 @@ fn errors_are_in_the_page() {
     tags(output.text());
 }
 
+/// Two SaslAuthenticate requests, whose client ID is a real `*`.
+#[test]
+fn masks_are_listed_for_each_message() {
+    let request = "00000013 0024 0001 00000007 0001 2a 00000004 00750070";
+    let input = [request, request].join("\n");
+    for (flag, expected) in [(None, json!([[[19, 23]], [[42, 46]]])), (Some("--show-secrets"), json!([[], []]))] {
+        let args: Vec<_> = ["explain", "--html", "--hex", "-"].into_iter().chain(flag).collect();
+        let output = kafka_view(&args, input.as_bytes());
+        let masked: Value = data(output.text()).iter().map(|message| message["masked"].clone()).collect();
+        assert_eq!(masked, expected);
+        assert_eq!(output.text().contains("<p class=\"finding masked\">"), flag.is_none());
+        assert_eq!(output.text().contains("AHUAcA=="), flag.is_some(), "the token in the JSON of the body");
+    }
+}
+
+#[test]
+fn a_body_that_is_too_large_has_no_json() {
+    for (ids, is_left_out) in [(3, false), (3000, true)] {
+        // A DescribeGroups request with IDs of 1 KiB, each byte of which takes six as JSON.
+        let id = [&[4, 0][..], &[1; 1 << 10]].concat();
+        let body = [u32::try_from(ids).unwrap().to_be_bytes().to_vec(), id.repeat(ids)].concat();
+        let page = page(&["explain", "--request", "DescribeGroups", "--version", "0", "--body", "--html", "-"], &body);
+        assert_eq!(data(&page)[0]["documents"]["1"].is_null(), is_left_out);
+        assert_eq!(page.contains("<p class=\"finding\">Because of its size"), is_left_out);
+    }
+}
+
 #[test]
 fn a_site_has_every_version_and_its_links_work() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("site");

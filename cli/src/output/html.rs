@@ -3,28 +3,38 @@
 //! A page holds the rows of [`crate::inspect`] and the bytes of each message as JSON. The script in `html/` draws them.
 //! Without it, the page shows the same text as a terminal.
 
+mod data;
+mod values;
+
 use super::notes::{self, CURRENT_KAFKA};
 use super::schema;
 use super::text::Text;
 use crate::error::Error;
 use crate::inspect::Explained;
-use crate::inspect::rows::Region;
 use crate::value::count;
-use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use serde_json::{Value, json};
-use std::collections::HashMap;
 use std::io::Write;
+use std::ops::Range;
+use values::Converter;
 
 /// The styles of all pages.
 pub(crate) const STYLES: &str = include_str!("html/page.css");
 /// The script of all pages.
 pub(crate) const SCRIPT: &str = concat!(
+    include_str!("html/text.js"),
+    include_str!("html/bytes.js"),
     include_str!("html/message.js"),
-    include_str!("html/lines.js"),
+    include_str!("html/json.js"),
+    include_str!("html/links.js"),
     include_str!("html/schema.js"),
+    include_str!("html/lines.js"),
+    include_str!("html/grid.js"),
+    include_str!("html/tree.js"),
+    include_str!("html/card.js"),
     include_str!("html/view.js"),
+    include_str!("html/messages.js"),
+    include_str!("html/search.js"),
     include_str!("html/page.js")
 );
 
@@ -40,14 +50,28 @@ pub(crate) enum Assets {
 /// A page under construction.
 #[derive(Default)]
 pub(crate) struct Page {
-    /// The id and the name of each message.
-    links: Vec<(String, String)>,
+    links: Vec<Link>,
     sections: Vec<Markup>,
     /// The declarations of the messages, each once.
     schemas: Vec<Message>,
+    /// The parts of the input that are masked, in ascending order.
+    masked: Vec<Range<usize>>,
+    converter: Converter,
+}
+
+/// A message in the list of a page's messages.
+struct Link {
+    id: String,
+    name: String,
+    has_errors: bool,
 }
 
 impl Page {
+    /// Creates a page for the messages of one input. `masked` lists its masked parts, which ascend and do not overlap.
+    pub(crate) fn of_input(masked: Vec<Range<usize>>) -> Self {
+        Page { masked, ..Page::default() }
+    }
+
     /// Adds a message. `id` is its name in links, or `None` for its number. `errors` are shown above the bytes, and `more` after them.
     pub(crate) fn add(
         &mut self,
@@ -57,13 +81,15 @@ impl Page {
         errors: &[String],
         more: &Markup,
     ) -> Result<(), Error> {
-        let (id, label) = match id {
+        let (id, name) = match id {
             Some(id) => (id.to_owned(), id.to_owned()),
             None => (self.links.len().saturating_add(1).to_string(), name(message)),
         };
         let mut plain = Vec::new();
         Text { out: &mut plain, colour: false, width: None }.message(input, message)?;
         let about = message.rows.first().map_or("", |row| &row.about);
+        let values = self.converter.convert(input, message);
+        let data = data::to_script(input, message, values, &self.masked);
         self.sections.push(html! {
             section.message id=(id) data-name=(message.name) data-start=(message.start) data-end=(message.end) {
                 header {
@@ -77,11 +103,11 @@ impl Page {
                 }
                 @for error in errors { pre.error { (error) } }
                 (more)
-                script.data type="application/json" { (in_script(&data(input, message))) }
+                script.data type="application/json" { (data) }
                 pre.plain { (String::from_utf8_lossy(&plain)) }
             }
         });
-        self.links.push((id, label));
+        self.links.push(Link { id, name, has_errors: !errors.is_empty() });
         if let Some(declaration) = Message::from_name(&message.name) {
             if !self.schemas.contains(&declaration) {
                 self.schemas.push(declaration);
@@ -92,15 +118,18 @@ impl Page {
 
     /// Writes the page. `title` is its name, and `more` follows the links to its messages.
     pub(crate) fn write(self, title: &str, assets: Assets, more: &Markup, out: &mut dyn Write) -> Result<(), Error> {
+        let links = html! {
+            @for link in &self.links { a.faulty[link.has_errors] href={ "#" (link.id) } { (link.name) } }
+        };
         let bar = html! {
             strong { (title) }
             @if self.links.len() > 2 {
                 details.messages {
                     summary { (count(self.links.len(), "message", "messages")) }
-                    nav aria-label="Messages" { @for (id, name) in &self.links { a href={ "#" (id) } { (name) } } }
+                    nav aria-label="Messages" { (links) }
                 }
             } @else if self.links.len() == 2 {
-                nav.messages aria-label="Messages" { @for (id, name) in &self.links { a href={ "#" (id) } { (name) } } }
+                nav.messages aria-label="Messages" { (links) }
             }
             (more)
             label.search {
@@ -119,7 +148,33 @@ impl Page {
                 }
             }
         };
-        write_document(title, assets, &bar, self.sections.iter().chain([&schemas]), out)
+        write_document(title, assets, &bar, [&self.findings()].into_iter().chain(&self.sections).chain([&schemas]), out)
+    }
+
+    /// What the reader must know, whichever message is shown.
+    fn findings(&self) -> Markup {
+        let faulty: Vec<_> = self.links.iter().filter(|link| link.has_errors).collect();
+        html! {
+            // The errors of a single message are in view anyway.
+            @if let Some(first) = faulty.first().filter(|_| self.links.len() > 1) {
+                p.finding.faulty {
+                    (faulty.len()) " of " (self.links.len()) " messages "
+                    @if faulty.len() == 1 { "has" } @else { "have" } " errors. "
+                    a href={ "#" (first.id) } { "Show the first" }
+                }
+            }
+            @if let Some(first) = self.masked.first() {
+                p.finding.masked {
+                    "Possible credentials are masked with " code { "*" } ". To see them, pass " code { "--show-secrets" } ". "
+                    a href=(format!("#at={:#x}-{:#x}", first.start, first.end.saturating_sub(1))) { "Show the first" }
+                }
+            }
+            @if self.converter.has_left_out() {
+                p.finding {
+                    "Because of its size, this page leaves out some JSON and decompressed records. You cannot copy or search them."
+                }
+            }
+        }
     }
 }
 
@@ -234,58 +289,4 @@ fn facts(message: &Explained) -> Markup {
             @for (name, value) in facts { @if let Some(value) = value { div { dt { (name) } dd { (value) } } } }
         }
     }
-}
-
-/// The bytes and rows of a message, for `Message` in `html/message.js`, which reads the numbers of a row in this order. Names, types, values and meanings
-/// are indices of `texts`, because most texts occur many times.
-fn data(input: &[u8], message: &Explained) -> Value {
-    let mut texts = Texts::default();
-    let rows: Vec<_> = message
-        .rows
-        .iter()
-        .map(|row| {
-            let value = row.value.as_deref().unwrap_or_default();
-            let [name, kind, value, about, region] =
-                [row.name.as_str(), &row.kind, value, &row.about, row.region.class()].map(|text| texts.number(text));
-            [row.depth, name, kind, value, about, region, row.offset, row.size, usize::from(row.decompressed)]
-        })
-        .collect();
-    let bytes = BASE64_STANDARD.encode(input.get(message.start..message.end).unwrap_or(&[]));
-    json!({ "start": message.start, "bytes": bytes, "texts": texts.all, "rows": rows })
-}
-
-/// Texts and their numbers.
-#[derive(Default)]
-struct Texts<'a> {
-    all: Vec<&'a str>,
-    numbers: HashMap<&'a str, usize>,
-}
-
-impl<'a> Texts<'a> {
-    fn number(&mut self, text: &'a str) -> usize {
-        *self.numbers.entry(text).or_insert_with(|| {
-            self.all.push(text);
-            self.all.len().saturating_sub(1)
-        })
-    }
-}
-
-impl Region {
-    /// Its class in the styles, which give it a colour.
-    const fn class(self) -> &'static str {
-        match self {
-            Region::Frame => "frame",
-            Region::Header => "header",
-            Region::Request | Region::Response => "body",
-            Region::Batch => "batch",
-            Region::Record => "record",
-            Region::Tags => "tags",
-            Region::Rest => "rest",
-        }
-    }
-}
-
-/// JSON that is safe inside a `script` element, which ends at the first `</script` even within a string.
-fn in_script(json: &Value) -> PreEscaped<String> {
-    PreEscaped(json.to_string().replace('<', "\\u003c"))
 }

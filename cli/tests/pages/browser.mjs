@@ -5,6 +5,15 @@ import { spawn } from 'node:child_process';
 /** The modifier of `press` for the Shift key. */
 export const SHIFT = 8;
 
+/** Keep Chromium from contacting its makers' servers. */
+const OFFLINE = [
+  '--disable-quic',
+  '--no-first-run',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+];
+
 /** A browser with one page. */
 export class Browser {
   #id = 0;
@@ -16,8 +25,9 @@ export class Browser {
 
   static async start() {
     const browser = new Browser();
+    const options = ['--headless=new', '--disable-gpu', '--hide-scrollbars', '--remote-debugging-pipe', ...OFFLINE];
     // Chromium's sandbox does not work for root.
-    const options = ['--headless=new', '--no-sandbox', '--disable-gpu', '--hide-scrollbars', '--remote-debugging-pipe'];
+    if (process.getuid?.() === 0) options.push('--no-sandbox');
     browser.process = spawn('chromium', options, { stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'] });
     [, , , browser.requests, browser.responses] = browser.process.stdio;
     // Messages are JSON, and a zero byte ends each.
@@ -30,10 +40,13 @@ export class Browser {
       }
       chunks.push(chunk);
     });
+    await browser.send('Browser.grantPermissions', { permissions: ['clipboardReadWrite', 'clipboardSanitizedWrite'] });
     const { targetId } = await browser.send('Target.createTarget', { url: 'about:blank' });
     browser.#session = (await browser.send('Target.attachToTarget', { targetId, flatten: true })).sessionId;
     for (const domain of ['Page', 'Runtime', 'Log']) await browser.send(`${domain}.enable`);
     await browser.send('Performance.enable', { timeDomain: 'threadTicks' });
+    // Only a page with the focus may use the clipboard.
+    await browser.send('Emulation.setFocusEmulationEnabled', { enabled: true });
     return browser;
   }
 
@@ -100,25 +113,57 @@ export class Browser {
     return (await used()) - before;
   }
 
-  /** Sets the size of the window and the preferred colours. */
+  /** Sets the size of the window and the preferred colours. A narrow window is a phone's, with a touch screen. */
   async resize(width, height, colours = 'light') {
     await this.send('Emulation.setDeviceMetricsOverride', { width, height, deviceScaleFactor: 1, mobile: false });
+    await this.send('Emulation.setTouchEmulationEnabled', { enabled: width < 600 });
     await this.send('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-color-scheme', value: colours }] });
   }
 
-  /** Scrolls to an element, moves the mouse to the middle of its left edge, and presses a button if there is one. */
-  async point(selector, button) {
-    const place = await this.run((wanted) => {
+  /** Waits until the page has handled its events and is drawn. */
+  async settle() {
+    await this.run(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
+  }
+
+  /** Scrolls to an element, and returns a place near the middle of its left edge. */
+  place(selector) {
+    return this.run((wanted) => {
       const found = document.querySelector(wanted);
       found.scrollIntoView({ block: 'center' });
       const { x, y, height } = found.getBoundingClientRect();
       return { x: x + 8, y: y + height / 2 };
     }, selector);
+  }
+
+  /** Moves the mouse to an element, and presses a button if there is one. */
+  async point(selector, button, modifiers = 0) {
+    const place = await this.place(selector);
+    await (button ? this.drag([place], button, modifiers) : this.hover(place));
+  }
+
+  async hover(place) {
     await this.send('Input.dispatchMouseEvent', { type: 'mouseMoved', ...place });
-    if (!button) return;
-    for (const type of ['mousePressed', 'mouseReleased']) {
-      await this.send('Input.dispatchMouseEvent', { type, ...place, button, clickCount: 1 });
-    }
+  }
+
+  /** Presses a button of the mouse at the first place, and releases it at the last. */
+  async drag([first, ...rest], button = 'left', modifiers = 0) {
+    const send = (type, place) =>
+      this.send('Input.dispatchMouseEvent', { type, ...place, button, modifiers, clickCount: 1 });
+    await this.hover(first);
+    await send('mousePressed', first);
+    for (const place of rest) await send('mouseMoved', place);
+    await send('mouseReleased', rest.at(-1) ?? first);
+  }
+
+  /** Puts a finger on the first place, and lifts it at the last. */
+  async touch(...places) {
+    // With its own times, a tap stays a tap on a busy machine.
+    let timestamp = Date.now() / 1000;
+    const send = (type, touchPoints) =>
+      this.send('Input.dispatchTouchEvent', { type, touchPoints, timestamp: (timestamp += 0.02) });
+    const moves = places.map((place, i) => send(i ? 'touchMove' : 'touchStart', [place]));
+    await Promise.all([...moves, send('touchEnd', [])]);
+    await this.settle();
   }
 
   /** Clicks a link within the page, and waits for `hashchange`, which the browser fires some time after the click. */

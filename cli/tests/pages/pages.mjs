@@ -1,88 +1,31 @@
 // Tests the web pages in headless Chromium. `.ci/full pages` installs what this needs, and runs it.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, afterEach, before, beforeEach, test } from 'node:test';
-import { Browser, SHIFT } from './browser.mjs';
-
-const project = new URL('../../../', import.meta.url).pathname;
-const folder = mkdtempSync(join(tmpdir(), 'pages-'));
-let browser;
-
-/** Runs the command. Notes about its input are not shown. */
-const kafkaView = (args, input) =>
-  execFileSync(join(project, 'target/debug/kafka-view'), args, {
-    input,
-    maxBuffer: 1 << 30,
-    stdio: ['pipe', 'pipe', 'ignore'],
-  });
-
-/** Writes a page, and returns its address. */
-function page(name, args, input) {
-  writeFileSync(join(folder, name), kafkaView([...args, '--html'], input));
-  return `file://${folder}/${name}`;
-}
-
-/** A page with a response that a broker sent. It has eight records. */
-const captured = () =>
-  page('captured.html', [
-    'explain',
-    '--response',
-    'ShareFetch',
-    '--version',
-    '1',
-    join(project, 'examples/data/share-fetch-response.bin'),
-  ]);
-
-/** A message that is one large field, and how to explain it. */
-const saslToken = (size) => {
-  const json = JSON.stringify({ authBytes: Buffer.alloc(size, 'kafka').toString('base64') });
-  return kafkaView(['encode', 'SaslAuthenticateRequest', '--version', '2'], json);
-};
-const explainToken = ['explain', '--request', 'SaslAuthenticate', '--version', '2', '--body', '--show-secrets', '-'];
-
-before(async () => {
-  browser = await Browser.start();
-});
-beforeEach(() => browser.resize(1280, 900));
-afterEach(() => assert.deepEqual(browser.errors.splice(0), [], 'errors in the console'));
-after(() => {
-  browser.close();
-  rmSync(folder, { recursive: true });
-});
-
-/** What the page shows. */
-const state = () =>
-  browser.run(() => {
-    const texts = (selector) => [...document.querySelectorAll(selector)].map(({ textContent }) => textContent);
-    return {
-      selected: texts('[aria-selected="true"] .name').join(),
-      lit: texts('b.lit').join(' '),
-      characters: texts('i.lit').join(''),
-      near: texts('b.near').join(' '),
-      nearField: texts('.field.near .name').join(),
-      title: texts('.details h2').join(),
-      path: texts('.path button'),
-      found: texts('.search output').join(),
-      focused: document.activeElement.querySelector('.name')?.textContent ?? document.activeElement.className,
-    };
-  });
-
-/** A selector for the row of a field. */
-const row = (name, index = 0) =>
-  browser.run(
-    (wanted, at) => {
-      const named = [...document.querySelectorAll('.field')].filter(
-        (field) => field.querySelector('.name').textContent === wanted,
-      );
-      return `.field[data-row="${named[at].dataset.row}"]`;
-    },
-    name,
-    index,
-  );
+import { test } from 'node:test';
+import { SHIFT } from './browser.mjs';
+import './clipboard.mjs';
+import {
+  browser,
+  button,
+  captured,
+  explainToken,
+  isInView,
+  kafkaView,
+  oneLargeField,
+  page,
+  produce,
+  produceBody,
+  project,
+  row,
+  saslToken,
+  site,
+  state,
+  vectors,
+  zstd,
+} from './support.mjs';
+import './windows.mjs';
 
 test('pointing at a field lights its bytes, and the other way round', async () => {
   await browser.open(captured());
@@ -112,33 +55,19 @@ test('links lead to fields and bytes', async () => {
   assert.equal((await state()).selected, 'CurrentLeader');
 
   // The link to each field leads back to it, also in decompressed records.
-  const compressed = readFileSync(join(project, 'tests/data/records/batches.jsonl'), 'utf8')
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => JSON.parse(line))
-    .find(
-      ({ expect }) =>
-        expect.batches.length === 1 && expect.batches[0].codec === 'gzip' && expect.batches[0].magic === 2,
-    );
-  const json = {
-    topicData: [{ name: 't', partitionData: [{ records: Buffer.from(compressed.hex, 'hex').toString('base64') }] }],
-  };
-  const body = kafkaView(['encode', 'ProduceRequest', '--version', '9'], JSON.stringify(json));
-  for (const address of [
-    url,
-    page('compressed.html', ['explain', '--request', 'Produce', '--version', '9', '--body', '-'], body),
-  ]) {
+  const compressed = vectors('records/batches.jsonl').find(
+    ({ expect: { batches } }) => batches.length === 1 && batches[0].codec === 'gzip' && batches[0].magic === 2,
+  );
+  for (const address of [url, produce(Buffer.from(compressed.hex, 'hex'))]) {
     await browser.open(address);
     const wrong = await browser.run(() => {
-      const view = new View(document.querySelector('.message'));
-      return view.message.rows
-        .slice(1)
-        .filter((wanted) => {
-          view.select({ row: wanted });
-          const link = new URLSearchParams(view.link().slice(1));
-          return view.resolve(link.get('at'), link.get('field')).row !== wanted;
-        })
-        .map(({ name }) => name);
+      const { view } = messages;
+      const leadsBack = (wanted) => {
+        const link = new URLSearchParams(view.address(view.message.whole(wanted)).split('#')[1]);
+        view.follow(link.get('at'), link.get('field'));
+        return view.selection.row === wanted;
+      };
+      return view.message.rows.slice(1).flatMap((wanted) => (leadsBack(wanted) ? [] : [wanted.name]));
     });
     assert.deepEqual(wrong, []);
   }
@@ -166,6 +95,98 @@ test('a search finds names, values, text and hex', async () => {
   assert.equal((await state()).found, '');
 });
 
+/** Types a query into the search box. */
+async function searchFor(text) {
+  await browser.run(() => document.querySelector('.search input').select());
+  await browser.type(text);
+  return state();
+}
+
+test('a search finds text in decompressed records, and shows it', async () => {
+  await browser.open(zstd());
+  for (const query of ['temperature', 'TEMPERATURE', '74 65 6d 70 65 72']) {
+    const { found, selected, card } = await searchFor(query);
+    assert.deepEqual([found, selected], ['1 of 170', 'value'], query);
+    assert.match(card, /"temperature/);
+  }
+});
+
+test('a search covers all messages of a page', async () => {
+  await browser.open(site('ShareFetch-1.html'));
+  let { found, message, selected } = await searchFor('AcquisitionLock');
+  assert.deepEqual([found, message, selected], ['1 of 1', 'ShareFetchResponse v1', 'AcquisitionLockTimeoutMs']);
+  await browser.follow('.messages a[href="#request"]');
+  assert.equal((await state()).found, '1 of 1');
+  await searchFor('correlation_id');
+  for (const expected of ['2 of 2 ShareFetchResponse v1', '1 of 2 ShareFetchRequest v1']) {
+    await browser.press('Enter');
+    ({ found, message } = await state());
+    assert.equal(`${found} ${message}`, expected);
+  }
+  await browser.open(threeRequests());
+  assert.equal((await searchFor('baseOffset')).message, 'ProduceRequest v9');
+});
+
+/** A page with an ApiVersions request, a SASL token, and a Produce request whose batch has a wrong checksum. */
+function threeRequests() {
+  const batch = readFileSync(join(project, 'tests/data/zstd/java-one.batch'));
+  batch[17] ^= 1;
+  const frame = (key, version, body) => {
+    const header = Buffer.from([0, 0, 0, 0, 0, key, 0, version, 0, 0, 0, 7, 0, 1, 0x2a, 0]);
+    header.writeInt32BE(header.length - 4 + body.length);
+    return Buffer.concat([header, body]);
+  };
+  const frames = [frame(18, 3, Buffer.from([1, 1, 0])), frame(36, 2, saslToken(4)), frame(0, 9, produceBody(batch))];
+  return page('three.html', ['explain', '-'], Buffer.concat(frames));
+}
+
+test('the first screen tells of errors and masks in any message, and a mask does not look like data', async () => {
+  const url = threeRequests();
+  for (const width of [390, 1280]) {
+    await browser.resize(width, 720);
+    await browser.open(url);
+    const findings = await browser.run(() => [...document.querySelectorAll('.finding')].map((it) => it.innerText));
+    assert.match(findings.join('\n'), /^1 of 3 messages has errors.*\n.*credentials are masked/);
+    assert((await isInView('.finding.faulty')) && (await isInView('.finding.masked')));
+  }
+  await browser.follow('.finding.faulty a');
+  assert.equal((await state()).message, 'ProduceRequest v9');
+  assert(await isInView('.message:not([hidden]) .error'));
+  await browser.follow('.finding.masked a');
+  const { selected, lit, card } = await state();
+  assert.deepEqual([selected, lit], ['AuthBytes', '** ** ** **']);
+  assert.match(card, /masked/);
+  await browser.point(await row('client_id'), 'left');
+  assert.equal((await state()).lit, '00 01 2a', 'a real star');
+});
+
+test('an error in compressed records links to their batch', async () => {
+  const batch = readFileSync(join(project, 'tests/data/zstd/java-one.batch')).subarray(0, -3);
+  batch.writeInt32BE(batch.length - 12, 8);
+  await browser.open(produce(batch));
+  const error = await browser.run(() => [...document.querySelectorAll('.error')].at(-1).textContent);
+  assert.match(error, /at byte \d+ of the compressed records/);
+  await browser.follow('.error:has(+ .data) a');
+  assert.equal((await state()).selected, 'baseOffset');
+});
+
+test('Shift extends the selection from a field of the tree', async () => {
+  await browser.open(captured());
+  await browser.point(await row('ErrorCode'), 'left');
+  await browser.point('b[data-from="16"]', 'left', SHIFT);
+  assert.equal((await state()).lit, '00 00 00 00');
+});
+
+test('Next and the path keep the focus', async () => {
+  await browser.open(`${captured()}#field=ErrorCode`);
+  await browser.run((next) => document.querySelector(next).focus(), await button('Next →'));
+  await browser.press('Enter');
+  await browser.press('Enter');
+  assert.equal((await state()).selected, 'AcquisitionLockTimeoutMs');
+  await browser.point('.path button', 'left');
+  assert.equal(await browser.run(() => document.activeElement.textContent), 'ShareFetchResponse');
+});
+
 test('the keyboard reaches everything', async () => {
   await browser.open(`${captured()}#field=ErrorCode`);
   // Tab visits each element that a pointer can use, and all show that they have the focus.
@@ -179,7 +200,7 @@ test('the keyboard reaches everything', async () => {
   });
   for (let i = 0; i < 40; i++) await browser.press('Tab');
   const problems = await browser.run(() => {
-    const usable = [...document.querySelectorAll('a, button, input, summary, [role=grid], [role=tree]')];
+    const usable = [...document.querySelectorAll('a, button:enabled, input, summary, [role=grid], [role=tree]')];
     const isVisited = (found) =>
       visited.some((other) => other === found || (found.role === 'tree' && found.contains(other)));
     const missed = usable.filter((found) => found.checkVisibility() && !isVisited(found));
@@ -215,38 +236,6 @@ test('the keyboard reaches everything', async () => {
   assert.equal(active, '3a');
 });
 
-test('a field as JSON is what `kafka-view json` prints', async () => {
-  await browser.open(captured());
-  const vectors = readdirSync(join(project, 'tests/data/messages')).flatMap((file) =>
-    readFileSync(join(project, 'tests/data/messages', file), 'utf8')
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line)),
-  );
-  let compared = 0;
-  for (const { message, version, hex } of vectors.filter((_, i) => i % 5 === 0)) {
-    const [, api, kind] = /^(.*)(Request|Response)$/.exec(message) ?? [];
-    if (!kind || api === '') continue;
-    const args = ['explain', `--${kind.toLowerCase()}`, api, '--version', version, '--body', '--hex', '--html', '-'];
-    let html;
-    // Some vectors have random bytes as records, which is an error.
-    try {
-      html = kafkaView(args, hex);
-    } catch (error) {
-      html = error.stdout;
-    }
-    const [, data] = /<script class="data"[^>]*>(.*?)<\/script>/s.exec(html);
-    const copied = await browser.run((json) => {
-      const shown = new Message(JSON.parse(json));
-      return shown.json(shown.rows[1]);
-    }, data);
-    const expected = kafkaView(['json', message, '--version', version, '--hex', '--redact'], hex).toString();
-    assert.deepEqual(JSON.parse(copied), JSON.parse(expected), `${message} ${version}`);
-    compared++;
-  }
-  assert(compared > 50, `${compared}`);
-});
-
 test('texts from a message are only texts', async () => {
   const name = '</script></pre><img src=x onerror=globalThis.isHacked=1><script>globalThis.isHacked=1</script><!--';
   const body = kafkaView(['encode', 'MetadataRequest', '--version', '4'], JSON.stringify({ topics: [{ name }] }));
@@ -275,7 +264,8 @@ async function timeActions(url) {
     const actions = {
       'point at a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'pointermove'),
       'select a field': (i) => send(tree.querySelectorAll('.field')[i % 3], 'click'),
-      'select a byte': (i) => send(grid.querySelectorAll('b[data-from]')[i * 5], 'pointerdown'),
+      'select a byte': (i) =>
+        ['pointerdown', 'click'].map((type) => send(grid.querySelectorAll('b[data-from]')[i * 5], type)),
       'go to the last field': (i) => press(tree, i % 2 ? 'Home' : 'End'),
       'go to the last byte': (i) => press(grid, i % 2 ? 'Home' : 'End'),
       scroll: (i) => [grid, tree].forEach((pane) => (pane.scrollTop = ((i + 1) * pane.scrollHeight) / 16)),
@@ -312,8 +302,6 @@ function manyFields(size) {
   return page('fields.html', ['explain', '--response', 'Metadata', '--version', '12', '--body', '-'], message);
 }
 
-const oneLargeField = (size) => page('token.html', explainToken, saslToken(size));
-
 // The page draws only the rows in view. One that drew the whole message would take 50 times as long.
 test('no action takes five times as long with a message of 1 MB as with one of 20 KB', async () => {
   for (const pageOfSize of [manyFields, oneLargeField]) {
@@ -328,17 +316,17 @@ test('no action takes five times as long with a message of 1 MB as with one of 2
 });
 
 test('all pages are accessible in both colour schemes, wide and narrow', async () => {
-  kafkaView(['site', join(folder, 'site')]);
   const axe = readFileSync(join(project, 'target/pages/node_modules/axe-core/axe.min.js'), 'utf8');
-  const site = `file://${folder}/site`;
   for (const url of [
     `${captured()}#at=0x9c-0xaa`,
-    `${site}/index.html`,
-    `${site}/ShareFetch-1.html#response&at=0x10`,
+    `${threeRequests()}#2&field=AuthBytes`,
+    site('index.html'),
+    site('ShareFetch-1.html#response&at=0x10'),
   ]) {
     for (const [width, colours] of [
       [1600, 'light'],
       [1280, 'dark'],
+      [1000, 'light'],
       [390, 'light'],
       [390, 'dark'],
     ]) {
@@ -359,17 +347,16 @@ test('all pages are accessible in both colour schemes, wide and narrow', async (
 });
 
 test('at 1,500 pixels, each field shows its meaning, and nothing is clipped', async () => {
-  kafkaView(['site', join(folder, 'site')]);
   await browser.resize(1500, 900);
   // The last two have very long names.
   for (const api of ['ShareFetch-2', 'OffsetFetch-10', 'DescribeShareGroupOffsets-0', 'DescribeTopicPartitions-0']) {
-    await browser.open(`file://${folder}/site/${api}.html#response`);
+    await browser.open(site(`${api}.html#response`));
     const { clipped, meanings, uuidLines } = await browser.run(() => {
       const all = (selector) => [...document.querySelectorAll(`.message:not([hidden]) ${selector}`)];
       const uuid = new Range();
       uuid.selectNode(all('.value').find(({ textContent }) => textContent.startsWith('00000000-')).firstChild);
       return {
-        clipped: all('.field > *').filter((cell) => cell.scrollWidth > cell.clientWidth),
+        clipped: all('.field > *, .field .content > *').filter((cell) => cell.scrollWidth > cell.clientWidth),
         meanings: all('.field .about').map(({ innerText }) => innerText),
         uuidLines: uuid.getClientRects().length,
       };
@@ -384,13 +371,13 @@ test('in a long tree, a linked field is in view, and scrolling and folding do no
   const body = kafkaView(['encode', 'MetadataRequest', '--version', '12'], JSON.stringify({ topics }));
   const url = page('long.html', ['explain', '--request', 'Metadata', '--version', '12', '--body', '-'], body);
   await browser.open(`${url}#at=0x${body.indexOf('topic-1000').toString(16)}`);
-  const { isInView, jumps } = await browser.run(async () => {
+  const { isShown, jumps } = await browser.run(async () => {
     const frame = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
     const tree = document.querySelector('.tree');
     const top = (found) => found.getBoundingClientRect().top - tree.getBoundingClientRect().top;
     await frame();
     const selected = tree.querySelector('[aria-selected="true"]');
-    const result = { isInView: top(selected) > 0 && top(selected) < tree.clientHeight, jumps: [] };
+    const result = { isShown: top(selected) > 0 && top(selected) < tree.clientHeight, jumps: [] };
     const measure = async (act, distance) => {
       const field = [...tree.querySelectorAll('[aria-expanded]')].find((found) => top(found) > 0);
       const before = top(field);
@@ -407,13 +394,12 @@ test('in a long tree, a linked field is in view, and scrolling and folding do no
     result.jumps.push(Math.abs(top(tree.querySelector(`[data-row="${fold.dataset.row}"]`)) - before));
     return result;
   });
-  assert(isInView);
+  assert(isShown);
   assert(Math.max(...jumps) < 2, `${jumps}`);
 });
 
 test('a site: from the index to an API, its versions and their differences', async () => {
-  kafkaView(['site', join(folder, 'site')]);
-  await browser.open(`file://${folder}/site/index.html`);
+  await browser.open(site('index.html'));
   const rows = () =>
     browser.run(() =>
       [...document.querySelectorAll('.apis tbody tr')]
@@ -432,10 +418,68 @@ test('a site: from the index to an API, its versions and their differences', asy
   await loaded;
   assert.equal(await browser.run(() => document.querySelector('h1').textContent), 'ShareFetchRequest v2');
 
-  await browser.open(`file://${folder}/site/ShareFetch-1.html#response`);
+  await browser.open(site('ShareFetch-1.html#response'));
   await browser.point('.message:not([hidden]) .changes summary', 'left');
   await browser.follow('.message:not([hidden]) .changes li a');
   assert.equal((await state()).selected, 'AcquisitionLockTimeoutMs');
+});
+
+test('the index finds the names of messages and words with spaces, and Enter prefers an exact match', async () => {
+  for (const [query, expected] of [
+    ['ShareFetchRequest', /^ShareFetchRequest /],
+    ['share fetch', /^ShareFetchRequest /],
+    ['sharefetchresponse', /^ShareFetchResponse /],
+    ['Vote', /^VoteRequest /],
+    ['Metadata', /^MetadataRequest /],
+    ['Heartbeat', /^HeartbeatRequest /],
+    ['DescribeQuorum', /^DescribeQuorumRequest /],
+    ['Envelope', /^EnvelopeRequest /],
+    ['ApiVersion', /^ApiVersionsRequest /],
+  ]) {
+    await browser.open(site('index.html'));
+    assert.notEqual((await searchFor(query)).found, '0 APIs', query);
+    const loaded = browser.nextLoad();
+    await browser.press('Enter');
+    await loaded;
+    assert.match((await state()).message, expected);
+  }
+});
+
+test('links to other versions keep the tab', async () => {
+  await browser.open(site('ShareFetch-1.html'));
+  await browser.follow('.messages a[href="#response"]');
+  const loaded = browser.nextLoad();
+  await browser.point('.versions a:last-child', 'left');
+  await loaded;
+  assert.equal((await state()).message, 'ShareFetchResponse v2');
+});
+
+test('a link to a tagged field leads to the field, or to its place if the message leaves it out', async () => {
+  await browser.open(site('Fetch-12.html#response'));
+  await browser.point('#response .changes summary', 'left');
+  await browser.follow('#response .changes a[href$="CurrentLeader"]');
+  const { title, path } = await state();
+  assert.deepEqual([title, ...path.slice(-2)], ['CurrentLeader', 'PartitionData[0]', 'tagged_fields']);
+  assert.equal(await browser.run(() => document.querySelector('.schema .lit b').textContent), '"CurrentLeader"');
+  await browser.open(site('Fetch-12.html#request&field=ClusterId'));
+  assert.deepEqual((await state()).path, ['FetchRequest', 'tagged_fields']);
+
+  const body = kafkaView(['encode', 'FetchRequest', '--version', '12'], '{"clusterId": "c"}');
+  const url = page('tagged.html', ['explain', '--request', 'Fetch', '--version', '12', '--body', '-'], body);
+  await browser.open(`${url}#field=ClusterId`);
+  assert.equal((await state()).title, '"c"');
+});
+
+test('descriptions show code without backticks', async () => {
+  for (const name of ['index.html', 'Vote-1.html#field=Topics', 'Fetch-15.html', 'ShareFetch-2.html#response']) {
+    await browser.open(site(name));
+    const text = await browser.run(() => {
+      // The schema is JSON, and is shown as the command prints it.
+      for (const schema of document.querySelectorAll('.schema, script, .plain')) schema.remove();
+      return document.querySelector('main').textContent;
+    });
+    assert.deepEqual(text.match(/.{0,30}`.{0,30}/g), null, name);
+  }
 });
 
 test('without scripts, a page shows everything as text; printed, it shows all bytes and fields', async () => {

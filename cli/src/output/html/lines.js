@@ -91,16 +91,25 @@ class Lines {
     return this.blocks[Math.floor(line / Lines.BLOCK)]?.children[line % Lines.BLOCK];
   }
 
-  /** Draws a line, and scrolls until it is visible. */
+  /** Draws a line, and scrolls until it is visible. A line that a pointer can reach stays under that pointer. */
   reveal(line) {
     this.fill(Math.floor(line / Lines.BLOCK));
     const found = this.drawn(line);
-    const [view, place] = [this.scroller.getBoundingClientRect(), found.getBoundingClientRect()];
-    const margin = 2 * place.height;
-    if (place.top < view.top + margin || place.bottom > view.bottom - margin) {
-      this.scroller.scrollTop += place.top - view.top - view.height / 3;
+    const place = found.getBoundingClientRect();
+    const view = this.scroller.getBoundingClientRect();
+    // Headings may cover the top of the scroller.
+    const top = view.top + (parseFloat(getComputedStyle(this.scroller).scrollPaddingTop) || 0);
+    const isFar = place.bottom < top - place.height || place.top > view.bottom + place.height;
+    const distance = isFar ? place.top - top - view.height / 3 : distanceInto(place, top, view.bottom);
+    if (distance) {
+      this.scroller.scrollTop += distance;
       this.update();
     }
     return found;
   }
+}
+
+/** How far to scroll down, or up if it is negative, until a rectangle is between two heights. Its top takes precedence. */
+function distanceInto(place, top, bottom) {
+  return Math.min(place.top - top, Math.max(0, place.bottom - bottom));
 }

@@ -27,11 +27,11 @@ class Schema {
     number(this.declaration.commonStructs);
   }
 
-  /** The declaration of the last row of a path. Not every row has one. */
-  find(path) {
+  /** The declaration of the last name of a path. Not every row has one. */
+  find(names) {
     let { fields } = this.declaration;
     let field;
-    for (const { name } of path) {
+    for (const name of names) {
       field = fields?.find((candidate) => candidate.name === name);
       const common =
         field && this.declaration.commonStructs?.find((struct) => struct.name === field.type.replace('[]', ''));
@@ -40,8 +40,8 @@ class Schema {
     return field;
   }
 
-  facts(path) {
-    const field = this.find(path);
+  facts(names) {
+    const field = this.find(names);
     if (!field) return '';
     const { versions, nullableVersions, tag, default: value } = field;
     const facts = [
@@ -53,9 +53,9 @@ class Schema {
     return facts.filter(Boolean).join(' · ');
   }
 
-  light(path) {
+  light(names) {
     this.lit?.classList.remove('lit');
-    this.lit = this.lines[this.find(path)?.line];
+    this.lit = this.lines[this.find(names)?.line];
     this.lit?.classList.add('lit');
   }
 }

@@ -1,0 +1,76 @@
+// Shows one message of a page at a time. The address says which one, and what is selected.
+
+/** Larger messages are printed as plain text. */
+const LARGEST_PRINT = 1 << 16;
+
+/** The messages of a page. Each is read and drawn when it is first needed. */
+class Messages {
+  #messages = new Map();
+  #timer;
+  views = new Map();
+
+  constructor(sections) {
+    this.sections = sections;
+    addEventListener('hashchange', () => this.#followAddress());
+    addEventListener('resize', () => this.view.grid.layOut());
+    addEventListener('beforeprint', () => this.#print(true));
+    addEventListener('afterprint', () => this.#print(false));
+    this.#followAddress();
+  }
+
+  messageOf(section) {
+    if (!this.#messages.has(section)) {
+      this.#messages.set(section, new Message(JSON.parse(section.querySelector('.data').textContent)));
+    }
+    return this.#messages.get(section);
+  }
+
+  /** Shows a message in place of the others, and makes its view the current one. */
+  show(section) {
+    clearTimeout(this.#timer);
+    for (const other of this.sections) other.hidden = other !== section;
+    for (const link of document.querySelectorAll('.messages a')) {
+      if (link.hash === `#${section.id}`) link.setAttribute('aria-current', 'true');
+      else link.removeAttribute('aria-current');
+    }
+    for (const link of document.querySelectorAll('.versions a')) link.hash = section.id;
+    for (const reference of document.querySelectorAll('.notes, .schema')) {
+      reference.hidden = reference.dataset.name !== section.dataset.name;
+    }
+    for (const list of document.querySelectorAll('details.messages')) list.open = false;
+    if (!this.views.has(section)) {
+      this.views.set(section, new View(section, this.messageOf(section), () => this.#updateAddress()));
+    }
+    this.view = this.views.get(section);
+    this.view.grid.layOut();
+  }
+
+  #followAddress() {
+    const address = new URLSearchParams(location.hash.slice(1));
+    const at = address.get('at');
+    const field = address.get('field');
+    const holds = ({ dataset }) => parseInt(at) >= dataset.start && parseInt(at) < dataset.end;
+    this.show(this.sections.find(({ id }) => address.has(id)) ?? this.sections.find(holds) ?? this.sections[0]);
+    if (at || field) this.view.follow(at, field);
+  }
+
+  #updateAddress() {
+    // Some browsers refuse more than a few changes of the address per second.
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => history.replaceState(null, '', this.view.address(this.view.selection)), 200);
+  }
+
+  /** Prints all messages with all their lines, or the plain text if they are large. */
+  #print(isPrinted) {
+    const size = this.sections.reduce((sum, { dataset }) => sum + (dataset.end - dataset.start), 0);
+    if (size > LARGEST_PRINT) {
+      document.body.classList.toggle('large', isPrinted);
+      return;
+    }
+    const current = this.view.section;
+    if (isPrinted) for (const section of this.sections) this.show(section);
+    this.show(current);
+    for (const view of this.views.values()) view.print(isPrinted);
+    if (isPrinted) for (const hidden of document.querySelectorAll('main > [hidden]')) hidden.hidden = false;
+  }
+}

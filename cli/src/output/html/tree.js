@@ -1,0 +1,169 @@
+// Draws the fields of a message as a tree, and selects and folds them with a pointer or the keyboard.
+
+/** The fields of a view. Folding hides rows, but does not change what is selected. */
+class Tree {
+  #folded = new Set();
+  /** The row on each line. */
+  #shown = [];
+
+  constructor(view) {
+    this.view = view;
+    this.message = view.message;
+    this.tools = this.#drawTools();
+    this.element = element('div', { class: 'tree', role: 'tree', 'aria-label': 'Fields' });
+    this.lines = new Lines(this.element, this.element, (line) => this.#drawLine(this.#shown[line]));
+    this.#listenToPointers();
+    this.#listenToKeys();
+  }
+
+  /** Draws the rows that are not in a folded one. */
+  layOut() {
+    this.#shown = [];
+    let end = 0;
+    for (const row of this.message.rows.slice(1)) {
+      if (row.index >= end) {
+        this.#shown.push(row);
+        if (this.#folded.has(row)) end = row.end;
+      }
+      // A row in a folded one shares its line.
+      row.line = this.#shown.length - 1;
+    }
+    this.lines.reset(this.#shown.length);
+    if (this.#current) this.lines.fill(Math.floor(this.#current.line / Lines.BLOCK));
+  }
+
+  /** The row that the keyboard reaches first: the selected one, or the folded one around it. An empty tree has none. */
+  get #current() {
+    return this.#shown[this.view.selection.row.line ?? 0];
+  }
+
+  #drawTools() {
+    const fold = (rows) => () => {
+      this.#folded = new Set(rows);
+      this.layOut();
+      this.reveal();
+    };
+    const foldable = this.message.rows.filter((row) => row.children && row.depth > 1);
+    return element(
+      'div',
+      { class: 'tools' },
+      element('button', { onclick: fold(foldable) }, 'Fold all'),
+      element('button', { onclick: fold([]) }, 'Unfold all'),
+    );
+  }
+
+  #drawLine(row) {
+    const { value, prefix } = splitValue(row.value);
+    const isNumber = /^-?\d/.test(value) && /^(u?int|var|float)/.test(row.kind);
+    const isText = value.startsWith('"');
+    const attributes = {
+      class: `field ${row.region}${row.isHit ? ' found' : ''}`,
+      style: `--depth: ${row.depth - 1}`,
+      'data-row': row.index,
+      role: 'treeitem',
+      tabindex: row === this.#current ? 0 : -1,
+      'aria-selected': row === this.view.selection.row,
+      'aria-level': row.depth,
+      'aria-posinset': row.place,
+      'aria-setsize': row.parent.children,
+      'aria-expanded': row.children ? !this.#folded.has(row) : undefined,
+    };
+    const span = (classes, ...children) => element('span', { class: classes }, ...children);
+    const small = (text) => element('small', {}, text);
+    // A plus sign marks an offset in decompressed records.
+    const offset = (row.isInner ? '+' : '') + hex(row.from, this.message.digits);
+    return element(
+      'div',
+      attributes,
+      span('label', span('name', span('fold'), ...breakable(row.name)), span('kind', ...breakable(row.kind))),
+      span(
+        'content',
+        span(
+          isNumber ? 'value number' : isText ? 'value text' : 'value',
+          ...breakable(value),
+          small(prefix && ` ${prefix}`),
+        ),
+        span('place', offset, small(` +${row.to - row.from}`)),
+      ),
+      span('about', ...prose(row.about)),
+    );
+  }
+
+  /** Shows the view's selection, and unfolds the rows around it. */
+  showSelection() {
+    const { row } = this.view.selection;
+    const around = this.message.path(row).slice(0, -1);
+    if (around.filter((outer) => this.#folded.delete(outer)).length) this.layOut();
+    for (const field of this.element.querySelectorAll('[tabindex="0"]')) {
+      field.setAttribute('aria-selected', false);
+      field.setAttribute('tabindex', -1);
+    }
+    const field = this.reveal();
+    field?.setAttribute('aria-selected', row === this.#current);
+    field?.setAttribute('tabindex', 0);
+  }
+
+  /** Shows the row that is pointed at in place of an old one. */
+  showPointed(old) {
+    this.lines.drawn(old?.row.line)?.classList.remove('near');
+    this.lines.drawn(this.view.pointed?.row.line)?.classList.add('near');
+  }
+
+  /** Scrolls to the current row, and returns its element. */
+  reveal() {
+    return this.#current && this.lines.reveal(this.#current.line);
+  }
+
+  #toggle(row) {
+    if (!this.#folded.delete(row)) this.#folded.add(row);
+    const before = this.lines.reveal(row.line).getBoundingClientRect().top;
+    this.layOut();
+    const after = this.lines.reveal(row.line).getBoundingClientRect().top;
+    this.element.scrollTop += after - before;
+  }
+
+  #goTo(row) {
+    this.view.select(this.message.whole(row), this);
+    this.lines.drawn(row.line).focus({ preventScroll: true });
+  }
+
+  #listenToPointers() {
+    const rowOf = ({ target }) => this.message.rows[target.closest('.field')?.dataset.row];
+    // Scrolling does not cause `pointermove`, so the explanation of the selected field stays.
+    this.element.addEventListener('pointermove', (event) => {
+      const row = rowOf(event);
+      if (event.pointerType !== 'touch') this.view.point(row && this.message.whole(row));
+    });
+    this.element.addEventListener('pointerleave', () => this.view.point());
+    this.element.addEventListener('click', (event) => {
+      const row = rowOf(event);
+      if (row?.children && event.target.matches('.fold')) this.#toggle(row);
+      if (row) this.#goTo(row);
+    });
+  }
+
+  /** The keys are those that the ARIA practices recommend for trees. */
+  #listenToKeys() {
+    this.element.addEventListener('keydown', (event) => {
+      const row = this.#current;
+      const isOpen = row.children && !this.#folded.has(row);
+      const toggled = () => {
+        this.#toggle(row);
+        return row;
+      };
+      const target = {
+        ArrowDown: () => this.#shown[row.line + 1],
+        ArrowUp: () => this.#shown[row.line - 1],
+        Home: () => this.#shown[0],
+        End: () => this.#shown.at(-1),
+        ArrowRight: () => (isOpen ? this.#shown[row.line + 1] : row.children && toggled()),
+        ArrowLeft: () => (isOpen ? toggled() : this.message.path(row).at(-2)),
+        Enter: () => row.children && toggled(),
+      }[event.key];
+      if (!target || event.ctrlKey || event.metaKey || event.altKey) return;
+      event.preventDefault();
+      const next = target();
+      if (next) this.#goTo(next);
+    });
+  }
+}

@@ -1,0 +1,161 @@
+//! Gives a page the full values of a message, of which its rows show only the beginning: the command's own JSON of each header,
+//! body and batch, and the decompressed records.
+
+use crate::inspect::Explained;
+use crate::inspect::budget::Budget;
+use crate::inspect::payload::decompress;
+use crate::inspect::rows::{Role, Row};
+use crate::names::camel_case;
+use crate::output::batch_json::{Shape, batch_json, record_json};
+use crate::output::json::{decode, decode_start};
+use crate::value::Safe;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kafka_view::compression::Codec;
+use kafka_view::messages::Message;
+use kafka_view::records::{Batches, RecordBatch};
+use serde_json::{Map, Value};
+
+/// The number of bytes that a page spends on the JSON of headers and bodies, and again on records.
+const ROOM: usize = 16 << 20;
+
+/// The memory that a header of a record takes while it is converted, however short it is.
+const HEADER_MEMORY: usize = 3 * size_of::<Value>();
+
+/// The values of one message. The keys of the maps are the indices of rows.
+#[derive(Default)]
+pub(super) struct Values {
+    /// For each row, the keys that lead to its value from the value of the row around it, such as `records/3`. Empty if it
+    /// has a document, or no value.
+    pub(super) pointers: Vec<String>,
+    /// The JSON of each header, body and batch as a compact text, or null if the page has no room for it.
+    pub(super) documents: Map<String, Value>,
+    /// The decompressed records for which the page has room, in base64.
+    pub(super) decompressed: Map<String, Value>,
+}
+
+/// Converts the messages of one page, as long as it has room.
+#[derive(Default)]
+pub(super) struct Converter {
+    for_parts: Room,
+    for_records: Room,
+    budget: Budget,
+}
+
+impl Converter {
+    pub(super) fn convert(&mut self, input: &[u8], message: &Explained) -> Values {
+        self.budget.earn(message.end.saturating_sub(message.start));
+        let mut values = Values::default();
+        // The decompressed records of the last batch, until their row follows.
+        let mut decompressed = None;
+        // The roles of the rows around the next one.
+        let mut open = Vec::new();
+        for (index, row) in message.rows.iter().enumerate() {
+            open.truncate(row.depth);
+            values.pointers.push(pointer(row, open.last().copied()));
+            open.push(row.role);
+            let bytes = input.get(row.offset..message.end).unwrap_or_default();
+            match row.role {
+                Role::Part { message, version } => {
+                    let json = self.for_parts.keep(row.size, || Some(part_json(message, version, bytes)));
+                    values.documents.insert(index.to_string(), json.into());
+                }
+                Role::Batch => {
+                    let batch = Batches::new(bytes).next().and_then(Result::ok);
+                    let (json, records) = batch.map_or((None, None), |batch| self.convert_batch(&batch));
+                    values.documents.insert(index.to_string(), json.into());
+                    decompressed = records;
+                }
+                Role::Compressed => {
+                    values.decompressed.extend(decompressed.take().map(|records| (index.to_string(), records.into())));
+                }
+                Role::Encoding | Role::Field(_) | Role::Element(_) | Role::Record(_) => {}
+            }
+        }
+        values
+    }
+
+    /// Whether a value did not fit.
+    pub(super) fn has_left_out(&self) -> bool {
+        self.for_parts.is_full || self.for_records.is_full
+    }
+
+    /// Returns the JSON of a batch, and its decompressed records in base64.
+    fn convert_batch(&mut self, batch: &RecordBatch<'_>) -> (Option<String>, Option<String>) {
+        let room = &mut self.for_records;
+        if room.is_full {
+            return (None, None);
+        }
+        let payload = (batch.codec() != Codec::None).then(|| decompress(batch, &self.budget).0);
+        let payload = payload.as_deref();
+        let base64 = payload.and_then(|payload| room.keep(payload.len(), || Some(BASE64_STANDARD.encode(payload))));
+        let limit = room.left();
+        let json = room.keep(payload.unwrap_or(batch.payload()).len(), || whole_batch_json(batch, payload, limit));
+        (json, base64)
+    }
+}
+
+/// The space in a page for one kind of value. After one text does not fit, no work is spent on the others.
+#[derive(Default)]
+struct Room {
+    used: usize,
+    is_full: bool,
+}
+
+impl Room {
+    fn left(&self) -> usize {
+        ROOM.saturating_sub(self.used)
+    }
+
+    /// Returns the text that `write` makes from `size` bytes, if both fit. `write` may give up on a text that is too long.
+    fn keep(&mut self, size: usize, write: impl FnOnce() -> Option<String>) -> Option<String> {
+        let may_fit = !self.is_full && size <= self.left();
+        let text = may_fit.then(write).flatten().filter(|text| text.len() <= self.left());
+        match &text {
+            Some(text) => self.used = self.used.saturating_add(text.len()),
+            None => self.is_full = true,
+        }
+        text
+    }
+}
+
+/// The keys that lead to the value of a row from the value of its parent, which has the role `outer`.
+fn pointer(row: &Row, outer: Option<Role>) -> String {
+    let is_in_batch = outer == Some(Role::Batch);
+    match row.role {
+        // A message of magic 0 or 1 is a batch of one record.
+        Role::Field(name) if is_in_batch => format!("records/0/{name}"),
+        Role::Field(name) => camel_case(name),
+        Role::Record(index) if is_in_batch => format!("records/{index}"),
+        Role::Record(index) | Role::Element(index) => index.to_string(),
+        Role::Compressed => "records".to_owned(),
+        Role::Encoding | Role::Part { .. } | Role::Batch => String::new(),
+    }
+}
+
+/// What `json` prints for a header or a body, without white space. If it is invalid, these are the fields before the error.
+fn part_json(message: Message, version: i16, bytes: &[u8]) -> String {
+    let json = decode(message, version, bytes).map_or_else(|_| decode_start(message, version, bytes), |it| it.json);
+    Safe(json).to_string()
+}
+
+/// What `records --json` prints for a batch, with the records before the first error. `payload` holds them if they were
+/// compressed. Returns `None` as soon as they take more than `limit` bytes.
+fn whole_batch_json(batch: &RecordBatch<'_>, payload: Option<&[u8]>, limit: usize) -> Option<String> {
+    // The page shows the records of a batch with a wrong checksum too.
+    let batch = &batch.assume_intact();
+    let records = payload.map_or_else(|| batch.records(), |payload| batch.records_in(payload));
+    let mut first_offset = None;
+    let mut list = String::new();
+    for record in records.into_iter().flatten().map_while(Result::ok) {
+        if first_offset.is_some() {
+            list.push(',');
+        }
+        first_offset.get_or_insert(record.offset);
+        if list.len().saturating_add(record.headers.len().saturating_mul(HEADER_MEMORY)) > limit {
+            return None;
+        }
+        list += &record_json(&record, batch.is_control(), Shape::Log).to_string();
+    }
+    let header = Value::from(batch_json(batch, first_offset, Shape::Log)).to_string();
+    Some(format!(r#"{},"records":[{list}]}}"#, header.strip_suffix('}')?))
+}

@@ -1,0 +1,151 @@
+// The browser, the pages and the questions about them that all tests share.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, afterEach, beforeEach } from 'node:test';
+import { Browser } from './browser.mjs';
+
+export const project = new URL('../../../', import.meta.url).pathname;
+const folder = mkdtempSync(join(tmpdir(), 'pages-'));
+export const browser = await Browser.start();
+
+/** Runs the command. Notes about its input are not shown. */
+export const kafkaView = (args, input) =>
+  execFileSync(join(project, 'target/debug/kafka-view'), args, {
+    input,
+    maxBuffer: 1 << 30,
+    stdio: ['pipe', 'pipe', 'ignore'],
+  });
+
+/** Like `kafkaView`, for input that may have errors. */
+export function despiteErrors(args, input) {
+  try {
+    return kafkaView(args, input);
+  } catch (error) {
+    assert.equal(error.status, 1);
+    return error.stdout;
+  }
+}
+
+/** Writes a page, and returns its address. */
+export function page(name, args, input) {
+  writeFileSync(join(folder, name), despiteErrors([...args, '--html'], input));
+  return `file://${folder}/${name}`;
+}
+
+/** A page with a response that a broker sent. It has eight records. */
+export const captured = () =>
+  page('captured.html', [
+    'explain',
+    '--response',
+    'ShareFetch',
+    '--version',
+    '1',
+    join(project, 'examples/data/share-fetch-response.bin'),
+  ]);
+
+/** A message that is one large field, and how to explain it. */
+export const saslToken = (size) => {
+  const json = JSON.stringify({ authBytes: Buffer.alloc(size, 'kafka').toString('base64') });
+  return kafkaView(['encode', 'SaslAuthenticateRequest', '--version', '2'], json);
+};
+export const explainToken = [
+  'explain',
+  '--request',
+  'SaslAuthenticate',
+  '--version',
+  '2',
+  '--body',
+  '--show-secrets',
+  '-',
+];
+
+export const oneLargeField = (size) => page('token.html', explainToken, saslToken(size));
+
+/** A response with two zstd batches of sensor readings, and its page. */
+export const zstdFile = join(project, 'tests/data/zstd/share-fetch-response.bin');
+export const zstd = () => page('zstd.html', ['explain', '--response', 'ShareFetch', '--version', '1', zstdFile]);
+
+/** The body of a Produce request with these batches. */
+export function produceBody(batches) {
+  const json = { topicData: [{ name: 't', partitionData: [{ records: batches.toString('base64') }] }] };
+  return kafkaView(['encode', 'ProduceRequest', '--version', '9'], JSON.stringify(json));
+}
+
+/** The page of that request. */
+export const produce = (batches) =>
+  page('produce.html', ['explain', '--request', 'Produce', '--version', '9', '--body', '-'], produceBody(batches));
+
+/** The lines of a file in `tests/data`. */
+export const vectors = (file) =>
+  readFileSync(join(project, 'tests/data', file), 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+
+/** The address of a page of the site. */
+export function site(name) {
+  if (!existsSync(join(folder, 'site'))) kafkaView(['site', join(folder, 'site')]);
+  return `file://${folder}/site/${name}`;
+}
+
+beforeEach(() => browser.resize(1280, 900));
+afterEach(() => assert.deepEqual(browser.errors.splice(0), [], 'errors in the console'));
+after(() => {
+  browser.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** What the page shows. */
+export const state = () =>
+  browser.run(() => {
+    const shown = (selector) => [...document.querySelectorAll(selector)].filter((found) => !found.closest('[hidden]'));
+    const texts = (selector) => shown(selector).map(({ textContent }) => textContent);
+    return {
+      message: texts('h1').join(),
+      selected: texts('[aria-selected="true"] .name').join(),
+      lit: texts('b.lit').join(' '),
+      characters: texts('i.lit').join(''),
+      near: texts('b.near').join(' '),
+      nearField: texts('.field.near .name').join(),
+      title: texts('.details h2').join(),
+      path: texts('.path button'),
+      card: texts('.details').join(),
+      found: texts('.search output').join(),
+      focused: document.activeElement.querySelector('.name')?.textContent ?? document.activeElement.className,
+    };
+  });
+
+/** A selector for the row of a field. */
+export const row = (name, index = 0) =>
+  browser.run(
+    (wanted, at) => {
+      const named = [...document.querySelectorAll('.message:not([hidden]) .field')].filter(
+        (field) => field.querySelector('.name').textContent === wanted,
+      );
+      return `.message:not([hidden]) .field[data-row="${named[at].dataset.row}"]`;
+    },
+    name,
+    index,
+  );
+
+/** A selector for the button with a text. */
+export const button = (text) =>
+  browser.run((wanted) => {
+    const buttons = document.querySelectorAll('.message:not([hidden]) button');
+    const found = [...buttons].find(({ textContent, dataset }) => (dataset.label ?? textContent) === wanted);
+    found.dataset.test = wanted;
+    return `.message:not([hidden]) [data-test="${wanted}"]`;
+  }, text);
+
+/** Whether all of an element's first line is in the window, with nothing on top of it. */
+export const isInView = (selector) =>
+  browser.run((wanted) => {
+    const found = document.querySelector(wanted);
+    const { left, right, top, bottom } = found.getClientRects()[0] ?? {};
+    const corners = [left + 4, right - 4].flatMap((x) => [top + 3, bottom - 3].map((y) => [x, y]));
+    return left !== undefined && corners.every((corner) => found.contains(document.elementFromPoint(...corner)));
+  }, selector);

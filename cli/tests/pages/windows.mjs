@@ -1,0 +1,151 @@
+// Tests the pages in windows of several widths, with a mouse, a finger and the keyboard.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { browser, button, captured, isInView, oneLargeField, row, site, state } from './support.mjs';
+
+/** The middle of a byte in the grid, without scrolling. */
+const placeOfByte = (offset) =>
+  browser.run((at) => {
+    const cells = [...document.querySelectorAll('.message:not([hidden]) b[data-from]')];
+    const cell = cells.find(({ dataset }) => at >= dataset.from && at < dataset.to);
+    const { x, y, width, height } = cell.getBoundingClientRect();
+    const { from, to } = cell.dataset;
+    return { x: x + ((at - from + 0.5) * width) / (to - from), y: y + height / 2 };
+  }, offset);
+
+const scrollBy = (distance) => browser.run((by) => window.scrollBy(0, by), distance);
+const isCardOpen = () => browser.run(() => document.querySelector('.details').checkVisibility());
+const SELECTED = '.message:not([hidden]) [aria-selected="true"] .name';
+
+test('at 390 pixels, a tap selects the field of its byte, also where the card opens, and a swipe selects nothing', async () => {
+  await browser.resize(390, 720);
+  for (const y of [500, 600, 680]) {
+    await browser.open(site('ShareFetch-0.html'));
+    await scrollBy((await placeOfByte(0x21)).y - y);
+    await browser.touch(await placeOfByte(0x21));
+    assert.deepEqual((await state()).path.slice(-2), ['Topics', 'length'], `at a height of ${y}`);
+    assert(await isInView('b.lit'), `at a height of ${y}`);
+  }
+  await browser.open(site('ShareFetch-0.html'));
+  const { x, y } = await placeOfByte(0x21);
+  await browser.touch(...[0, 30, 60, 90].map((up) => ({ x, y: y - up })));
+  assert.deepEqual([(await state()).selected, await isCardOpen()], ['', false]);
+});
+
+test('at 390 pixels, the card shows the name and all buttons, and can be closed', async () => {
+  await browser.resize(390, 720);
+  await browser.open(captured());
+  await browser.touch(await browser.place(await row('timestampDelta')));
+  assert.equal((await state()).path.at(-1), 'timestampDelta');
+  const buttons = await Promise.all(['← Previous', 'Next →', 'Copy hex', 'Copy JSON', 'Copy link'].map(button));
+  for (const selector of [SELECTED, '.path > :last-child', ...buttons]) assert(await isInView(selector), selector);
+  await browser.touch(await browser.place('.details .close'));
+  assert.deepEqual([(await state()).selected, await isCardOpen()], ['timestampDelta', false]);
+  await browser.touch(await browser.place(await row('offsetDelta')));
+  assert(await isCardOpen());
+  await browser.press('Escape');
+  assert(!(await isCardOpen()));
+});
+
+test('at each width, the keyboard and the search keep the selection in view', async () => {
+  const url = captured();
+  for (const width of [390, 800, 1000, 1280]) {
+    await browser.resize(width, 720);
+    await browser.open(url);
+    await browser.point(await row('Frame'), 'left');
+    for (const key of [...Array(25).fill('ArrowDown'), 'End', ...Array(15).fill('ArrowUp'), 'Home']) {
+      await browser.press(key);
+      assert(await isInView(SELECTED), `${width} pixels, ${key} to ${(await state()).selected}`);
+    }
+    await browser.point('b[data-from="0"]', 'left');
+    for (const key of [...Array(20).fill('ArrowDown'), 'End', 'Home']) {
+      await browser.press(key);
+      assert(await isInView('b.cursor'), `${width} pixels, ${key} in the bytes`);
+    }
+    await browser.press('/');
+    await browser.type('number 7');
+    assert((await isInView('b.lit')) && (await isInView('.search')), `${width} pixels, a search`);
+  }
+});
+
+test('at each width, the card does not get under a mouse that hovers over bytes', async () => {
+  const url = captured();
+  for (const width of [800, 1000]) {
+    await browser.resize(width, 720);
+    await browser.open(url);
+    const place = await placeOfByte(0x30);
+    await browser.resize(width, Math.round(place.y) + 30);
+    for (let i = 0; i < 4; i++) {
+      await browser.hover({ ...place, x: place.x + (i % 2) });
+      await browser.settle();
+      const under = await browser.run(({ x, y }) => document.elementFromPoint(x, y).className, place);
+      assert.match(under, /near/, `${width} pixels`);
+    }
+  }
+});
+
+test('a press near the edge of a scrolling grid selects one field, and a drag selects its bytes', async () => {
+  await browser.resize(1280, 900);
+  await browser.open(captured());
+  const { place, from } = await browser.run(() => {
+    const grid = document.querySelector('.bytes');
+    const { bottom } = grid.getBoundingClientRect();
+    const cells = [...grid.querySelectorAll('b[data-from]')];
+    const cell = cells.findLast((found) => found.getBoundingClientRect().bottom < bottom - 4);
+    const { x, y, height } = cell.getBoundingClientRect();
+    return { place: { x: x + 8, y: y + height / 2 }, from: Number(cell.dataset.from) };
+  });
+  assert(
+    await browser.run(
+      () => document.querySelector('.bytes').scrollHeight > document.querySelector('.bytes').clientHeight,
+    ),
+  );
+  await browser.hover(place);
+  const { nearField, title } = await state();
+  await browser.drag([place, { ...place, x: place.x + 1 }]);
+  assert.deepEqual(await state().then((now) => [now.selected, now.title]), [nearField, title]);
+  assert(Math.abs((await placeOfByte(from)).y - place.y) < 1, 'the byte stays under the pointer');
+
+  await browser.drag([await placeOfByte(0x81), await placeOfByte(0x83), await placeOfByte(0x92)]);
+  assert.match((await state()).title, /^18 bytes of /);
+});
+
+test('the number of bytes on a line follows the width of the window', async () => {
+  await browser.open(oneLargeField(100));
+  for (const [width, expected] of [
+    [390, '0008'],
+    [1280, '0010'],
+  ]) {
+    await browser.resize(width, 720);
+    await browser.settle();
+    assert.equal(await browser.run(() => document.querySelectorAll('[role=rowheader]')[1].textContent), expected);
+  }
+});
+
+test('at each width, names break only between their words, and nothing is wider than the window', async () => {
+  for (const width of [390, 1000, 1280]) {
+    await browser.resize(width, 720);
+    for (const name of ['index.html', 'DescribeShareGroupOffsets-1.html#response', 'ShareFetch-1.html#response']) {
+      await browser.open(site(name));
+      const { broken, overflow } = await browser.run(() => {
+        const names = document.querySelectorAll('h1, .name, .kind, .apis th a, .changes summary span');
+        const texts = [...names].flatMap((found) => [...found.childNodes]).filter((node) => node instanceof Text);
+        const isBroken = (text, { index, 0: word }) => {
+          const range = new Range();
+          range.setStart(text, index);
+          range.setEnd(text, index + word.length);
+          return range.getClientRects().length > 1;
+        };
+        const scrollers = [document.documentElement, ...document.querySelectorAll('.tree, .bytes')];
+        return {
+          broken: texts.flatMap((text) =>
+            [...text.data.matchAll(/[A-Z]?[a-z]+/g)].filter((word) => isBroken(text, word)),
+          ),
+          overflow: Math.max(...scrollers.map(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)),
+        };
+      });
+      assert.deepEqual([broken.flat(), overflow], [[], 0], `${name} at ${width} pixels`);
+    }
+  }
+});
