@@ -93,7 +93,7 @@ pub(crate) fn run(
     // The strict check decompresses records a second time, so it has its own budget.
     let (budget, strict_budget) = (Budget::of(bytes.len()), Budget::of(bytes.len()));
     let (mut at, mut faults) = (0, Faults::default());
-    let mut page = args.html.then(Page::default);
+    let mut page = args.html.then(|| Page::of_input(mask.take_masked()));
     loop {
         let explained = match layout {
             Some(layout) => explain_stored(&budget, &bytes, layout),

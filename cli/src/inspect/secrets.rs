@@ -16,8 +16,9 @@ use kafka_view::records::Record;
 use kafka_view::storage::Topic;
 use scan::{Found, STAR};
 use std::borrow::Cow;
-use std::cell::{Cell, LazyCell};
+use std::cell::{Cell, LazyCell, RefCell};
 use std::io::{self, Write};
+use std::ops::Range;
 
 /// What the command line says about secrets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,6 +38,8 @@ pub(crate) struct Mask {
     action: Action,
     has_found: Cell<bool>,
     has_reported: Cell<bool>,
+    /// The secrets that were overwritten last.
+    masked: RefCell<Vec<Range<usize>>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -107,6 +110,21 @@ impl Mask {
         self.apply(bytes, |found| found.body(start..bytes.len(), message, version))
     }
 
+    /// The parts of the last input with secrets that were overwritten. They ascend and do not overlap.
+    pub(crate) fn take_masked(&self) -> Vec<Range<usize>> {
+        let mut ranges = self.masked.take();
+        ranges.retain(|range| !range.is_empty());
+        ranges.sort_unstable_by_key(|range| range.start);
+        ranges.dedup_by(|next, last| {
+            let is_joined = next.start <= last.end;
+            if is_joined {
+                last.end = last.end.max(next.end);
+            }
+            is_joined
+        });
+        ranges
+    }
+
     /// Passes a record to `show` with its value masked. Without a `topic`, only intact records of the metadata log are
     /// recognized.
     pub(crate) fn record<T>(
@@ -160,6 +178,10 @@ impl Mask {
             return bytes.into();
         }
         self.has_found.set(true);
-        if self.action == Action::Overwrite { found.overwritten().into() } else { bytes.into() }
+        if self.action != Action::Overwrite {
+            return bytes.into();
+        }
+        self.masked.replace(found.secrets.clone());
+        found.overwritten().into()
     }
 }

@@ -24,7 +24,7 @@ const CRC: Range<usize> = 17..21;
 /// The secrets found in an input. All ranges are offsets in that input.
 pub(super) struct Found<'a> {
     input: &'a [u8],
-    secrets: Vec<Range<usize>>,
+    pub(super) secrets: Vec<Range<usize>>,
     /// Intact batches with secrets, which need a new checksum.
     batches: Vec<Range<usize>>,
     /// Whether the last message needs more bytes than it was given.
