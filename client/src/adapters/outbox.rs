@@ -32,8 +32,6 @@ enum OutboxWaitCondition {
     Empty,
     /// The open round has ended, or the outbox is paused.
     Settled,
-    /// Like `StorageWork`, but an obstacle does not fail the call.
-    Checkpoint,
     /// Only the deadline ends the call.
     Deadline,
 }
@@ -148,15 +146,6 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
         let mut held_since = NEVER;
         self.forward_until(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
-    }
-
-    /// Like `run_for`, but returns as soon as a round may have started or ended.
-    #[doc(hidden)]
-    #[deprecated(note = "use `run_for` or `settle`")]
-    pub async fn run_until_checkpoint(&mut self, limit: Duration) -> Result<(), OutboxError<S::Error>> {
-        let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
-        let mut held_since = NEVER;
-        self.forward_until(OutboxWaitCondition::Checkpoint, deadline, &mut held_since).await
     }
 
     /// Confirms the accepted records, and forwards until no record is left. It waits through any outage.
@@ -287,7 +276,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 self.machine.work(now).await?;
             }
             let is_reached = match condition {
-                OutboxWaitCondition::StorageWork | OutboxWaitCondition::Checkpoint => is_due,
+                OutboxWaitCondition::StorageWork => is_due,
                 OutboxWaitCondition::Empty => self.machine.is_empty(),
                 OutboxWaitCondition::Settled => {
                     self.machine.is_settled() || self.machine.obstacle() == Some(Obstacle::Paused)

@@ -255,12 +255,6 @@ impl Consumer<'_> {
         }
     }
 
-    /// Whether [`poll_ready`](Self::poll_ready) is ready.
-    #[deprecated = "use `poll_ready`, whose name shows that it makes the consumer fetch"]
-    pub fn is_ready(&mut self) -> bool {
-        self.poll_ready().is_ready()
-    }
-
     /// Returns the record or error that [`poll_ready`](Self::poll_ready) found.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn deliver_next(&mut self) -> Result<Fetched<'_>, ConsumeError> {

@@ -24,8 +24,6 @@ pub fn partitions() {
     black_box(&consumer.unassign(unknown(), unknown()));
     consumer.unassign_all(unknown());
     black_box(&consumer.commit_offset(unknown(), unknown(), unknown()));
-    #[expect(deprecated, reason = "released programs call it")]
-    black_box(consumer.is_ready());
     black_box((consumer.poll_ready().is_ready(), consumer.login_failure()));
     black_box(&consumer.poll());
     black_box(&consumer.commit());
