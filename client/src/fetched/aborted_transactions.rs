@@ -1,102 +1,174 @@
 //! Filters out the batches of aborted transactions, for `read_committed`.
 //!
-//! A Fetch response lists a partition's aborted transactions before its records. That list has no bound, but the table here
-//! has one, so the table keeps only the earliest transactions. Reading stops at the first batch that could belong to a
-//! transaction that the table has evicted. In the next fetch, the producer of that batch has *priority*: its transactions
-//! are evicted last. So at least every second fetch makes progress.
+//! A Fetch response lists a partition's aborted transactions before its records, and that list has no bound. A consumer with
+//! a heap keeps the list there, up to a share of its memory limit. All other transactions go into a table of fixed size, which
+//! keeps the earliest ones. Reading stops at the first batch that could belong to a transaction that the table has evicted.
+//!
+//! The partition's [`RefetchPlan`] then makes the next fetch count. It asks only for about as many bytes as the table covers,
+//! and it reserves a row for the producer of the first batch. So at least every second fetch makes progress.
+
+#[cfg_attr(not(feature = "std"), path = "aborted_transactions/no_heap_list.rs")]
+mod heap_list;
 
 use super::records_reader::FetchedBatchAction;
+use super::store::RecordStore;
 use crate::platform::SIZES;
-use kafka_view::records::BatchHeader;
+use heap_list::HeapList;
+use kafka_view::records::{BatchHeader, HEADER_LEN};
 
 const CAPACITY: usize = if cfg!(test) { 8 } else { SIZES.aborted_transactions };
 
-/// The earliest aborted transactions of one partition in one response.
+/// The aborted transactions of one partition in one response.
 pub(crate) struct AbortedTransactions {
-    transactions: [AbortedTransaction; CAPACITY],
-    priority_producer_id: i64,
-    /// The first offset of the priority producer's earliest evicted transaction, or `i64::MAX` if none was evicted.
-    priority_evicted_from: i64,
-    /// The first offset of the earliest evicted transaction of any other producer, or `i64::MAX` if none was evicted.
-    others_evicted_from: i64,
+    on_heap: HeapList,
+    /// The earliest transaction of the producer that the [`RefetchPlan`] names. It is never evicted.
+    reserved: AbortedTransaction,
+    /// The earliest of the other transactions.
+    table: heapless::Vec<AbortedTransaction, CAPACITY>,
+    /// The first offset of the earliest evicted transaction, or `i64::MAX` if none was evicted.
+    evicted_from: i64,
+    /// The bytes of the batches that have been kept or discarded so far.
+    decided_len: usize,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct AbortedTransaction {
     producer_id: i64,
     first_offset: i64,
 }
 
-impl AbortedTransaction {
-    /// An unused row of the table.
-    const VACANT: Self = AbortedTransaction { producer_id: i64::MIN, first_offset: i64::MAX };
-
-    /// The transaction with the highest rank is evicted first.
-    fn eviction_rank(&self, priority_producer_id: i64) -> (bool, i64) {
-        (self.producer_id != priority_producer_id, self.first_offset)
-    }
+/// What one response teaches a partition about its next fetch.
+#[derive(Clone, Copy)]
+pub(super) struct RefetchPlan {
+    /// The producer of the latest batch whose header has arrived. If reading has stopped, the next fetch starts with that batch.
+    producer_id: i64,
+    /// The bytes to ask for, once the partition has needed the table.
+    max_bytes: Option<u32>,
 }
 
 impl Default for AbortedTransactions {
     fn default() -> Self {
-        Self::new(-1)
+        AbortedTransactions {
+            on_heap: HeapList::default(),
+            reserved: AbortedTransaction::ENDED,
+            table: heapless::Vec::new(),
+            evicted_from: i64::MAX,
+            decided_len: 0,
+        }
     }
 }
 
 impl AbortedTransactions {
-    pub(crate) const fn new(priority_producer_id: i64) -> Self {
-        AbortedTransactions {
-            transactions: [AbortedTransaction::VACANT; CAPACITY],
-            priority_producer_id,
-            priority_evicted_from: i64::MAX,
-            others_evicted_from: i64::MAX,
-        }
+    /// Lets the list use the heap, if the records in `store` do.
+    pub(super) fn allow_heap_like(&mut self, store: &RecordStore<'_>) {
+        self.on_heap.set_memory_limit(store.heap_limit());
     }
 
-    /// Adds a transaction from the broker's list. If the table is full, one transaction is evicted.
+    /// Forgets all transactions, before the list of another partition or response.
+    pub(super) fn start_partition(&mut self, plan: &RefetchPlan) {
+        self.on_heap.free();
+        self.reserved = AbortedTransaction { producer_id: plan.producer_id, first_offset: i64::MAX };
+        self.table.clear();
+        self.evicted_from = i64::MAX;
+        self.decided_len = 0;
+    }
+
+    /// Frees the heap after the partition's last batch.
+    pub(super) fn end_partition(&mut self) {
+        self.on_heap.free();
+    }
+
+    /// Adds a transaction from the broker's list. If there is no room, the latest transaction is evicted.
     pub(super) fn add(&mut self, producer_id: i64, first_offset: i64) {
-        let priority = self.priority_producer_id;
-        let mut evicted = AbortedTransaction { producer_id, first_offset };
-        for kept in &mut self.transactions {
-            if evicted.eviction_rank(priority) < kept.eviction_rank(priority) {
+        let mut transaction = AbortedTransaction { producer_id, first_offset };
+        if self.on_heap.try_add(transaction) {
+            return;
+        }
+        if producer_id == self.reserved.producer_id && first_offset < self.reserved.first_offset {
+            core::mem::swap(&mut self.reserved, &mut transaction);
+        }
+        if transaction.first_offset == i64::MAX {
+            return; // the reserved row was empty
+        }
+        let Err(mut evicted) = self.table.push(transaction) else { return };
+        for kept in &mut self.table {
+            if evicted.first_offset < kept.first_offset {
                 core::mem::swap(kept, &mut evicted);
             }
         }
-        let evicted_from = if evicted.producer_id == priority {
-            &mut self.priority_evicted_from
-        } else {
-            &mut self.others_evicted_from
-        };
-        *evicted_from = evicted.first_offset.min(*evicted_from);
+        self.evicted_from = self.evicted_from.min(evicted.first_offset);
     }
 
-    /// Decides what to do with a batch. It must be called for every batch of the partition, in order.
+    /// Decides what to do with a batch, and updates the plan. It must be called for every batch of the partition, in order.
     #[inline(never)]
-    pub(super) fn choose_batch_action(&mut self, batch: &BatchHeader<'_>) -> FetchedBatchAction {
-        if !batch.is_transactional() {
-            return FetchedBatchAction::Keep;
+    pub(super) fn choose_batch_action(
+        &mut self,
+        batch: &BatchHeader<'_>,
+        plan: &mut RefetchPlan,
+    ) -> FetchedBatchAction {
+        let action = if batch.is_transactional() { self.look_up(batch) } else { FetchedBatchAction::Keep };
+        plan.producer_id = batch.producer_id();
+        if action == FetchedBatchAction::Refetch {
+            plan.limit_to(self.decided_len.max(batch.size()));
+            return action;
         }
-        let producer_id = batch.producer_id();
-        let offset = batch.last_offset();
-        let evicted_from = if producer_id == self.priority_producer_id {
-            self.priority_evicted_from
-        } else {
-            self.others_evicted_from
-        };
-        let mut action = if offset < evicted_from || batch.is_control() {
-            FetchedBatchAction::Keep
-        } else {
-            FetchedBatchAction::Refetch
-        };
-        for transaction in &mut self.transactions {
-            if transaction.producer_id == producer_id && transaction.first_offset <= offset {
-                action = FetchedBatchAction::Discard;
-                // A producer has one transaction at a time, so its next marker is the abort marker.
-                if batch.is_control() {
-                    *transaction = AbortedTransaction::VACANT;
-                }
-            }
+        self.decided_len = self.decided_len.saturating_add(batch.size());
+        // The limit starts with the first use of the table, because a response that overflows it could be very large.
+        if plan.max_bytes.is_some() || !self.table.is_empty() {
+            plan.raise_limit_to(self.decided_len.saturating_add(self.decided_len / 2));
         }
         action
+    }
+
+    fn look_up(&mut self, batch: &BatchHeader<'_>) -> FetchedBatchAction {
+        let mut is_aborted = self.on_heap.on_batch(batch);
+        is_aborted |= self.reserved.on_batch(batch);
+        for transaction in &mut self.table {
+            is_aborted |= transaction.on_batch(batch);
+        }
+        // Until the reserved transaction ends, all evicted transactions of its producer lie ahead.
+        let may_be_evicted = batch.last_offset() >= self.evicted_from && batch.producer_id() != self.reserved.producer_id;
+        if is_aborted || batch.is_control() {
+            FetchedBatchAction::Discard
+        } else if may_be_evicted {
+            FetchedBatchAction::Refetch
+        } else {
+            FetchedBatchAction::Keep
+        }
+    }
+}
+
+impl AbortedTransaction {
+    /// A row that matches no batch.
+    const ENDED: Self = AbortedTransaction { producer_id: i64::MIN, first_offset: i64::MAX };
+
+    /// Returns whether a transactional batch belongs to this transaction. A producer has one transaction at a time, so its next
+    /// marker ends the transaction.
+    fn on_batch(&mut self, batch: &BatchHeader<'_>) -> bool {
+        let belongs = self.producer_id == batch.producer_id() && self.first_offset <= batch.last_offset();
+        if belongs && batch.is_control() {
+            *self = Self::ENDED;
+        }
+        belongs
+    }
+}
+
+impl RefetchPlan {
+    pub const NONE: Self = RefetchPlan { producer_id: -1, max_bytes: None };
+
+    /// The most bytes that the next fetch should ask of the partition.
+    pub fn max_bytes(&self) -> u32 {
+        self.max_bytes.unwrap_or(u32::MAX)
+    }
+
+    /// Asks for `len` bytes of batches, and for the header after them, which names the next producer.
+    fn limit_to(&mut self, len: usize) {
+        self.max_bytes = Some(u32::try_from(len.saturating_add(HEADER_LEN)).unwrap_or(u32::MAX));
+    }
+
+    fn raise_limit_to(&mut self, len: usize) {
+        let previous = self.max_bytes;
+        self.limit_to(len);
+        self.max_bytes = self.max_bytes.max(previous);
     }
 }

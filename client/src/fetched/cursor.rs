@@ -2,6 +2,7 @@
 //!
 //! A cursor runs ahead of the application's position by the records that are in the buffer.
 
+use super::aborted_transactions::RefetchPlan;
 use super::consume_error::PartitionError;
 use super::progress::{FetchPosition, FetchProgress};
 use super::provisional::{ProvisionalRecords, RecordsDigest};
@@ -21,8 +22,7 @@ pub(crate) struct FetchCursor {
     pub backoff: Backoff,
     /// The high watermark or last stable offset, or -1.
     end_offset: i64,
-    /// The producer of the latest batch. It has priority in [`AbortedTransactions`](super::AbortedTransactions).
-    pub(super) latest_producer_id: i64,
+    pub(super) refetch_plan: RefetchPlan,
     change_since_request: CursorChange,
 }
 
@@ -42,7 +42,7 @@ impl FetchCursor {
         progress: FetchProgress::new(0, -1),
         backoff: Backoff::NONE,
         end_offset: -1,
-        latest_producer_id: -1,
+        refetch_plan: RefetchPlan::NONE,
         change_since_request: CursorChange::None,
     };
 

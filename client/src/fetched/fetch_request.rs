@@ -76,7 +76,9 @@ pub(super) fn send(
             entry.partition = metadata.index;
             entry.current_leader_epoch = metadata.leader_epoch;
             entry.fetch_offset = position.offset;
-            entry.partition_max_bytes = saturating_i32(limits.max_partition_bytes);
+            // A broker holds back a response that cannot reach `min_bytes`.
+            let useful_bytes = cursors[slot].refetch_plan.max_bytes().max(limits.min_bytes);
+            entry.partition_max_bytes = saturating_i32(limits.max_partition_bytes.min(useful_bytes));
             if sender.version >= FIRST_VERSION_WITH_LAST_FETCHED_EPOCH {
                 entry.last_fetched_epoch = position.leader_epoch;
             }

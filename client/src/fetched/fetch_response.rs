@@ -123,13 +123,13 @@ fn update_cursor_from_response(
     cursor: &mut FetchCursor,
     part: &Part<PartitionDataView<'_>>,
     end_offset: Option<i64>,
-    aborted: Option<&mut AbortedTransactions>,
+    mut aborted: Option<&mut AbortedTransactions>,
 ) {
     let is_first_part = part.error_code().is_some();
     if is_first_part {
         cursor.set_end_offset(end_offset.unwrap_or(-1));
-        if let Some(aborted) = aborted {
-            *aborted = AbortedTransactions::new(cursor.latest_producer_id);
+        if let Some(aborted) = &mut aborted {
+            aborted.start_partition(&cursor.refetch_plan);
         }
     }
     if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
@@ -137,6 +137,9 @@ fn update_cursor_from_response(
     }
     if part.is_end() {
         cursor.on_partition_data_end();
+        if let Some(aborted) = aborted {
+            aborted.end_partition();
+        }
     }
 }
 

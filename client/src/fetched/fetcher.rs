@@ -225,6 +225,9 @@ impl<'m> Fetcher<'m> {
         mut on_event: impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<(), Error>> {
         let lane = self.store.lane(request.socket());
+        if let Some(aborted) = &mut aborted {
+            aborted.allow_heap_like(&self.store);
+        }
         request.poll_response(brokers, |brokers, arriving| {
             ready!(self.poll_claim_lane_for_fetch(&brokers.sockets, request, arriving));
             loop {
@@ -266,8 +269,8 @@ impl<'m> Fetcher<'m> {
             Some(slot) => {
                 let cursor = &mut self.cursors[slot];
                 let on_batch = &mut |batch: &BatchHeader<'_>| {
-                    cursor.latest_producer_id = batch.producer_id();
-                    aborted.as_mut().map_or(FetchedBatchAction::Keep, |aborted| aborted.choose_batch_action(batch))
+                    let Some(aborted) = &mut aborted else { return FetchedBatchAction::Keep };
+                    aborted.choose_batch_action(batch, &mut cursor.refetch_plan)
                 };
                 let destination = RecordsDestination {
                     store: &mut self.store,

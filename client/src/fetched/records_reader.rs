@@ -97,7 +97,7 @@ pub(super) struct RecordsDestination<'a, 'm> {
     pub when_full: WhenBufferFull,
     /// Whether the response in another lane is using the record buffer or its decompressor.
     pub is_buffer_taken: bool,
-    /// Decides what to do with each batch.
+    /// Decides what to do with each batch. It also sees the header of a truncated last batch, with which the next Fetch starts.
     pub on_batch: &'a mut dyn FnMut(&BatchHeader<'_>) -> FetchedBatchAction,
 }
 
@@ -192,7 +192,11 @@ impl RecordsReader {
                 destination.progress.set_unreadable(error.into(), -1);
                 return Ok(RestOfRecordsField::Skip);
             }
-            _ => return Ok(self.on_truncated_batch(destination)),
+            Ok((truncated, _)) => {
+                (destination.on_batch)(&truncated);
+                return Ok(self.on_truncated_batch(destination));
+            }
+            Err(_) => return Ok(self.on_truncated_batch(destination)),
         };
         destination.store.on_batch_header(&header);
 

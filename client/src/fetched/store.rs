@@ -71,6 +71,11 @@ impl<'m> RecordStore<'m> {
         self.queue.as_ref().map_or(self.buffer_len(), FetchedBatchQueue::limit)
     }
 
+    /// The most bytes that the store may allocate. It is zero without a batch queue.
+    pub(super) fn heap_limit(&self) -> usize {
+        self.queue.as_ref().map_or(0, FetchedBatchQueue::limit)
+    }
+
     /// The size of the latest batch on the wire, or zero.
     pub fn latest_batch_len(&self) -> u32 {
         self.latest_batch_len

@@ -1,6 +1,6 @@
 //! Reads generated logs through small windows and buffers, and compares the result with what was written.
 
-use super::aborted_transactions::AbortedTransactions;
+use super::aborted_transactions::{AbortedTransactions, RefetchPlan};
 use super::buffer::{ENTRY_OVERHEAD, RecordBuffer};
 use super::progress::FetchProgress;
 use super::records_reader::{RecordsDestination, RecordsReadInterruption, RecordsReader};
@@ -103,25 +103,27 @@ impl TestLog {
         };
         let mut reader = RecordsReader::default();
         let mut progress = FetchProgress::new(from, -1);
-        let mut latest_producer_id = -1;
+        let mut aborted = AbortedTransactions::default();
+        aborted.allow_heap_like(&store);
+        let mut plan = RefetchPlan::NONE;
         let mut outcome = ConsumedLog::default();
         while let Some(first) = self.batches.iter().position(|(last, _)| *last >= progress.offset) {
             outcome.fetches += 1;
             assert!(outcome.fetches < 1000, "stuck at {progress:?}");
-            let mut aborted = AbortedTransactions::new(latest_producer_id);
+            aborted.start_partition(&plan);
             for (producer_id, offsets) in self.aborted.iter().filter(|(_, offsets)| *offsets.end() >= progress.offset) {
                 aborted.add(*producer_id, *offsets.start());
             }
             // The limit of a response truncates its last batch.
-            let limit = self.batches[first].1.len() + 1500;
+            let first_len = self.batches[first].1.len();
+            let limit = (plan.max_bytes() as usize).clamp(first_len, first_len + 1500);
             let field: Vec<u8> =
                 self.batches[first..].iter().flat_map(|(_, bytes)| bytes).copied().take(limit).collect();
             let mut rest = &field[..];
             reader.start_records_field(field.len());
             loop {
                 let on_batch = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
-                    latest_producer_id = batch.producer_id();
-                    aborted.choose_batch_action(batch)
+aborted.choose_batch_action(batch, &mut plan)
                 };
                 let destination = RecordsDestination {
                     slot: Slot::at(3),
@@ -317,7 +319,10 @@ fn more_aborted_transactions_than_the_table_holds_are_left_out() {
             }
         }
     }
-    assert_eq!(log.consume(0, SMALL).records, committed);
+    // The heap has room for none of the transactions, for ten, and for all.
+    for queue in [None, Some(2000), Some(1 << 20)] {
+        assert_eq!(log.consume(0, ReaderSetup { queue, ..SMALL }).records, committed, "{queue:?}");
+    }
 }
 
 fn message(offset: i64, timestamp: i64, codec: Codec, value: &[u8]) -> Vec<u8> {

@@ -120,6 +120,21 @@ impl Writer {
         self.append(world, partition, BatchSettings { base_sequence: 0, ..transactional(producer) }, 0..count);
     }
 
+    /// Like [`write_in_transaction`](Self::write_in_transaction), for one record whose value has `len` bytes.
+    pub fn write_sized_in_transaction(
+        &mut self,
+        world: &mut World,
+        partition: usize,
+        producer: i64,
+        len: usize,
+        aborts: bool,
+    ) {
+        self.open.entry((partition, producer)).or_insert(aborts);
+        let timestamp = world.cluster.unix_ms();
+        let entry = Entry { timestamp, value: value(self.records.len(), len), ..Default::default() };
+        self.store(world, partition, batch(BatchSettings { base_sequence: 0, ..transactional(producer) }, &[entry]));
+    }
+
     /// Appends a marker, even if the transaction has no records in the partition.
     pub fn end_transaction(&mut self, world: &mut World, partition: usize, producer: i64) {
         let aborts = self.open.remove(&(partition, producer)).unwrap_or(true);

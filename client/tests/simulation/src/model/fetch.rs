@@ -12,6 +12,9 @@ use kafka_view::ErrorCode;
 use kafka_view::messages::fetch::*;
 use sessions::Wanted;
 
+/// Kafka's `index.interval.bytes`.
+const INDEX_INTERVAL_LEN: usize = 4096;
+
 #[derive(Default)]
 struct Read {
     data: PartitionData<'static>,
@@ -123,17 +126,16 @@ impl Cluster {
         let batches = &batches[..batches.partition_point(|batch| batch.last < end)];
         let limit = (view.max_bytes as usize).saturating_sub(total).min(wanted.max_bytes as usize);
         // The first batch of a response may exceed the limits (KIP-74). A last batch is cut at them.
+        let mut listed_end = offset;
         if let Some(first) = batches.first().filter(|first| total == 0 || first.bytes.len() <= limit) {
-            let ends = batches.iter().scan(0, |end, batch| {
-                *end += batch.bytes.len();
-                Some(*end)
-            });
-            let started = batches.len().min(1 + ends.take_while(|end| *end < limit).count());
-            read.records = transmit(request, &batches[..started]);
+            read.records = transmit(request, batches_starting_within(batches, limit));
             read.records.truncate(limit.max(first.bytes.len()));
+            // Kafka lists the aborted transactions up to the next entry of its offset index.
+            let listed = batches_starting_within(batches, read.records.len() + INDEX_INTERVAL_LEN);
+            listed_end = listed.last().unwrap().last + 1;
         }
         read.aborted = read_committed.then(|| {
-            each(log.aborted(offset, end), |(producer_id, first_offset)| AbortedTransaction {
+            each(log.aborted(offset, listed_end), |(producer_id, first_offset)| AbortedTransaction {
                 producer_id,
                 first_offset,
                 ..Default::default()
@@ -148,6 +150,15 @@ impl Cluster {
         }
         Read { data: PartitionData { error_code, high_watermark: -1, ..Default::default() }, ..Default::default() }
     }
+}
+
+/// The batches that start within the first `len` bytes, and at least one.
+fn batches_starting_within(batches: &[Batch], len: usize) -> &[Batch] {
+    let ends = batches.iter().scan(0, |end, batch| {
+        *end += batch.bytes.len();
+        Some(*end)
+    });
+    &batches[..batches.len().min(1 + ends.take_while(|end| *end < len).count())]
 }
 
 /// Concatenates batches, and damages one if that is the request's fault.

@@ -29,6 +29,7 @@ mod share_pace;
 mod share_start;
 mod split;
 mod streaming;
+mod transactions;
 mod wake;
 
 use client_simulation::World;
