@@ -19,7 +19,8 @@ pub struct ConsumerConfig<'a> {
     /// Whether to return one error each time that retention or truncation moves the position. If the group's offset is invalid
     /// too, the new position is committed first, so that a restart continues from there. Default: `true`.
     pub report_resets: bool,
-    /// Whether to leave out open and aborted transactions. Default: `false`.
+    /// Whether to leave out the records of aborted transactions, and to wait at an open transaction until it ends.
+    /// [`PartitionStatus::held_back`](super::PartitionStatus::held_back) shows such a wait. Default: `true`.
     pub read_committed: bool,
     /// How long a broker waits for `min_bytes`. Default: 500 ms.
     pub max_wait_ms: u32,
@@ -53,7 +54,7 @@ impl<'a> ConsumerConfig<'a> {
             group: None,
             reset: Reset::Earliest,
             report_resets: true,
-            read_committed: false,
+            read_committed: true,
             max_wait_ms: DEFAULT_MAX_WAIT_MS,
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             min_bytes: 1,

@@ -10,7 +10,7 @@ use super::due::DuePartitions;
 use crate::cluster::{Brokers, Context, SocketPool, TopicCache};
 use crate::error::Error;
 use crate::fetched::{
-    CursorChange, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, FetchCursor, FetchCursors, FetchSessionFields,
+    CursorChange, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, FetchCursor, FetchCursors, FetchSessionFields, PartitionEnd,
     PartitionSelection, max_fetch_version,
 };
 use crate::slot::{InvalidSlotFlag, PartitionSlot, SocketSlot, Table, TableStorage};
@@ -212,13 +212,13 @@ impl FetchSessions<'_> {
     }
 
     /// Handles the start of a partition's data in a response. The cursor accepts the records only if the session has fetched them
-    /// from the cursor's position. Otherwise it takes only the end offset.
+    /// from the cursor's position. Otherwise it takes only the end.
     pub fn on_partition_start(
         &mut self,
         cursors: &mut FetchCursors<'_>,
         socket: SocketSlot,
         slot: Option<PartitionSlot>,
-        end_offset: Option<i64>,
+        end: PartitionEnd,
         now: u64,
     ) {
         let slot = slot.filter(|slot| self.session_socket_of(*slot) == Some(socket));
@@ -234,8 +234,30 @@ impl FetchSessions<'_> {
         let cursor = &mut cursors[slot];
         if self.is_partition_up_to_date(slot, cursor, now) {
             cursor.await_response_on(socket);
-        } else if let Some(end_offset @ 0..) = end_offset {
-            cursor.set_end_offset(end_offset);
+        } else if end.readable().is_some() {
+            cursor.end = end;
+        }
+    }
+
+    /// Makes the session's partitions back off that are [inside an open transaction](FetchCursor::is_inside_open_transaction),
+    /// after a response without records. An incremental response does not mention them.
+    pub fn back_off_inside_open_transactions(
+        &self,
+        brokers: &mut Brokers<'_>,
+        cursors: &mut FetchCursors<'_>,
+        due: &mut DuePartitions<'_>,
+        socket: SocketSlot,
+    ) {
+        let now = brokers.context.now();
+        for slot in brokers.topics.partition_slots() {
+            let cursor = &mut cursors[slot];
+            if cursor.is_inside_open_transaction()
+                && self.session_socket_of(slot) == Some(socket)
+                && self.is_partition_up_to_date(slot, cursor, now)
+            {
+                brokers.context.back_off(&mut cursor.backoff);
+                due.insert(slot);
+            }
         }
     }
 

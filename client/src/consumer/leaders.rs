@@ -51,7 +51,10 @@ pub(super) struct LeaderRequest {
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum LeaderApi {
-    ListOffsets,
+    /// The isolation level applies to all partitions of a request.
+    ListOffsets {
+        read_committed: bool,
+    },
     Fetch,
 }
 
@@ -89,8 +92,9 @@ impl<'m> LeaderRequests<'m> {
     pub fn next_request_api(&self, positions: &Positions<'_>, slot: PartitionSlot, now: u64) -> Option<LeaderApi> {
         let partition = &positions.partitions[slot];
         let cursor = &positions.fetcher.cursors[slot];
-        if partition.next_offset_lookup().is_some() {
-            return cursor.can_send_request(now).then_some(LeaderApi::ListOffsets);
+        if let Some(lookup) = partition.next_offset_lookup() {
+            let read_committed = positions.config().read_committed && !lookup.is_for_high_watermark();
+            return cursor.can_send_request(now).then_some(LeaderApi::ListOffsets { read_committed });
         }
         let is_in_session =
             self.sessions.get().is_some_and(|sessions| sessions.is_partition_up_to_date(slot, cursor, now));
@@ -112,7 +116,10 @@ impl<'m> LeaderRequests<'m> {
         }
         self.reclassify_due_partitions(brokers, positions);
         self.close_broken_sessions(brokers, positions);
-        self.send_to_all_leaders(brokers, positions, LeaderApi::ListOffsets, RequestTrigger::AnyPartition);
+        for read_committed in [false, true] {
+            let api = LeaderApi::ListOffsets { read_committed };
+            self.send_to_all_leaders(brokers, positions, api, RequestTrigger::AnyPartition);
+        }
         if !wants_records {
             return;
         }
@@ -139,7 +146,7 @@ impl<'m> LeaderRequests<'m> {
     ) {
         let Some(request) = self.in_flight[socket] else { return };
         let response = match request.api {
-            LeaderApi::ListOffsets => {
+            LeaderApi::ListOffsets { .. } => {
                 list_offsets::poll_response(brokers, positions, request.sent_request, on_lookup_failed)
             }
             LeaderApi::Fetch => self.poll_fetch_response(brokers, positions, request, when_full),
@@ -271,8 +278,10 @@ impl<'m> LeaderRequests<'m> {
         let selection = PartitionSelection::new(topics, first, positions.fetcher.topics_byte_budget(), partition_len);
         self.in_flight[socket] = match api {
             LeaderApi::Fetch => self.send_full_fetch(brokers, positions, socket, leader, &selection),
-            LeaderApi::ListOffsets => list_offsets::send(brokers, positions, socket, &selection)
-                .map(|sent_request| LeaderRequest { sent_request, api, sent_at: None }),
+            LeaderApi::ListOffsets { read_committed } => {
+                list_offsets::send(brokers, positions, socket, &selection, read_committed)
+                    .map(|sent_request| LeaderRequest { sent_request, api, sent_at: None })
+            }
         };
     }
 

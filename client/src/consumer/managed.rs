@@ -91,10 +91,10 @@ impl<'m> Consumer<'m> {
         self.positions.partitions[slot].start_id.get().copied().unwrap_or(0)
     }
 
-    /// The end offset in the latest response, even if the partition has been paused since.
+    /// The end in the latest response, even if the partition has been paused since.
     #[cfg(feature = "std")]
-    pub(crate) fn last_known_end_offset(&self, slot: PartitionSlot) -> Option<i64> {
-        self.positions.fetcher.cursors[slot].end_offset()
+    pub(crate) fn last_known_end(&self, slot: PartitionSlot) -> crate::fetched::PartitionEnd {
+        self.positions.fetcher.cursors[slot].end
     }
 
     /// Ready if there is an error to report, whether or not records are buffered.
@@ -179,7 +179,7 @@ impl Consumer<'_> {
     /// Whether the broker may have records of the partition that have not been fetched.
     pub(crate) fn may_have_backlog(&self, slot: PartitionSlot) -> bool {
         let cursor = &self.positions.fetcher.cursors[slot];
-        cursor.end_offset().is_none() || !cursor.is_at_end()
+        cursor.end.readable().is_none() || !cursor.is_at_end()
     }
 
     /// Keeps an error for the next poll, unless another error is already waiting.

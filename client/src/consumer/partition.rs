@@ -42,8 +42,17 @@ pub(super) enum PositionState {
 #[derive(Clone, Copy)]
 struct PendingOffsetsQuery {
     needs_committed: bool,
-    /// The end offset is looked up after the committed offset, so that the lag is never too small.
-    needs_end: bool,
+    /// The end is looked up after the committed offset, so that the lag is never too small.
+    end: EndQueryStage,
+}
+
+/// Which offset at the end of a partition the query looks up next.
+#[derive(Clone, Copy, PartialEq)]
+enum EndQueryStage {
+    HighWatermark,
+    /// It follows the high watermark, so that records that arrive between the two lookups do not count as held back.
+    LastStableOffset,
+    Finished,
 }
 
 /// Which offset of a partition ListOffsets looks up.
@@ -51,8 +60,10 @@ struct PendingOffsetsQuery {
 pub(super) enum ListOffsetsTarget {
     /// The offset at which reading starts.
     Start,
-    /// The end offset, for the application's query.
-    End,
+    /// For the application's query.
+    HighWatermark,
+    /// For the application's query, with `read_committed`.
+    LastStableOffset,
 }
 
 /// A lookup with ListOffsets.
@@ -64,7 +75,14 @@ pub(super) struct ListOffsetsLookup {
 }
 
 impl ListOffsetsLookup {
-    const END: Self = ListOffsetsLookup { target: ListOffsetsTarget::End, timestamp: LATEST };
+    const HIGH_WATERMARK: Self = ListOffsetsLookup { target: ListOffsetsTarget::HighWatermark, timestamp: LATEST };
+    const LAST_STABLE_OFFSET: Self =
+        ListOffsetsLookup { target: ListOffsetsTarget::LastStableOffset, timestamp: LATEST };
+
+    /// Whether the request has to see past open transactions, whatever the consumer's isolation level.
+    pub fn is_for_high_watermark(&self) -> bool {
+        self.target == ListOffsetsTarget::HighWatermark
+    }
 
     const fn start_at(timestamp: i64) -> Self {
         ListOffsetsLookup { target: ListOffsetsTarget::Start, timestamp }
@@ -80,8 +98,8 @@ impl AssignedPartition {
         is_paused: false,
         is_end_offset_stale: false,
         is_assigned_individually: false,
-        query: PendingOffsetsQuery { needs_committed: false, needs_end: false },
-        requested_lookup_target: ListOffsetsTarget::End,
+        query: PendingOffsetsQuery { needs_committed: false, end: EndQueryStage::Finished },
+        requested_lookup_target: ListOffsetsTarget::HighWatermark,
     };
 
     // The position
@@ -172,12 +190,12 @@ impl AssignedPartition {
 
     /// Adds the partition to the query. A consumer without a group has no committed offset to look up.
     pub fn join_offsets_query(&mut self, has_group: bool) {
-        self.query = PendingOffsetsQuery { needs_committed: has_group, needs_end: true };
+        self.query = PendingOffsetsQuery { needs_committed: has_group, end: EndQueryStage::HighWatermark };
     }
 
     /// Whether the query still lacks an offset of the partition.
     pub fn is_query_pending(&self) -> bool {
-        (self.query.needs_committed || self.query.needs_end) && self.is_assigned()
+        (self.query.needs_committed || self.query.end != EndQueryStage::Finished) && self.is_assigned()
     }
 
     /// Whether the query still lacks the partition's committed offset.
@@ -196,12 +214,17 @@ impl AssignedPartition {
 
     /// Ends the query's wait for the end offset. Returns whether the query was waiting for it.
     pub fn finish_end_offset_query(&mut self) -> bool {
-        core::mem::take(&mut self.query.needs_end)
+        core::mem::replace(&mut self.query.end, EndQueryStage::Finished) != EndQueryStage::Finished
     }
 
-    /// Records that ListOffsets has returned the end offset.
+    /// Continues the query after the high watermark.
+    pub fn query_last_stable_offset(&mut self) {
+        self.query.end = EndQueryStage::LastStableOffset;
+    }
+
+    /// Records that ListOffsets has returned the offset at which reading ends.
     pub fn on_end_offset_listed(&mut self) {
-        self.query.needs_end = false;
+        self.query.end = EndQueryStage::Finished;
         self.is_end_offset_stale = false;
     }
 
@@ -214,14 +237,19 @@ impl AssignedPartition {
             PositionState::AwaitingLookup(Start::Latest) => Some(ListOffsetsLookup::start_at(LATEST)),
             PositionState::AwaitingLookup(Start::Timestamp(timestamp)) => Some(ListOffsetsLookup::start_at(timestamp)),
             PositionState::Unassigned => None,
-            _ => (self.query.needs_end && !self.query.needs_committed).then_some(ListOffsetsLookup::END),
+            _ if self.query.needs_committed => None,
+            _ => match self.query.end {
+                EndQueryStage::HighWatermark => Some(ListOffsetsLookup::HIGH_WATERMARK),
+                EndQueryStage::LastStableOffset => Some(ListOffsetsLookup::LAST_STABLE_OFFSET),
+                EndQueryStage::Finished => None,
+            },
         }
     }
 
     /// Remembers what the next lookup asks for, and returns the timestamp for the request.
     pub fn start_offset_lookup(&mut self) -> i64 {
         debug_assert!(self.next_offset_lookup().is_some(), "only partitions that need ListOffsets should be selected");
-        let lookup = self.next_offset_lookup().unwrap_or(ListOffsetsLookup::END);
+        let lookup = self.next_offset_lookup().unwrap_or(ListOffsetsLookup::HIGH_WATERMARK);
         self.requested_lookup_target = lookup.target;
         lookup.timestamp
     }
@@ -261,7 +289,7 @@ mod tests {
         assert_eq!(partition.next_offset_lookup(), None);
         assert!(partition.finish_committed_offset_query());
         assert!(!partition.finish_committed_offset_query());
-        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::END));
+        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::HIGH_WATERMARK));
         assert!(partition.finish_end_offset_query());
         assert!(!partition.is_query_pending());
     }

@@ -11,7 +11,7 @@ use crate::cluster::{Cluster, Context, PartitionScope, TopicCache};
 use crate::connection::LoginFailure;
 use crate::coordination::{GroupOffsetManager, TOPIC_RECREATED};
 use crate::error::{Error, Invalid};
-use crate::fetched::{ConsumeError, FetchPosition, TopicName};
+use crate::fetched::{ConsumeError, FetchPosition, PartitionEnd, TopicName};
 use crate::slot::PartitionSlot;
 use core::fmt;
 use core::task::Poll;
@@ -345,14 +345,17 @@ impl Consumer<'_> {
 
     /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
     pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
-        self.topics().partitions().map(|(slot, metadata)| PartitionStatus {
-            topic: self.topics().name(metadata.topic),
-            partition: metadata.index,
-            position: self.positions.visible_position_offset(self.topics(), slot),
-            committed: self.offsets.committed(slot),
-            end: self.positions.fetcher.cursors[slot]
-                .end_offset()
-                .filter(|_| !self.positions.partitions[slot].is_end_offset_stale()),
+        self.topics().partitions().map(|(slot, metadata)| {
+            let is_stale = self.positions.partitions[slot].is_end_offset_stale();
+            let end = if is_stale { PartitionEnd::UNKNOWN } else { self.positions.fetcher.cursors[slot].end };
+            PartitionStatus {
+                topic: self.topics().name(metadata.topic),
+                partition: metadata.index,
+                position: self.positions.visible_position_offset(self.topics(), slot),
+                committed: self.offsets.committed(slot),
+                end: end.readable(),
+                high_watermark: end.high_watermark(),
+            }
         })
     }
 

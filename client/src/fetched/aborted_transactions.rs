@@ -127,7 +127,8 @@ impl AbortedTransactions {
             is_aborted |= transaction.on_batch(batch);
         }
         // Until the reserved transaction ends, all evicted transactions of its producer lie ahead.
-        let may_be_evicted = batch.last_offset() >= self.evicted_from && batch.producer_id() != self.reserved.producer_id;
+        let may_be_evicted =
+            batch.last_offset() >= self.evicted_from && batch.producer_id() != self.reserved.producer_id;
         if is_aborted || batch.is_control() {
             FetchedBatchAction::Discard
         } else if may_be_evicted {

@@ -4,10 +4,11 @@
 
 use super::aborted_transactions::RefetchPlan;
 use super::consume_error::PartitionError;
+use super::partition_end::PartitionEnd;
 use super::progress::{FetchPosition, FetchProgress};
 use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
-use crate::cluster::{Backoff, BrokerError, Brokers};
+use crate::cluster::{Backoff, BrokerError, Brokers, Context};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -20,8 +21,7 @@ pub(crate) struct FetchCursor {
     awaited_socket: Option<SocketSlot>,
     pub(super) progress: FetchProgress,
     pub backoff: Backoff,
-    /// The high watermark or last stable offset, or -1.
-    end_offset: i64,
+    pub end: PartitionEnd,
     pub(super) refetch_plan: RefetchPlan,
     change_since_request: CursorChange,
 }
@@ -41,7 +41,7 @@ impl FetchCursor {
         awaited_socket: None,
         progress: FetchProgress::new(0, -1),
         backoff: Backoff::NONE,
-        end_offset: -1,
+        end: PartitionEnd::UNKNOWN,
         refetch_plan: RefetchPlan::NONE,
         change_since_request: CursorChange::None,
     };
@@ -104,18 +104,15 @@ impl FetchCursor {
         self.progress.provisional.digest_after(offset).is_some()
     }
 
-    /// The high watermark or last stable offset.
-    pub fn end_offset(&self) -> Option<i64> {
-        (self.end_offset >= 0).then_some(self.end_offset)
-    }
-
-    pub fn set_end_offset(&mut self, end_offset: i64) {
-        self.end_offset = end_offset;
-    }
-
-    /// Whether no further record is known to exist.
+    /// Whether no further record is known to be readable.
     pub fn is_at_end(&self) -> bool {
-        self.progress.offset >= self.end_offset
+        self.end.readable().is_none_or(|end| self.progress.offset >= end)
+    }
+
+    /// Whether the position lies beyond the last stable offset, as after a commit without `read_committed`. Kafka answers a Fetch
+    /// for such a partition at once and without records, so the partition has to back off.
+    pub fn is_inside_open_transaction(&self) -> bool {
+        self.end.has_open_transaction_before(self.progress.offset)
     }
 
     // Requests
@@ -149,9 +146,14 @@ impl FetchCursor {
     }
 
     /// Handles the end of the partition's data in a Fetch response that had no error code for it.
-    pub(super) fn on_partition_data_end(&mut self) {
+    pub(super) fn on_partition_data_end(&mut self, context: &mut Context<'_>, response_has_records: bool) {
         self.stop_awaiting_response();
-        if !self.has_error() {
+        if self.has_error() {
+            return;
+        }
+        if self.is_inside_open_transaction() && !response_has_records {
+            context.back_off(&mut self.backoff);
+        } else {
             self.backoff = Backoff::NONE;
         }
     }

@@ -3,6 +3,7 @@
 use super::aborted_transactions::AbortedTransactions;
 use super::consume_error::PartitionError;
 use super::cursor::{FetchCursor, FetchCursors};
+use super::partition_end::PartitionEnd;
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::error::{Error, ProtocolError};
 use crate::slot::{PartitionSlot, SocketSlot, TopicSlot};
@@ -19,7 +20,7 @@ pub(crate) enum FetchEvent {
     /// The response belongs to the fetch session with this ID.
     Session { id: i32 },
     /// The data of a partition begins. `slot` is `None` if the consumer does not know the partition.
-    PartitionStart { slot: Option<PartitionSlot>, end_offset: Option<i64> },
+    PartitionStart { slot: Option<PartitionSlot>, end: PartitionEnd },
     /// The partition's data is being read, so its cursor may change.
     PartitionProgress { slot: PartitionSlot },
 }
@@ -92,15 +93,21 @@ impl FetchResponseReader {
                 }
             }
             FetchResponseEvent::PartitionData(part) => {
-                let end_offset = if aborted.is_some() { part.last_stable_offset() } else { part.high_watermark() };
+                let mut end = PartitionEnd::at(part.high_watermark().unwrap_or(-1));
+                if aborted.is_some() {
+                    end.set_last_stable_offset(part.last_stable_offset().unwrap_or(-1));
+                }
                 if let Some(index) = part.partition_index() {
                     self.partition = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
-                    on_event(FetchEvent::PartitionStart { slot: self.partition, end_offset }, cursors);
+                    on_event(FetchEvent::PartitionStart { slot: self.partition, end }, cursors);
                 }
                 if let Some(slot) = self.partition.filter(|slot| cursors[*slot].is_awaiting_response_on(socket)) {
                     match part.error_code().filter(|code| !code.is_ok()) {
                         None => {
-                            update_cursor_from_response(&mut cursors[slot], part, end_offset, aborted);
+                            update_cursor_from_response(&mut cursors[slot], part, end, aborted);
+                            if part.is_end() {
+                                cursors[slot].on_partition_data_end(&mut brokers.context, self.has_records);
+                            }
                             brokers.context.on_partition_fetched(slot);
                         }
                         Some(code) => {
@@ -122,12 +129,12 @@ impl FetchResponseReader {
 fn update_cursor_from_response(
     cursor: &mut FetchCursor,
     part: &Part<PartitionDataView<'_>>,
-    end_offset: Option<i64>,
+    end: PartitionEnd,
     mut aborted: Option<&mut AbortedTransactions>,
 ) {
     let is_first_part = part.error_code().is_some();
     if is_first_part {
-        cursor.set_end_offset(end_offset.unwrap_or(-1));
+        cursor.end = end;
         if let Some(aborted) = &mut aborted {
             aborted.start_partition(&cursor.refetch_plan);
         }
@@ -135,11 +142,8 @@ fn update_cursor_from_response(
     if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
         cursor.set_error(PartitionError::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
     }
-    if part.is_end() {
-        cursor.on_partition_data_end();
-        if let Some(aborted) = aborted {
-            aborted.end_partition();
-        }
+    if let Some(aborted) = aborted.filter(|_| part.is_end()) {
+        aborted.end_partition();
     }
 }
 

@@ -122,9 +122,8 @@ impl TestLog {
             let mut rest = &field[..];
             reader.start_records_field(field.len());
             loop {
-                let on_batch = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
-aborted.choose_batch_action(batch, &mut plan)
-                };
+                let on_batch =
+                    &mut |batch: &kafka_view::records::BatchHeader<'_>| aborted.choose_batch_action(batch, &mut plan);
                 let destination = RecordsDestination {
                     slot: Slot::at(3),
                     progress: &mut progress,

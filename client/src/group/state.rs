@@ -176,8 +176,12 @@ impl GroupConsumer<'_> {
     #[cfg(feature = "std")]
     pub(crate) fn partitions_with_last_known_ends(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
         let owned = self.consumer.topics().partitions().filter(|(slot, _)| self.ownership.is_owned(*slot));
-        let ends = owned.map(|(slot, _)| self.consumer.last_known_end_offset(slot));
-        self.partitions().zip(ends).map(|(status, end)| PartitionStatus { end, ..status })
+        let ends = owned.map(|(slot, _)| self.consumer.last_known_end(slot));
+        self.partitions().zip(ends).map(|(status, end)| PartitionStatus {
+            end: end.readable(),
+            high_watermark: end.high_watermark(),
+            ..status
+        })
     }
 
     /// Starts to leave the group. With automatic commits, it first commits the finished records, and

@@ -230,8 +230,8 @@ impl LeaderRequests<'_> {
                 match (event, self.sessions.get_mut()) {
                     (FetchEvent::PartitionProgress { slot }, _) => positions.due.insert(slot),
                     (FetchEvent::Session { id }, Some(sessions)) => sessions.on_session_id(socket, id),
-                    (FetchEvent::PartitionStart { slot, end_offset }, Some(sessions)) => {
-                        sessions.on_partition_start(cursors, socket, slot, end_offset, now);
+                    (FetchEvent::PartitionStart { slot, end }, Some(sessions)) => {
+                        sessions.on_partition_start(cursors, socket, slot, end, now);
                     }
                     (_, None) => {}
                 }
@@ -250,6 +250,10 @@ impl LeaderRequests<'_> {
         }
         if let Some(sessions) = self.sessions.get_mut() {
             sessions.on_request_ended(socket, result);
+            if !positions.fetcher.response(socket).has_records() {
+                let cursors = &mut positions.fetcher.cursors;
+                sessions.back_off_inside_open_transactions(brokers, cursors, &mut positions.due, socket);
+            }
         }
         Poll::Ready(())
     }

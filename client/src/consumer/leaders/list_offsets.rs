@@ -16,6 +16,7 @@ pub(super) fn send(
     positions: &mut Positions<'_>,
     socket: SocketSlot,
     selection: &PartitionSelection,
+    read_committed: bool,
 ) -> Option<SentRequest> {
     let sender = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
     let mut partition_entries = PartitionSelection::new_request_entry_array::<ListOffsetsPartition<'_>>();
@@ -34,7 +35,7 @@ pub(super) fn send(
             entry.partitions = partitions.into();
         },
     );
-    let isolation_level = positions.config().read_committed.into();
+    let isolation_level = read_committed.into();
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
     let sent_request = sender.send(&mut brokers.sockets, &request, 0)?;
     brokers.sockets[socket].postpone_idle_poll(brokers.context.now());

@@ -9,7 +9,7 @@ use crate::consumer::config::Start;
 use crate::consumer::partition::{AssignedPartition, ListOffsetsTarget, PositionState};
 use crate::coordination::CommittedOffsetLookup;
 use crate::error::Error;
-use crate::fetched::{FetchPosition, PartitionError};
+use crate::fetched::{FetchPosition, PartitionEnd, PartitionError};
 use crate::slot::PartitionSlot;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -158,10 +158,20 @@ impl Positions<'_> {
                     self.fetcher.cursors[slot].set_error(reset);
                 }
             }
-            ListOffsetsTarget::End => {
+            ListOffsetsTarget::HighWatermark if self.config.read_committed => {
+                partition.query_last_stable_offset();
+                cursor.stop_awaiting_response();
+                cursor.end.set_high_watermark(offset);
+            }
+            ListOffsetsTarget::HighWatermark => {
                 partition.on_end_offset_listed();
                 cursor.stop_awaiting_response();
-                cursor.set_end_offset(offset);
+                cursor.end = PartitionEnd::at(offset);
+            }
+            ListOffsetsTarget::LastStableOffset => {
+                partition.on_end_offset_listed();
+                cursor.stop_awaiting_response();
+                cursor.end.set_last_stable_offset(offset);
             }
         }
     }

@@ -30,6 +30,7 @@ pub fn partitions() {
     consumer.query_offsets();
     black_box((black_box(&mut consumer).commit_result(), consumer.query_result(), consumer.last_error()));
     consumer.partitions().for_each(|partition| _ = black_box(black_box(partition).lag()));
+    consumer.partitions().for_each(|partition| _ = black_box(black_box(partition).held_back()));
     if let Some((error, name, cause)) = unknown::<Option<(ConsumeError, TopicName, Unreadable)>>() {
         consumer.skip(&error);
         black_box((consumer.topic(&name), name.to_str(), cause.is_configuration()));

@@ -7,6 +7,7 @@ pub use sessions::Fetches;
 use super::cluster::Cluster;
 use super::fault::Fault;
 use super::log::Batch;
+use super::profile::Quirk;
 use super::request::{Reply, Request, each, require};
 use kafka_view::ErrorCode;
 use kafka_view::messages::fetch::*;
@@ -20,6 +21,8 @@ struct Read {
     data: PartitionData<'static>,
     records: Vec<u8>,
     aborted: Option<Vec<AbortedTransaction<'static>>>,
+    /// `DelayedFetch` does not wait for an offset beyond the last stable offset.
+    is_beyond_stable_end: bool,
 }
 
 impl Cluster {
@@ -48,7 +51,7 @@ impl Cluster {
             read.data.partition_index = wanted.index;
             total += read.records.len();
             let (code, diverging) = (read.data.error_code, read.data.diverging_epoch.end_offset);
-            is_urgent |= !code.is_ok() || diverging >= 0;
+            is_urgent |= !code.is_ok() || diverging >= 0 || read.is_beyond_stable_end;
             trace!(
                 "  c{} {at:?} from {} after epoch {}: {code:?}, {} bytes, diverging at {diverging}",
                 request.connection,
@@ -87,7 +90,11 @@ impl Cluster {
             ..Default::default()
         });
         let session_id = self.fetches.finish(context);
-        request.reply(&FetchResponse { session_id, responses: (&topics).into(), ..Default::default() })
+        let reply = request.reply(&FetchResponse { session_id, responses: (&topics).into(), ..Default::default() });
+        if let Reply::Frame(frame) = &reply {
+            self.fetches.response_bytes += frame.len();
+        }
+        reply
     }
 
     /// `Partition.readRecords`, after `total` bytes from other partitions.
@@ -107,7 +114,8 @@ impl Cluster {
         let (log, offset) = (&self.partitions[at].log, wanted.offset);
         let mut read = Read::default();
         read.data.high_watermark = log.high_watermark;
-        read.data.last_stable_offset = log.readable_end(true);
+        let has_transactions = self.quirk != Some(Quirk::OmitsLastStableOffset);
+        read.data.last_stable_offset = if has_transactions { log.readable_end(true) } else { -1 };
         read.data.log_start_offset = log.start;
         require(offset >= log.start, ErrorCode::OFFSET_OUT_OF_RANGE)?;
         if wanted.last_fetched_epoch >= 0 {
@@ -122,6 +130,7 @@ impl Cluster {
 
         let read_committed = view.isolation_level == IsolationLevel::READ_COMMITTED.0;
         let end = log.readable_end(read_committed);
+        read.is_beyond_stable_end = end < offset.min(log.high_watermark);
         let batches = log.batches_from(offset);
         let batches = &batches[..batches.partition_point(|batch| batch.last < end)];
         let limit = (view.max_bytes as usize).saturating_sub(total).min(wanted.max_bytes as usize);
@@ -134,7 +143,7 @@ impl Cluster {
             let listed = batches_starting_within(batches, read.records.len() + INDEX_INTERVAL_LEN);
             listed_end = listed.last().unwrap().last + 1;
         }
-        read.aborted = read_committed.then(|| {
+        read.aborted = (read_committed && has_transactions).then(|| {
             each(log.aborted(offset, listed_end), |(producer_id, first_offset)| AbortedTransaction {
                 producer_id,
                 first_offset,

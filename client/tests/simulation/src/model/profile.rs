@@ -33,6 +33,8 @@ pub enum Quirk {
     FencesRaisedEpochs,
     /// Tansu 0.6 answers each batch that starts before the next sequence number with error 46.
     KeepsOnlyNextSequence,
+    /// A broker without transactions leaves the last stable offset at its default of -1, and the aborted transactions null.
+    OmitsLastStableOffset,
     /// A proxy can hide an API.
     Lacks(ApiKey),
     /// The protocol lets DescribeConfigs leave the source of a config unknown.

@@ -18,6 +18,8 @@ pub struct Fetches {
     pub partitions_named: usize,
     /// The bytes of records in all responses.
     pub record_bytes: usize,
+    /// The whole bytes of those responses, with their lists of aborted transactions.
+    pub response_bytes: usize,
     sessions: BTreeMap<i32, Session>,
     /// The long polls, by connection.
     suspended: BTreeMap<usize, Context>,
@@ -65,7 +67,15 @@ pub(super) struct Wanted {
 impl Default for Fetches {
     fn default() -> Self {
         let (sessions, suspended) = Default::default();
-        Fetches { max_sessions: 1000, sessions_opened: 0, partitions_named: 0, record_bytes: 0, sessions, suspended }
+        Fetches {
+            max_sessions: 1000,
+            sessions_opened: 0,
+            partitions_named: 0,
+            record_bytes: 0,
+            response_bytes: 0,
+            sessions,
+            suspended,
+        }
     }
 }
 

@@ -75,7 +75,8 @@ pub fn consumer<N: Network + Blocking>(
     if std::env::var("KAFKA_VERSION").is_ok_and(|broker| broker == "kfake") {
         create_group(group);
     }
-    (config.client, config.group, config.read_committed) = (client, Some(group), true);
+    config.client = client;
+    config.group = Some(group);
     let mut consumer = Consumer::new(network, config, Box::leak(consumer::Memory::on_heap(4 << 20))).unwrap();
     consumer.set_decompressor(leak(Decompressor::new(vec![0; 8 << 20].leak(), 1 << 30)));
     consumer.assign_all(topic, Start::Committed).unwrap();

@@ -264,6 +264,15 @@ fn versions_of_tls_are_accepted_if_they_allow_what_the_client_offers() {
 }
 
 #[test]
+fn consumers_read_only_committed_records_unless_the_properties_say_otherwise() {
+    for (line, expected) in [("", true), ("isolation.level=read_uncommitted", false)] {
+        let properties = parse(&format!("group.id=g\n{line}"));
+        assert_eq!(properties.consumer().unwrap().read_committed, expected);
+        assert_eq!(properties.group(&["t"]).unwrap().consumer.read_committed, expected);
+    }
+}
+
+#[test]
 fn a_group_keeps_its_defaults_unless_they_are_given() {
     let (properties, topics) = (parse("group.id=g"), ["t"]);
     let expected = kafka_view_client::group::GroupConfig::new("host:9092", "g", &topics);
