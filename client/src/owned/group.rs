@@ -143,6 +143,7 @@ impl<N: HostNetwork> GroupConsumer<N> {
                     topic: status.topic.into(),
                     partition: status.partition,
                     lag: status.lag(),
+                    held_back: status.held_back(),
                 });
                 feed.update(member, member.heartbeat_sent_at(), assignment);
             };

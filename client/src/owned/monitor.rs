@@ -49,9 +49,11 @@ pub struct MonitoredPartition {
     pub topic: String,
     /// The index of the partition.
     pub partition: i32,
-    /// The distance from the committed offset to the end, as of the partition's latest fetch. It is `None` until both are known.
-    /// It is always `None` in a share group, whose responses include neither.
+    /// The distance from the committed offset to the high watermark, as of the partition's latest fetch. It is `None` until both
+    /// are known. It is always `None` in a share group, whose responses include neither.
     pub lag: Option<i64>,
+    /// How many offsets cannot be read until an open transaction ends. It is `None` before the first fetch, and in a share group.
+    pub held_back: Option<i64>,
 }
 
 impl Monitor {

@@ -143,6 +143,7 @@ impl<N: HostNetwork, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
                     topic: topic.into(),
                     partition,
                     lag: None,
+                    held_back: None,
                 });
                 feed.update(member, member.heartbeat_sent_at(), assignment);
             };

@@ -3,7 +3,9 @@
 use super::deadline::{Deadline, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker};
 use crate::adapters::TOPIC;
-use kafka_view::records::RecordHeader;
+use client_simulation::model::Entry;
+use client_simulation::writer::batch;
+use kafka_view::records::{BatchSettings, RecordHeader};
 use kafka_view_client::OwnedRecord;
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::AcknowledgeType;
@@ -119,4 +121,25 @@ async fn a_monitor_shows_a_partition_without_a_leader_until_it_has_one() {
         until(|| monitor.last_failure().is_none()).await;
     };
     worker.serve(8, script, |_| async { AcknowledgeType::ACCEPT }).await.unwrap();
+}
+
+#[test]
+fn a_monitor_shows_that_an_open_transaction_holds_a_member_back() {
+    let broker = TcpBroker::start();
+    let settings = BatchSettings {
+        producer_id: 100,
+        producer_epoch: 0,
+        base_sequence: 0,
+        is_transactional: true,
+        ..Default::default()
+    };
+    broker.cluster().partitions[0].log.append(batch(settings, &[Entry::default()]));
+    broker.cluster().partitions[0].log.replicate();
+    let mut member = broker.client().group_consumer("billing", &[TOPIC]).unwrap();
+    let monitor = member.monitor();
+    let deadline = Deadline::start();
+    while !monitor.assignment().iter().map(|partition| partition.held_back).eq([1, 0, 0].map(Some)) {
+        deadline.check();
+        assert!(member.recv_timeout(Duration::from_millis(20)).unwrap().is_none());
+    }
 }
