@@ -46,6 +46,9 @@ mod outbox;
 mod producer;
 #[cfg(feature = "std")]
 mod reach;
+#[cfg(all(feature = "file", unix))]
+#[doc(hidden)]
+pub mod refused;
 mod share;
 #[cfg(feature = "std")]
 mod std_network;

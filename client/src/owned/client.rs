@@ -267,7 +267,7 @@ impl<N> Client<N> {
     }
 
     /// Passes each record of an outbox that the cluster will never accept to `handler`, with the reason. The record then leaves
-    /// the outbox. Without a handler, such records are only counted.
+    /// the outbox. Without a handler, such records move to the file `PATH.refused` beside the outbox.
     ///
     /// The handler runs on the outbox's thread, so it must not wait for that outbox.
     #[cfg(all(feature = "file", unix))]

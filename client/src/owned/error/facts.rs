@@ -41,6 +41,10 @@ pub(in crate::owned) struct ErrorFacts {
     pub is_tls_failure: bool,
     /// The file of an outbox or of properties.
     pub path: Option<PathBuf>,
+    /// The file to which an outbox moves refused records.
+    pub refused_file: Option<PathBuf>,
+    /// Why that file has not taken a record.
+    pub refused_file_failure: Option<String>,
     /// The error of the socket, the file, the properties or the job.
     pub source: Option<Arc<dyn core::error::Error + Send + Sync>>,
     /// The properties that no client supports, if one of them may be a misspelling that has caused the error.

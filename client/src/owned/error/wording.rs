@@ -88,9 +88,18 @@ fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts)
         ErrorKind::Delivery(DeliveryError::Refused(_)) => f.write_str("the record was not stored")?,
         #[cfg(feature = "tokio")]
         ErrorKind::Delivery(DeliveryError::Unknown(_)) => f.write_str("the record may not have been stored")?,
-        ErrorKind::Outbox(OutboxError::Held(_)) => f.write_str("the records wait in the outbox")?,
+        ErrorKind::Outbox(OutboxError::Held(_)) => {
+            f.write_str("the records wait in the outbox")?;
+            if let (Some(file), Some(failure)) = (&facts.refused_file, &facts.refused_file_failure) {
+                write!(f, ", because a refused record cannot be moved to {} ({failure})", file.display())?;
+            }
+        }
         ErrorKind::Outbox(OutboxError::Refused { records, .. }) => {
-            write!(f, "the cluster refused {}, which the outbox has discarded", count_records(records))?;
+            write!(f, "the cluster refused {}, which the outbox has ", count_records(records))?;
+            match &facts.refused_file {
+                Some(file) => write!(f, "moved to {}", file.display())?,
+                None => f.write_str("passed to `on_refusal`")?,
+            }
         }
         _ => return Ok(()),
     }
@@ -196,6 +205,9 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
         } else {
             "create the topic, or if it is misspelled, give up its records with `Outbox::refuse_next`"
         });
+    }
+    if facts.refused_file_failure.is_some() {
+        return Some("move that file away, or make sure that the program can create and write it");
     }
     if let Some(reason) = kind.reason() {
         return remedy_for_cause(facts.connection_error.unwrap_or(reason), facts);
