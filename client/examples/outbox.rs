@@ -7,10 +7,7 @@ use std::io::{BufRead, BufReader, Write, stdin, stdout};
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [bootstrap, topic, file] = &args[..] else { return Err("usage: outbox BOOTSTRAP TOPIC FILE".into()) };
-    let outbox = Client::new(bootstrap)
-        .outbox_size(32 << 20)
-        .on_refusal(|record, cause| eprintln!("record {} is refused: {cause}", record.number))
-        .outbox(file)?;
+    let outbox = Client::new(bootstrap).outbox_size(32 << 20).outbox(file)?;
 
     let mut input = BufReader::with_capacity(128 << 10, stdin());
     let mut lines = String::new();

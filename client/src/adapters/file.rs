@@ -4,7 +4,7 @@
 
 use super::network::Blocking;
 use crate::outbox::{Geometry, Medium, Storage};
-use rustix::fs::{FlockOperation, flock};
+use rustix::fs::{FlockOperation, flock, statvfs};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -89,6 +89,25 @@ impl FileStorage {
         path.as_ref().metadata().is_ok_and(|file| !is_unfinished_len(file.len()))
     }
 
+    /// Fails if a file has yet to be created, and its disk lacks `len` bytes. An attempt would fill the disk before it failed.
+    #[doc(hidden)]
+    pub fn check_room_for(path: &Path, len: u64) -> io::Result<()> {
+        if Self::is_created(path) {
+            return Ok(());
+        }
+        let free_len = match path.metadata() {
+            Ok(unfinished) => free_len_of_disk(path)?.saturating_add(unfinished.blocks() * 512),
+            // The link may lead to another disk.
+            Err(_) if path.is_symlink() => return Ok(()),
+            Err(_) => free_len_of_disk(path.parent().unwrap_or(path))?,
+        };
+        if free_len < len {
+            let message = format!("{} needs {} MiB, which is more than the disk has free", path.display(), len >> 20);
+            return Err(io::Error::new(ErrorKind::StorageFull, message));
+        }
+        Ok(())
+    }
+
     /// The bytes of the file.
     #[must_use]
     pub fn size(&self) -> u64 {
@@ -105,6 +124,11 @@ impl FileStorage {
 /// The position in the file of an offset in a sector.
 fn file_position(sector: u32, offset: u32) -> u64 {
     u64::from(sector) * FileStorage::SECTOR_LEN + u64::from(offset)
+}
+
+fn free_len_of_disk(path: &Path) -> io::Result<u64> {
+    let disk = statvfs(path)?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
 fn is_deleted(file: &File) -> io::Result<bool> {

@@ -71,6 +71,8 @@ impl<'m, S: Storage, N: Network> Outbox<'m, S, N> {
     }
 
     /// Passes each record that the cluster will never accept to `handler`, with the reason. The record then leaves the outbox.
+    ///
+    /// Without a handler, such a record is discarded, and the next [`flush`](Self::flush) or [`settle`](Self::settle) fails.
     pub fn on_refusal<H: FnMut(&StoredRecord<'_>, Error)>(self, handler: H) -> Outbox<'m, S, N, H> {
         self.with_handler(handler)
     }
@@ -197,12 +199,16 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The errors of [`run_for`](Self::run_for).
+    /// The errors of [`run_for`](Self::run_for). Also, an outbox without a handler has discarded [refused](OutboxError::Refused)
+    /// records, and no `flush` has reported them. That error comes only once, after the wait.
     pub async fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
         let mut held_since = NEVER;
         self.forward_until(OutboxWaitCondition::Settled, deadline, &mut held_since).await?;
-        Ok(self.machine.is_settled())
+        match self.machine.take_discarded() {
+            Some(error) => Err(error),
+            None => Ok(self.machine.is_settled()),
+        }
     }
 
     /// The backlog, the counters, and what keeps the records from moving.

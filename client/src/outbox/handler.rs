@@ -48,7 +48,7 @@ impl<F: FnMut(&StoredRecord<'_>, Error)> Handler for F {
     }
 }
 
-/// No handler. Refused records are only counted.
+/// No handler. Refused records are discarded.
 impl Handler for () {
     fn refused(&mut self, _: &StoredRecord<'_>, _: Error) -> bool {
         true

@@ -41,6 +41,8 @@ pub struct Outbox<'m, S: Storage, H = ()> {
     read_position: LogPosition,
     /// The number of records that were refused since the last report, and the latest reason.
     unreported_refusals: Option<(u64, Error)>,
+    /// Whether the application has added a handler. Without one, refused records are discarded.
+    has_handler: bool,
     writer: LogWriter<'m, S>,
     forwarder: OutboxForwarder<'m>,
     handler: H,
@@ -79,6 +81,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
             when_full: config.when_full,
             read_position: LogPosition::default(),
             unreported_refusals: None,
+            has_handler: false,
             writer,
             forwarder: OutboxForwarder::new(producer, limits),
             handler: (),
@@ -87,11 +90,11 @@ impl<'m, S: Storage> Outbox<'m, S> {
 
     /// Passes refused records to a handler. A handler that keeps notes must be added before the first `send`, at every start.
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
-        let Outbox { when_full, read_position, unreported_refusals, mut writer, forwarder, handler: () } = self;
+        let Outbox { when_full, read_position, unreported_refusals, mut writer, forwarder, .. } = self;
         if H::KEEPS_NOTES {
             writer.enable_notes();
         }
-        Outbox { when_full, read_position, unreported_refusals, writer, forwarder, handler }
+        Outbox { when_full, read_position, unreported_refusals, has_handler: true, writer, forwarder, handler }
     }
 }
 
@@ -234,6 +237,11 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// Returns an [`OutboxError::Refused`] for the records that were refused since the last call.
     pub fn take_refused(&mut self) -> Option<OutboxError<S::Error>> {
         self.unreported_refusals.take().map(|(records, cause)| OutboxError::Refused { records, cause })
+    }
+
+    /// Like [`take_refused`](Self::take_refused), but only if no handler has received the records.
+    pub(crate) fn take_discarded(&mut self) -> Option<OutboxError<S::Error>> {
+        if self.has_handler { None } else { self.take_refused() }
     }
 
     /// Removes and returns the latest warning that holds up no record: [`Invalid::Compression`] or [`Invalid::LogAppendTime`].

@@ -6,7 +6,6 @@ use super::outbox_file::OutboxFile;
 use super::pending_retries::PendingRetries;
 use super::queue::AppendRequest;
 use super::refusal::{AppendResult, Refusal};
-use super::refused::new_record;
 use super::sequences::{BatchSequence, ProducerStates, SequenceCheck};
 use super::worker_config::WorkerConfig;
 use crate::upstream::{Network, TopicFacts};
@@ -18,6 +17,7 @@ use kafka_view::records::{
 };
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::{OutboxError, Status};
+use kafka_view_client::producer;
 use memmap2::MmapMut;
 use std::io;
 use std::time::Instant;
@@ -380,4 +380,11 @@ fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Re
 fn len_as_only_record(record: Record<'_>) -> usize {
     let alone = NewRecord { offset: None, timestamp: 0, ..record.into() };
     RecordBatchBuilder::size_of(BatchSettings::default(), [alone]).map_or(usize::MAX, |len| len - HEADER_LEN)
+}
+
+/// A record whose key and value may each be null.
+fn new_record<'a>(topic: &'a str, key: Option<&'a [u8]>, value: Option<&'a [u8]>) -> producer::Record<'a> {
+    let record = producer::Record::new(topic, value.unwrap_or_default());
+    let record = if value.is_some() { record } else { record.without_value() };
+    key.map_or(record, |key| record.key(key))
 }

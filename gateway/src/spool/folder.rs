@@ -182,14 +182,14 @@ impl TopicFolder {
         create_dir_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
         remove_if_present(&self.legacy_leftover_path())?;
-        check_room_for(&self.outbox_path(), size)?;
+        FileStorage::check_room_for(&self.outbox_path(), size)?;
         OutboxFile::open(self.outbox_path(), size)
     }
 
     /// Creates a blank file that is to replace the outbox, with the same owner and mode. The caller holds the outbox's lock.
     pub fn create_resized(&self, size: u64) -> io::Result<FileStorage> {
         self.remove_resized()?;
-        check_room_for(&self.resized_path(), size)?;
+        FileStorage::check_room_for(&self.resized_path(), size)?;
         create_with_same_permissions(&self.resized_path(), &self.outbox_path().metadata()?)?;
         FileStorage::open(self.resized_path(), size)
     }
@@ -210,24 +210,6 @@ impl TopicFolder {
     pub fn sync_outbox_dir(&self) -> io::Result<()> {
         File::open(self.resolved_outbox_path().parent().unwrap_or(&self.0))?.sync_all()
     }
-}
-
-/// Fails if a file has yet to be created, and its disk lacks `size` bytes. An attempt would fill the disk before it failed.
-pub fn check_room_for(path: &Path, size: u64) -> io::Result<()> {
-    if FileStorage::is_created(path) {
-        return Ok(());
-    }
-    let free = match path.metadata() {
-        Ok(unfinished) => free_bytes(path)?.saturating_add(unfinished.blocks() * 512),
-        // The link may lead to another disk.
-        Err(_) if path.is_symlink() => return Ok(()),
-        Err(_) => free_bytes(path.parent().unwrap_or(path))?,
-    };
-    if free < size {
-        let message = format!("{} needs {}, which is more than the disk has free", path.display(), ByteSize(size));
-        return Err(io::Error::new(ErrorKind::StorageFull, message));
-    }
-    Ok(())
 }
 
 /// Returns what was read in `dir`. A path that does not exist hides no backlog, so it causes no warning.
@@ -343,12 +325,8 @@ fn device_and_free_bytes(folder: &Path) -> io::Result<(u64, u64)> {
         return Err(io::Error::new(ErrorKind::NotADirectory, format!("{} is not a folder", folder.display())));
     }
     access(folder, Access::WRITE_OK | Access::EXEC_OK)?;
-    Ok((metadata.dev(), free_bytes(folder)?))
-}
-
-fn free_bytes(folder: &Path) -> io::Result<u64> {
     let disk = statvfs(folder)?;
-    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+    Ok((metadata.dev(), disk.f_bavail.saturating_mul(disk.f_frsize)))
 }
 
 #[cfg(test)]

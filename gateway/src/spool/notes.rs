@@ -1,7 +1,7 @@
 //! The state that a topic keeps in its outbox's notes, and their encoding. A note is a log entry that is stored among the
 //! records, but never forwarded. docs/gateway/spool-format.md specifies the format.
 
-use super::refused::RefusedRecordsFile;
+use super::refused::RefusedRecords;
 use super::sequences::{BatchSequence, ProducerStateEntry, ProducerStates};
 use crate::upstream::TopicFacts;
 use kafka_view::compression::Codec;
@@ -27,7 +27,7 @@ pub struct TopicNotes {
     pub facts: Option<TopicFacts>,
     /// The codec that the topic's producers use.
     pub codec: Codec,
-    pub refused: RefusedRecordsFile,
+    pub refused: RefusedRecords,
     /// Whether the log has a note that only a later release can read.
     pub has_unreadable_notes: bool,
     summary: Vec<u8>,
@@ -88,7 +88,7 @@ pub fn codec_note(codec: Codec) -> [u8; 2] {
 }
 
 impl TopicNotes {
-    pub fn new(refused: RefusedRecordsFile) -> Self {
+    pub fn new(refused: RefusedRecords) -> Self {
         TopicNotes {
             producers: ProducerStates::default(),
             facts: None,

@@ -8,10 +8,11 @@ use super::append::TopicOutbox;
 use super::folder::{CONTENTS_BUFFER_LEN, TopicFolder};
 use super::notes::{TopicNotes, UNSEQUENCED_NOTE, codec_note};
 use super::outbox_file::OutboxFile;
-use super::refused::{new_appender, record_to_resend};
+use super::refused::SET_ASIDE_BUFFER_LEN;
 use super::sequences::ProducerStates;
 use crate::config::SpoolTopic;
 use kafka_view::compression::Codec;
+use kafka_view_client::adapters::refused::{new_appender, record_to_resend};
 use kafka_view_client::outbox::{Contents, Handler, OutboxError, Status};
 use kafka_view_client::producer::Record;
 use std::io;
@@ -178,7 +179,7 @@ impl ReplacedOutbox {
         }
         // Large records can leave half of each sector unused.
         let size = (2 * bytes + SpoolTopic::MIN_SIZE).min(max_size);
-        let mut write_buffer = Vec::new();
+        let mut write_buffer = vec![0; SET_ASIDE_BUFFER_LEN];
         let mut appender = new_appender(path, size, &mut write_buffer)?;
         let mut end = self.rescued_end;
         let append = async |record: &Record<'_>, accepted_at| appender.append(record, accepted_at).await;

@@ -16,7 +16,7 @@ use super::link_budget::LinkBudget;
 use super::notes::TopicNotes;
 use super::outbox_file::{FileState, OutboxFile};
 use super::queue;
-use super::refused::RefusedRecordsFile;
+use super::refused::RefusedRecords;
 use super::replaced::{ClosedOutbox, ReplacedOutboxes};
 use super::report::StatusReporter;
 use super::resize::OutboxResizer;
@@ -364,8 +364,7 @@ impl TopicWorker {
         let memory_len = outbox_config.buffer_len + round_len;
         let memory = Memory::on_heap_with(memory_len, &outbox_config.producer, MmapMut::map_anon);
         let mut memory = memory.map_err(OutboxError::Storage)?;
-        let notes =
-            TopicNotes::new(RefusedRecordsFile::new(self.folder.refused_path(), file_sizes(config.role).refused));
+        let notes = TopicNotes::new(RefusedRecords::new(self.folder.refused_path(), file_sizes(config.role).refused));
         let mut outbox =
             Box::new(adapters::Outbox::new(file, network, &outbox_config, &mut memory)?.with_handler(notes));
         outbox.sync().await?;

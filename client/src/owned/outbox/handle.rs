@@ -46,6 +46,9 @@ use std::sync::{Arc, Mutex};
 /// for all topics wait until you fix that. `send` still succeeds then, so watch [`last_failure`](Self::last_failure) or the
 /// [`status`](Self::status). The module [`outbox`](crate::outbox) states the guarantees.
 ///
+/// A record that the cluster will never accept moves to the file `PATH.refused` beside the outbox, unless you set
+/// [`on_refusal`](crate::Client::on_refusal). The next flush or `close` reports it.
+///
 /// Dropping the last handle closes the outbox, and waits for at most a second for the records in flight. An `Outbox<Std>` blocks
 /// for that, and an `Outbox<Tokio>` leaves it to the thread. The remaining records are forwarded after the next start. Await
 /// `close` if you want to open the file again.
@@ -128,7 +131,7 @@ macro_rules! flush_timeout_docs {
          they stay in the outbox, and `last_failure` says why.\n\n# Errors\n\n\
          The records are blocked by something that an operator has to fix, such as a wrong password or a missing topic, or the \
          file has failed.\n\n\
-         Or records were discarded since this handle was cloned or last flushed: `OutboxError::Refused` if the cluster refused \
+         Or records have left the outbox undelivered since this handle was cloned or last flushed: `OutboxError::Refused` if the cluster refused \
          them, `OutboxError::Damaged` if they were unreadable, and `ErrorKind::Dropped` if `WhenFull::DropOldest` dropped them. \
          A handle reports that only once, so give each task that flushes its own clone."
     };
@@ -163,7 +166,7 @@ outbox_methods! {
     fn disconnect() -> ();
 
     /// Gives up the record that blocks the queue, such as one for a misspelled topic. The record goes to the
-    /// [handler](crate::Client::on_refusal). Returns `false` if no single record is at fault.
+    /// file `PATH.refused`, or to the [handler](crate::Client::on_refusal). Returns `false` if no single record is at fault.
     fn refuse_next() -> bool;
 
     /// Unblocks a queue that waits for a missing partition. The waiting records for such partitions are then placed by their keys.
@@ -175,6 +178,11 @@ outbox_methods! {
 
     /// Waits for at most five seconds for the records in flight, so that the next start does not send them again. Then it unlocks
     /// the file. It does not flush. All later calls on any handle fail.
+    ///
+    /// # Errors
+    ///
+    /// The file has failed. Or records were found damaged or were moved to `PATH.refused`, and no flush has reported them. The
+    /// outbox is closed all the same.
     fn close() -> ();
 }
 

@@ -1,18 +1,30 @@
 //! The outbox's handler of refused records.
 
+use crate::adapters::FileStorage;
+use crate::adapters::refused::RefusedRecordsFile;
 use crate::error::Error;
-use crate::outbox::{Handler, StoredRecord};
+use crate::outbox::{Handler, OutboxError, StoredRecord};
 use crate::owned::settings::RefusalHandler;
 use core::cell::RefCell;
+use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::string::String;
+use std::path::Path;
+use std::string::{String, ToString};
+
+/// The file of refused records is as large as its outbox, up to this size.
+const MAX_REFUSED_FILE_LEN: u64 = 64 << 20;
+
+/// A buffer for any entry of a sector, so that the file stays usable whatever `buffer_len` the outbox has later.
+const REFUSED_BUFFER_LEN: usize = 2 << 20;
 
 #[derive(Default)]
 pub(super) struct LatestRefusals {
     /// The latest refused record that has left the outbox.
-    pub discarded: Option<RefusedRecord>,
-    /// The latest refused record that has stayed, because the application's handler has panicked.
+    pub removed: Option<RefusedRecord>,
+    /// The refused record that blocks the queue, because its destination has not taken it.
     pub kept: Option<RefusedRecord>,
+    /// Why the file has not taken that record.
+    pub file_failure: Option<String>,
 }
 
 pub(super) struct RefusedRecord {
@@ -27,20 +39,64 @@ impl RefusedRecord {
     }
 }
 
-/// Notes each refusal for later errors, and calls the application's handler. If that handler panics, the record stays in the
-/// queue, and the thread lives on.
+/// Where refused records go.
+pub(super) enum RefusalSink {
+    Handler(RefusalHandler),
+    File(RefusedRecordsFile),
+}
+
+impl RefusalSink {
+    /// The file `PATH.refused`, for the outbox at `path`.
+    pub fn file_beside(path: &Path, outbox: &FileStorage) -> io::Result<Self> {
+        // The program may change its working directory before the first refusal.
+        let mut path = std::path::absolute(path)?.into_os_string();
+        path.push(".refused");
+        let size = outbox.size().min(MAX_REFUSED_FILE_LEN);
+        Ok(RefusalSink::File(RefusedRecordsFile { path: path.into(), size, buffer_len: REFUSED_BUFFER_LEN }))
+    }
+
+    pub fn file_path(&self) -> Option<&Path> {
+        match self {
+            RefusalSink::Handler(_) => None,
+            RefusalSink::File(file) => Some(&file.path),
+        }
+    }
+}
+
+/// Passes each refused record to the sink, and notes it for later errors. If the file fails or the application's handler panics,
+/// the record stays in the queue, and the thread lives on.
 pub(super) struct RefusalRecorder<'a> {
     pub latest: &'a RefCell<LatestRefusals>,
-    pub handler: Option<RefusalHandler>,
+    pub sink: RefusalSink,
+}
+
+impl RefusalRecorder<'_> {
+    /// Returns whether the record is synced to the file. It logs a failure only once.
+    fn move_to_file(&self, file: &RefusedRecordsFile, record: &StoredRecord<'_>, cause: Error) -> bool {
+        let failure = match file.append(record, cause) {
+            Ok(()) => None,
+            Err(OutboxError::Full) => Some("that file is full".into()),
+            Err(OutboxError::Storage(error)) => Some(error.to_string()),
+            Err(error) => Some(error.to_string()),
+        };
+        let mut latest = self.latest.borrow_mut();
+        if let Some(failure) = failure.as_deref().filter(|_| failure != latest.file_failure) {
+            warn!("the outbox waits, because a refused record cannot be set aside: {}", failure);
+        }
+        latest.file_failure = failure;
+        latest.file_failure.is_none()
+    }
 }
 
 impl Handler for RefusalRecorder<'_> {
     fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
-        let has_returned = |handler: &RefusalHandler| catch_unwind(AssertUnwindSafe(|| handler(record, cause))).is_ok();
-        let may_leave = self.handler.as_ref().is_none_or(has_returned);
+        let may_leave = match &self.sink {
+            RefusalSink::Handler(handler) => catch_unwind(AssertUnwindSafe(|| handler(record, cause))).is_ok(),
+            RefusalSink::File(file) => self.move_to_file(file, record, cause),
+        };
         let refused = Some(RefusedRecord { topic: record.topic.into(), partition: record.partition, cause });
         if may_leave {
-            self.latest.borrow_mut().discarded = refused;
+            self.latest.borrow_mut().removed = refused;
         } else {
             self.latest.borrow_mut().kept = refused;
         }

@@ -2,7 +2,7 @@
 
 use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
 use super::copied_record::CopiedRecord;
-use super::refusals::RefusalRecorder;
+use super::refusals::{RefusalRecorder, RefusalSink};
 use super::worker::OutboxWorker;
 use crate::adapters::{self, FileStorage, ThreadedDnsNetwork};
 use crate::error::{Error, Invalid};
@@ -156,9 +156,13 @@ fn open_and_run(
     network.set_reach(settings.reach(&config.producer.client)?);
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
+    let sink = match &settings.on_refusal {
+        Some(handler) => RefusalSink::Handler(Arc::clone(handler)),
+        None => RefusalSink::file_beside(path, &storage)?,
+    };
     let refusals = RefCell::default();
     let outbox = adapters::Outbox::new(storage, NonWaitingNetwork::new(&mut network), &config, &mut memory)?;
-    let mut outbox = outbox.with_handler(RefusalRecorder { latest: &refusals, handler: settings.on_refusal.clone() });
+    let mut outbox = outbox.with_handler(RefusalRecorder { latest: &refusals, sink });
     settings.apply_to(outbox.machine_mut());
     let worker = OutboxWorker::open(outbox, path, report, &refusals)?;
     if let Some(opened) = opened.take() {

@@ -50,6 +50,8 @@ pub(super) struct OutboxWorker<'m, 'n> {
     /// Since when the waiting calls have seen an obstacle that needs an operator, or `NEVER`.
     held_since: u64,
     refusals: &'n RefCell<LatestRefusals>,
+    /// The counts at the start, or the highest that a flush of any handle has reported. `close` reports only newer ones.
+    reported: DiscardCounts,
 }
 
 enum Forwarding {
@@ -90,9 +92,10 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
             has_failed_append: false,
             held_since: NEVER,
             refusals,
+            reported: DiscardCounts::from(&Status::default()),
         };
         block_on(worker.outbox.sync()).map_err(|error| worker.explain(error))?;
-        worker.publish_report();
+        worker.reported = DiscardCounts::from(&worker.publish_report());
         Ok(worker)
     }
 
@@ -278,23 +281,38 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
     }
 
     /// The error for the records that were discarded since a handle's last flush, if there are any.
-    fn report_discarded(&self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<ClientError> {
+    fn report_discarded(&mut self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<ClientError> {
         let mut reported = lock(reported);
-        let refusal_cause = self.refusals.borrow().discarded.as_ref().map(|refusal| refusal.cause);
-        if let Some(cause) = refusal_cause.filter(|_| status.refused > reported.refused) {
-            let records = status.refused - reported.refused;
+        if let Some(error) = self.refused_since(&reported, status) {
             reported.refused = status.refused;
-            return Some(self.explain(OutboxError::Refused { records, cause }));
+            self.reported.refused = status.refused;
+            return Some(error);
         }
-        if status.damaged > reported.damaged {
-            let records = status.damaged - reported.damaged;
+        if let Some(error) = self.damaged_since(&reported, status) {
             reported.damaged = status.damaged;
-            return Some(self.explain(OutboxError::Damaged { records }));
+            self.reported.damaged = status.damaged;
+            return Some(error);
         }
         let records = status.dropped.saturating_sub(reported.dropped);
         reported.dropped = status.dropped;
         let facts = ErrorFacts { path: Some(self.path.into()), ..ErrorFacts::default() };
         (records > 0).then(|| ClientError::new(ErrorKind::Dropped { records }, facts))
+    }
+
+    fn refused_since(&self, reported: &DiscardCounts, status: &Status) -> Option<ClientError> {
+        let cause = self.refusals.borrow().removed.as_ref()?.cause;
+        let records = status.refused.saturating_sub(reported.refused);
+        (records > 0).then(|| self.explain(OutboxError::Refused { records, cause }))
+    }
+
+    fn damaged_since(&self, reported: &DiscardCounts, status: &Status) -> Option<ClientError> {
+        let records = status.damaged.saturating_sub(reported.damaged);
+        (records > 0).then(|| self.explain(OutboxError::Damaged { records }))
+    }
+
+    /// The file of refused records, unless the application has a handler for them.
+    fn refused_file(&self) -> Option<&Path> {
+        self.outbox.machine().handler().sink.file_path()
     }
 
     /// Fails if calls wait for records that cannot leave without an operator. Otherwise returns when to check again.
@@ -311,9 +329,17 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         result.map_err(|error| lock(self.report).failure.clone().unwrap_or_else(|| self.explain(error)))
     }
 
-    /// Makes the last records durable, and waits for those in flight, so that the next start does not send them again.
+    /// Makes the last records durable, and fails for the lost and refused records that the application has not heard of.
     fn close(&mut self, limit: Duration) -> Result<(), ClientError> {
         self.append_and_sync();
+        self.settle(limit)?;
+        let status = self.outbox.status();
+        let refused = self.refused_since(&self.reported, &status).filter(|_| self.refused_file().is_some());
+        self.damaged_since(&self.reported, &status).or(refused).map_or(Ok(()), Err)
+    }
+
+    /// Waits for the records in flight, so that the next start does not send them again.
+    fn settle(&mut self, limit: Duration) -> Result<(), ClientError> {
         let deadline = self.now().saturating_add(millis(limit));
         while matches!(self.forwarding, Forwarding::On) {
             let remaining = Duration::from_millis(deadline.saturating_sub(self.now()));
@@ -351,7 +377,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         let network = self.outbox.network.inner.diagnostics();
         let refusals = self.refusals.borrow();
         let destination = match error {
-            OutboxError::Refused { .. } => refusals.discarded.as_ref().map(RefusedRecord::destination),
+            OutboxError::Refused { .. } => refusals.removed.as_ref().map(RefusedRecord::destination),
             OutboxError::Held(Obstacle::Handler(_)) => refusals.kept.as_ref().map(RefusedRecord::destination),
             _ if is_about_records(kind) => self.outbox.machine().blocked_destination(),
             _ => None,
@@ -359,6 +385,10 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         let mut facts = ErrorFacts::collect(kind, destination, self.outbox.machine(), &network);
         if matches!(kind, ErrorKind::Outbox(_)) {
             facts.path = Some(self.path.into());
+            facts.refused_file = self.refused_file().map(Into::into);
+        }
+        if matches!(error, OutboxError::Held(Obstacle::Handler(_))) {
+            facts.refused_file_failure.clone_from(&refusals.file_failure);
         }
         if let OutboxError::Storage(source) = error {
             facts.source = Some(Arc::new(source));

@@ -146,7 +146,7 @@ impl TopicWorker {
             if is_resized {
                 return Ok(Some(OutboxCloseReason::Resized));
             }
-            outbox.machine_mut().handler_mut().refused.size = settings.refused_size;
+            outbox.machine_mut().handler_mut().refused.file.size = settings.refused_size;
         } else if outbox.machine().is_empty() && self.queue.is_empty() && self.replaced.is_empty() {
             let dir = self.folder.path().display();
             let warning = match self.folder.has_records_set_aside() {

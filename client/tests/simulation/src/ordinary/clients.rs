@@ -10,7 +10,7 @@ use kafka_view_client::Error;
 use kafka_view_client::adapters::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer, block_on};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
-use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
+use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig, OutboxError};
 use kafka_view_client::producer::{self, Delivery, Outcome, ProducerConfig, Record};
 use kafka_view_client::share::{self, AcknowledgeType, ShareConfig};
 use std::time::Duration;
@@ -74,7 +74,9 @@ async fn run_outbox(host: &Host) {
         outbox.run_for(TURN).await.unwrap();
     }
     // The last round may be stored and still await its resend.
-    outbox.settle(120 * TURN).await.unwrap();
+    let settled = outbox.settle(120 * TURN).await;
+    assert_eq!(matches!(settled, Err(OutboxError::Refused { .. })), outbox.status().refused > 0, "{settled:?}");
+    outbox.settle(Duration::ZERO).await.unwrap();
 }
 
 async fn run_consumer(host: &Host) {

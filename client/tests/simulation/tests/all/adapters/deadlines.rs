@@ -10,7 +10,7 @@ use kafka_view_client::adapters::{Blocking, Clock, Connector, EmbeddedNetwork};
 use kafka_view_client::blocking::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
-use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig};
+use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig, OutboxError};
 use kafka_view_client::producer::{self, Flushed, ProducerConfig, Record};
 use kafka_view_client::share::{self, ShareConfig};
 use kafka_view_client::{Address, NetworkError, Time};
@@ -221,6 +221,28 @@ fn an_outbox_starts_no_connection_after_its_deadline() {
     outbox.send(TOPIC, None, b"21.6").unwrap();
     outbox.sync().unwrap();
     device.check_outage(|limit| outbox.run_for(limit).unwrap());
+}
+
+#[test]
+fn settle_reports_once_the_records_that_an_outbox_has_discarded() {
+    let device = Device::new(1);
+    let drive = Drive::new(Geometry::new(Medium::Flash, 8, 4096, 8), 0);
+    let config = OutboxConfig::new("broker-0");
+    let mut memory = producer::Memory::<_>::new(vec![0; 2 << 20]);
+    let mut outbox = Outbox::open(drive, device.network::<1>(), &config, &mut memory).unwrap();
+    let from_the_future = Record::new(TOPIC, b"refused").timestamp(i64::MAX);
+    outbox.send_record(&from_the_future).unwrap();
+    outbox.send(TOPIC, None, &0u32.to_be_bytes()).unwrap();
+    outbox.run_for(WARM_UP).unwrap();
+    assert_stored(&device.world.borrow().cluster, 1);
+    assert!(matches!(outbox.settle(WARM_UP), Err(OutboxError::Refused { records: 1, .. })));
+    assert_eq!(outbox.settle(WARM_UP), Ok(true));
+
+    // A handler has the record, so nothing is discarded.
+    let mut outbox = outbox.on_refusal(|_, _| ());
+    outbox.send_record(&from_the_future).unwrap();
+    outbox.run_for(WARM_UP).unwrap();
+    assert_eq!((outbox.settle(WARM_UP), outbox.status().refused), (Ok(true), 2));
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod properties;
 mod property_templates;
 mod share;
 #[cfg(not(kafka_view_small))]
+mod refused_records;
 mod slow_links;
 mod tcp_broker;
 mod tls;

@@ -7,7 +7,7 @@ use client_simulation::model::{Fault, Topic};
 use kafka_view::records::RecordHeader;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::outbox::{Obstacle, OutboxError, WhenFull};
-use kafka_view_client::owned::ErrorKind;
+use kafka_view_client::owned::{ErrorKind, Outbox, Std};
 use kafka_view_client::producer::{Flushed, Record};
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -69,6 +69,28 @@ fn an_error_that_has_passed_does_not_fail_ready() {
 fn a_flush_fails_once_for_damaged_records() {
     let broker = TcpBroker::start();
     let file = TestFile::new("damaged.outbox");
+    let outbox = outbox_with_damaged_record(&broker, &file);
+    let kind = outbox.flush().unwrap_err().kind();
+    assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Damaged { records: 1, .. })), "{kind:?}");
+    outbox.flush().unwrap();
+    assert_eq!(broker.values().len(), 2);
+    outbox.close().unwrap();
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
+fn close_fails_for_damaged_records_that_no_flush_has_reported() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("damaged-unflushed.outbox");
+    let outbox = outbox_with_damaged_record(&broker, &file);
+    outbox.ready().unwrap();
+    wait_until(|| outbox.status().records == 0);
+    let kind = outbox.close().unwrap_err().kind();
+    assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Damaged { records: 1, .. })), "{kind:?}");
+}
+
+/// A disconnected outbox with three records, of which the second is damaged.
+fn outbox_with_damaged_record(broker: &TcpBroker, file: &TestFile) -> Outbox<Std> {
     let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
     outbox.disconnect().unwrap();
     // The last record displaces the others from the outbox's buffer.
@@ -77,10 +99,7 @@ fn a_flush_fails_once_for_damaged_records() {
     }
     let at = std::fs::read(&file.0).unwrap().windows(7).position(|bytes| bytes == b"spoiled").unwrap();
     std::fs::File::options().write(true).open(&file.0).unwrap().write_all_at(b"?", at as u64).unwrap();
-    let kind = outbox.flush().unwrap_err().kind();
-    assert!(matches!(kind, ErrorKind::Outbox(OutboxError::Damaged { records: 1, .. })), "{kind:?}");
-    outbox.flush().unwrap();
-    assert_eq!(broker.values().len(), 2);
+    outbox
 }
 
 #[test]

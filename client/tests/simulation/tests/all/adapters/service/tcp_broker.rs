@@ -165,6 +165,11 @@ impl TestFile {
         TestFile(PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{}-{name}", std::process::id())))
     }
 
+    /// Where an outbox in this file puts its refused records.
+    pub fn refused_path(&self) -> PathBuf {
+        format!("{}.refused", self.0.display()).into()
+    }
+
     pub fn with_content(name: &str, content: impl AsRef<[u8]>) -> Self {
         let file = Self::new(name);
         std::fs::write(&file.0, content).unwrap();
@@ -175,5 +180,6 @@ impl TestFile {
 impl Drop for TestFile {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(&self.0);
+        let _ = std::fs::remove_file(self.refused_path());
     }
 }

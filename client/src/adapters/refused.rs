@@ -1,0 +1,79 @@
+//! The file for records that the cluster will never accept, which the outbox of a `Client` and the gateway's spool share.
+//!
+//! The file has the format of an outbox, but is never forwarded.
+
+use super::{FileStorage, block_on};
+use crate::error::Error;
+use crate::outbox::{Appender, OutboxError, StoredRecord};
+use crate::producer::Record;
+use kafka_view::records::RecordHeader;
+use std::path::{Path, PathBuf};
+use std::string::ToString;
+use std::vec::Vec;
+use std::{format, io, vec};
+
+/// The header that carries the reason for a record's refusal.
+const REASON_HEADER: &str = "kafka-view-refusal";
+
+/// A file of refused records. It is created when the first record arrives.
+#[derive(Debug)]
+pub struct RefusedRecordsFile {
+    pub path: PathBuf,
+    /// The size of a new file.
+    pub size: u64,
+    /// At least the `buffer_len` of the outbox that the records come from. It also ends up in the file: each sector's header
+    /// stores the length of the longest entry that the buffer allows.
+    pub buffer_len: usize,
+}
+
+impl RefusedRecordsFile {
+    /// Appends and syncs a copy of the record, with `cause` in an extra header. The file is open only during this call, so that
+    /// an operator can move it away at any time.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be created, opened or written, or it is full.
+    pub fn append(&self, record: &StoredRecord<'_>, cause: Error) -> Result<(), OutboxError<io::Error>> {
+        let mut buffer = vec![0; self.buffer_len];
+        let mut appender = new_appender(&self.path, self.size, &mut buffer)?;
+        let mut append_with = |headers: &[RecordHeader<'_>]| {
+            block_on(appender.append(&record_to_resend(record, headers), record.accepted_at))
+        };
+        let reason = cause.to_string();
+        let reason_header = RecordHeader::new(REASON_HEADER, Some(reason.as_bytes()));
+        let own_headers = Vec::from_iter(record.headers.iter());
+        match append_with(&[own_headers.as_slice(), &[reason_header]].concat()) {
+            // The record has fitted into its outbox, so it is the reason that has no room.
+            Err(OutboxError::Client(Error::TooSmall { .. })) => append_with(&own_headers)?,
+            result => result?,
+        }
+        block_on(appender.sync())
+    }
+}
+
+/// Opens a file for records that are set aside, and creates it with `size` bytes if it is missing.
+///
+/// # Errors
+///
+/// The file cannot be created or opened, or the buffer is too small.
+pub fn new_appender<'b>(
+    path: &Path,
+    size: u64,
+    buffer: &'b mut [u8],
+) -> Result<Appender<'b, FileStorage>, OutboxError<io::Error>> {
+    FileStorage::check_room_for(path, size).map_err(OutboxError::Storage)?;
+    let storage = FileStorage::open(path, size).map_err(OutboxError::Storage)?;
+    let mut entropy = [0; 32];
+    getrandom::getrandom(&mut entropy)
+        .map_err(|error| OutboxError::Storage(io::Error::other(format!("no entropy: {error}"))))?;
+    Ok(Appender::new(storage, buffer, entropy)?)
+}
+
+/// A copy of a stored record, with these headers.
+pub fn record_to_resend<'a>(record: &StoredRecord<'a>, headers: &'a [RecordHeader<'a>]) -> Record<'a> {
+    let mut copy = Record::new(record.topic, &[]).timestamp(record.timestamp).headers(headers);
+    copy.partition = record.partition;
+    copy.key = record.key;
+    copy.value = record.value;
+    copy
+}

@@ -1,0 +1,143 @@
+//! The file to which the outbox of a `Client` moves the records that the cluster refuses.
+
+use super::deadline::{until, wait_until};
+use super::tcp_broker::{TcpBroker, TestFile};
+use crate::adapters::TOPIC;
+use client_simulation::model::HOUR;
+use kafka_view::records::RecordHeader;
+use kafka_view_client::ClientError;
+use kafka_view_client::adapters::{FileStorage, block_on};
+use kafka_view_client::outbox::{Contents, Obstacle, OutboxError};
+use kafka_view_client::owned::ErrorKind;
+use kafka_view_client::producer::Record;
+use std::fs;
+use std::path::Path;
+
+const SIZE: u64 = 8 << 20;
+
+/// A record in a file of refused records.
+#[derive(Debug, PartialEq)]
+struct SetAside {
+    partition: Option<i32>,
+    timestamp: i64,
+    key: Option<Vec<u8>>,
+    value: Option<Vec<u8>>,
+    header_keys: Vec<String>,
+}
+
+fn read_set_aside(path: &Path) -> Vec<SetAside> {
+    let mut buffer = vec![0; 3 << 20];
+    let mut contents = block_on(Contents::open(FileStorage::open(path, 0).unwrap(), &mut buffer)).unwrap();
+    let mut records = Vec::new();
+    while let Some(record) = block_on(contents.next_record()).unwrap() {
+        assert_eq!(record.topic, TOPIC);
+        records.push(SetAside {
+            partition: record.partition,
+            timestamp: record.timestamp,
+            key: record.key.map(Vec::from),
+            value: record.value.map(Vec::from),
+            header_keys: record.headers.iter().map(|header| header.key.to_string()).collect(),
+        });
+    }
+    records
+}
+
+/// A timestamp that the broker refuses.
+fn fast_clock(broker: &TcpBroker) -> i64 {
+    broker.cluster().unix_ms() + 2 * HOUR
+}
+
+fn refused_count(error: &ClientError) -> u64 {
+    let ErrorKind::Outbox(OutboxError::Refused { records, .. }) = error.kind() else { panic!("{error}") };
+    records
+}
+
+#[tokio::test]
+async fn a_refused_record_moves_to_the_file_and_close_reports_it() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("clock.outbox");
+    let client = broker.client().outbox_size(SIZE).tokio();
+    let outbox = client.outbox(&file.0).await.unwrap();
+    outbox.send(TOPIC, None, b"first").await.unwrap();
+    outbox.flush().await.unwrap();
+    assert!(!file.refused_path().exists());
+
+    let timestamp = fast_clock(&broker);
+    let headers = [RecordHeader::new("unit", None)];
+    let refused = Record::tombstone(TOPIC, b"k").partition(2).timestamp(timestamp).headers(&headers);
+    outbox.send_all([refused, refused, Record::new(TOPIC, b"later")]).await.unwrap();
+    until(|| outbox.status().records == 0).await;
+    assert_eq!(broker.values(), ["first", "later"]);
+    let error = outbox.clone().close().await.unwrap_err();
+    assert_eq!(refused_count(&error), 2);
+    assert!(error.to_string().contains(&format!("has moved to {}: ", file.refused_path().display())), "{error}");
+
+    let header_keys = || vec!["unit".into(), "kafka-view-refusal".into()];
+    let expected =
+        || SetAside { partition: Some(2), timestamp, key: Some(b"k".into()), value: None, header_keys: header_keys() };
+    assert_eq!(read_set_aside(&file.refused_path()), [expected(), expected()]);
+    client.outbox(&file.0).await.unwrap().close().await.unwrap();
+}
+
+#[test]
+fn close_does_not_repeat_what_a_flush_or_a_handler_has_reported() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("reported.outbox");
+    let refused = Record::new(TOPIC, b"").timestamp(fast_clock(&broker));
+    let outbox = broker.client().outbox_size(SIZE).on_refusal(|_, _| ()).outbox(&file.0).unwrap();
+    outbox.send_record(&refused).unwrap();
+    wait_until(|| outbox.status().refused == 1);
+    outbox.close().unwrap();
+    assert!(!file.refused_path().exists());
+
+    let outbox = broker.client().outbox(&file.0).unwrap();
+    let other = outbox.clone();
+    outbox.send_record(&refused).unwrap();
+    assert_eq!(refused_count(&other.flush().unwrap_err()), 1);
+    outbox.close().unwrap();
+}
+
+#[test]
+fn the_queue_waits_only_while_the_file_fails() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("occupied.outbox");
+    fs::write(file.refused_path(), "notes").unwrap();
+    let outbox = broker.client().outbox_size(SIZE).outbox(&file.0).unwrap();
+    outbox.send_record(&Record::new(TOPIC, b"refused").timestamp(fast_clock(&broker))).unwrap();
+    wait_until(|| matches!(outbox.status().obstacle, Some(Obstacle::Handler(_))));
+    outbox.send(TOPIC, None, b"later").unwrap();
+    let failure = outbox.last_failure().unwrap().to_string();
+    assert!(failure.contains("occupied.outbox.refused: a file of 5 bytes is not an outbox"), "{failure}");
+    assert_eq!((outbox.status().records, outbox.status().refused), (2, 0));
+    assert_eq!(fs::read(file.refused_path()).unwrap(), b"notes");
+
+    fs::remove_file(file.refused_path()).unwrap();
+    wait_until(|| outbox.status().records == 0);
+    assert_eq!(broker.values(), ["later"]);
+    assert_eq!(read_set_aside(&file.refused_path())[0].value.as_deref(), Some(&b"refused"[..]));
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
+fn the_largest_records_fill_the_file_and_can_be_sent_from_it() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("largest.outbox");
+    let moved = TestFile::new("largest.moved");
+    let client = broker.client().outbox_size(SIZE).memory(16 << 20);
+    let client = client.configure_outbox(|config| config.buffer_len = 2 << 20);
+    let outbox = client.outbox(&file.0).unwrap();
+    let bytes = vec![b'x'; 2 << 20];
+    // The longest value that fits into a sector leaves no room for the reason.
+    let len = (0..bytes.len()).rev().step_by(16).find(|len| outbox.send(TOPIC, None, &bytes[..*len]).is_ok()).unwrap();
+    for _ in 0..2 {
+        outbox.send(TOPIC, None, &bytes[..len]).unwrap();
+    }
+    wait_until(|| outbox.last_failure().is_some_and(|failure| failure.to_string().contains("(that file is full)")));
+    fs::rename(file.refused_path(), &moved.0).unwrap();
+    wait_until(|| outbox.status().records == 0);
+    assert_eq!([&moved.0, &file.refused_path()].map(|path| read_set_aside(path).len()), [2, 1]);
+
+    broker.cluster().partitions.iter_mut().for_each(|partition| partition.topic.max_message_bytes = 3 << 20);
+    client.outbox(&moved.0).unwrap().flush().unwrap();
+    assert!(broker.values().iter().map(String::len).eq([len; 2]));
+}
