@@ -88,11 +88,11 @@ start_broker() {
 kafka() { "$cluster" tool "$1" --bootstrap-server "$KAFKA_BROKER" "${@:2}" >/dev/null; }
 
 # ELF CHAIN [QEMU_OPTION...]: starts the sensor with a blank flash, and stops it after one forward to the topic `dateless`. The
-# environment can override the bootstrap list, the root CA and the number of forwards.
+# environment can override the bootstrap list, the root CA, the topic and the number of forwards.
 forward_once() {
   rm -f "$out/once.flash"
   KAFKA_BOOTSTRAP=${KAFKA_BOOTSTRAP:-$host:${ports[$2]}} KAFKA_ROOT_CA=${KAFKA_ROOT_CA:-$out/$2.der} \
-    SENSOR_FLASH=$out/once.flash SENSOR_TOPIC=dateless SENSOR_FORWARDS=${SENSOR_FORWARDS:-1} \
+    SENSOR_FLASH=$out/once.flash SENSOR_TOPIC=${SENSOR_TOPIC:-dateless} SENSOR_FORWARDS=${SENSOR_FORWARDS:-1} \
     timeout 300 qemu/run "$1" "${@:3}" >"$out/printed" || { cat "$out/printed" >&2; fail "the sensor failed"; }
 }
 

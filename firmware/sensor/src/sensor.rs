@@ -2,7 +2,7 @@
 
 use crate::board::{Board, sleep};
 use crate::clock::ReadingClock;
-use crate::forward::forward;
+use crate::forward::{forward, log_discarded};
 use crate::{Failure, Settings, reading};
 use core::convert::Infallible;
 use embassy_net::{Stack, tcp::TcpSocket};
@@ -33,7 +33,7 @@ pub async fn run<F: NorFlash>(
     let network = EmbeddedNetwork::<_, _>::new(tls, settings.clock(), entropy);
     let config = settings.outbox_config();
     let mut memory = Memory::<_>::new([0; 4096]);
-    let mut outbox = Outbox::open(flash, network, &config, &mut memory).await?;
+    let mut outbox = Outbox::open(flash, network, &config, &mut memory).await?.on_refusal(log_discarded);
     let mut clock = ReadingClock::new(stack, settings);
 
     loop {
