@@ -18,9 +18,9 @@ mod partition_count;
 mod plaintext_login;
 mod properties;
 mod property_templates;
+mod refused_records;
 mod share;
 #[cfg(not(kafka_view_small))]
-mod refused_records;
 mod slow_links;
 mod tcp_broker;
 mod tls;
