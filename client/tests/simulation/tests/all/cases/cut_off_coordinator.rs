@@ -220,6 +220,7 @@ fn a_partition_consumer_commits_at_the_successor() {
 
 /// After a broken connection, a host asks one broker after another. Repeated refusals must not send it back to an earlier one.
 #[test]
+#[cfg_attr(kafka_view_small, ignore = "only a host remembers which broker it has asked")]
 fn a_host_asks_no_broker_of_a_cut_off_zone_twice() {
     client_simulation::trace::enable_on_request();
     let mut world = World::new(0, 6);
