@@ -2,7 +2,7 @@
 //!
 //! A Fetch response lists a partition's aborted transactions before its records, and that list has no bound. A consumer with
 //! a heap keeps the list there, up to a share of its memory limit. All other transactions go into a table of fixed size, which
-//! keeps the earliest ones. Reading stops at the first batch that could belong to a transaction that the table has evicted.
+//! evicts the least useful ones. Reading stops at the first batch that could belong to an evicted transaction.
 //!
 //! The partition's [`RefetchPlan`] then makes the next fetch count. It asks only for about as many bytes as the table covers,
 //! and it reserves a row for the producer of the first batch. So at least every second fetch makes progress.
@@ -23,8 +23,10 @@ pub(crate) struct AbortedTransactions {
     on_heap: HeapList,
     /// The earliest transaction of the producer that the [`RefetchPlan`] names. It is never evicted.
     reserved: AbortedTransaction,
-    /// The earliest of the other transactions.
+    /// The other transactions that let reading get furthest.
     table: heapless::Vec<AbortedTransaction, CAPACITY>,
+    /// Where the partition's records in this response start.
+    fetch_offset: i64,
     /// The first offset of the earliest evicted transaction, or `i64::MAX` if none was evicted.
     evicted_from: i64,
     /// The bytes of the batches that have been kept or discarded so far.
@@ -52,6 +54,7 @@ impl Default for AbortedTransactions {
             on_heap: HeapList::default(),
             reserved: AbortedTransaction::ENDED,
             table: heapless::Vec::new(),
+            fetch_offset: 0,
             evicted_from: i64::MAX,
             decided_len: 0,
         }
@@ -65,8 +68,9 @@ impl AbortedTransactions {
     }
 
     /// Forgets all transactions, before the list of another partition or response.
-    pub(super) fn start_partition(&mut self, plan: &RefetchPlan) {
+    pub(super) fn start_partition(&mut self, plan: &RefetchPlan, fetch_offset: i64) {
         self.on_heap.free();
+        self.fetch_offset = fetch_offset;
         self.reserved = AbortedTransaction { producer_id: plan.producer_id, first_offset: i64::MAX };
         self.table.clear();
         self.evicted_from = i64::MAX;
@@ -78,7 +82,7 @@ impl AbortedTransactions {
         self.on_heap.free();
     }
 
-    /// Adds a transaction from the broker's list. If there is no room, the latest transaction is evicted.
+    /// Adds a transaction from the broker's list. If there is no room, one transaction is evicted.
     pub(super) fn add(&mut self, producer_id: i64, first_offset: i64) {
         let mut transaction = AbortedTransaction { producer_id, first_offset };
         if self.on_heap.try_add(transaction) {
@@ -91,8 +95,12 @@ impl AbortedTransactions {
             return; // the reserved row was empty
         }
         let Err(mut evicted) = self.table.push(transaction) else { return };
+        // Once a transaction from before the response is evicted, only the batches that match a row can be decided. The
+        // transactions that begin in the response are then worth most, because each is sure to have a batch there.
+        let preferred_from = if self.evicted_from < self.fetch_offset { self.fetch_offset } else { i64::MIN };
+        let eviction_rank = |row: &AbortedTransaction| (row.first_offset < preferred_from, row.first_offset);
         for kept in &mut self.table {
-            if evicted.first_offset < kept.first_offset {
+            if eviction_rank(&evicted) < eviction_rank(kept) {
                 core::mem::swap(kept, &mut evicted);
             }
         }

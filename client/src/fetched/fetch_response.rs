@@ -136,7 +136,7 @@ fn update_cursor_from_response(
     if is_first_part {
         cursor.end = end;
         if let Some(aborted) = &mut aborted {
-            aborted.start_partition(&cursor.refetch_plan);
+            aborted.start_partition(&cursor.refetch_plan, cursor.progress.offset);
         }
     }
     if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {

@@ -110,7 +110,7 @@ impl TestLog {
         while let Some(first) = self.batches.iter().position(|(last, _)| *last >= progress.offset) {
             outcome.fetches += 1;
             assert!(outcome.fetches < 1000, "stuck at {progress:?}");
-            aborted.start_partition(&plan);
+            aborted.start_partition(&plan, progress.offset);
             for (producer_id, offsets) in self.aborted.iter().filter(|(_, offsets)| *offsets.end() >= progress.offset) {
                 aborted.add(*producer_id, *offsets.start());
             }

@@ -33,13 +33,14 @@ struct Cost {
 const TWO_PRODUCERS: Workload =
     Workload { producers: 2, transactions: 2400, batches_per_transaction: 1, value_len: 1000, commit_interval: 2 };
 
-const WORKLOADS: [Workload; 6] = [
+const WORKLOADS: [Workload; 7] = [
     TWO_PRODUCERS,
     Workload { producers: 1, value_len: 4, commit_interval: 50, ..TWO_PRODUCERS },
     Workload { producers: 3, value_len: 4, ..TWO_PRODUCERS },
     Workload { producers: 5, value_len: 200, batches_per_transaction: 3, commit_interval: 3, ..TWO_PRODUCERS },
     Workload { producers: 12, value_len: 200, batches_per_transaction: 4, transactions: 600, ..TWO_PRODUCERS },
     Workload { producers: 40, ..TWO_PRODUCERS },
+    Workload { producers: 40, value_len: 4, commit_interval: 50, ..TWO_PRODUCERS },
 ];
 
 impl Workload {
