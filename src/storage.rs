@@ -34,7 +34,8 @@ use crate::error::{DecodeError, DecodeErrorKind as Kind, EncodeError};
 use crate::message::{Decode, Encode};
 use crate::messages::Message;
 use crate::messages::producer_snapshot::{ProducerSnapshot, ProducerSnapshotView};
-use crate::wire::{DebugBytes, Reader, Str, Writer};
+use crate::show::ByteCount;
+use crate::wire::{Reader, Str, Writer};
 
 #[macro_use]
 mod open_enum;
@@ -148,7 +149,7 @@ show!(Stored<'_>, |stored| {
     version: stored.version,
     message: stored.message.map(|message| Str::from(message.name())),
     body_start: stored.body_start,
-    body: DebugBytes(stored.body),
+    body: ByteCount(stored.body.len()),
 });
 
 impl Topic {

@@ -43,7 +43,7 @@ macro_rules! open_enum {
                 match self {
                     $( Self::$variant(view, ..) => f.debug_tuple(stringify!($variant)).field(view).finish(), )*
                     Self::Unknown { record_type, bytes } => {
-                        let bytes = $crate::wire::DebugBytes(bytes);
+                        let bytes = $crate::show::ByteCount(bytes.len());
                         $crate::show::debug_fields(f, "Unknown record_type bytes", &[record_type, &bytes])
                     }
                 }
