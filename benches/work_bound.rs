@@ -268,7 +268,8 @@ fn chunks<M: WithLifetime>(bytes: &[u8], version: i16, memory: &mut [u8], size: 
 /// Puts a prefix before all names. Then leaves out every second element with one, if `removes`.
 fn rewrite<'a, M: Decode<'a>>(bytes: &'a [u8], version: i16, buffers: &mut Buffers, removes: bool) -> usize {
     let mut names = 0;
-    let mut rewriter = Rewriter::new(&[Entity::TopicName, Entity::GroupId, Entity::Host], |field| {
+    let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey, Entity::Host];
+    let mut rewriter = Rewriter::new(&entities, |field| {
         let Value::String(name) = field.value() else { return };
         field.replace_pieces(&[b"tenant.", name.as_bytes()]);
         names += 1;
@@ -287,7 +288,7 @@ fn rewrite_in_chunks(bytes: &[u8], buffers: &mut Buffers) -> usize {
     window.space()[..9].copy_from_slice(&frame[..9]);
     window.filled(9);
     let mut rest = frame[9..].iter();
-    let mut rewriter = Rewriter::new(&[Entity::TopicName], |field| field.replace("t"));
+    let mut rewriter = Rewriter::new(Entity::NAMES, |field| field.replace("t"));
     let mut rewrite = ChunkedRewrite::response(ApiKey::METADATA, 12, window.unread(), usize::MAX).unwrap();
     loop {
         match rewrite.next(&mut rewriter, &mut window, &mut buffers.out).unwrap() {

@@ -72,6 +72,9 @@ pub enum DecodeErrorKind {
     WrapperOffset,
     /// A control record whose key is too short for a type, or has a negative version.
     ControlKey,
+    /// A valid message identifies a topic by its ID, but the selection has [`TopicName`](crate::schema::Entity::TopicName) without
+    /// [`TopicId`](crate::schema::Entity::TopicId). A rule on names would miss that topic.
+    UnselectedTopicId,
 }
 
 impl DecodeError {
@@ -165,6 +168,9 @@ impl fmt::Display for DecodeErrorKind {
                     "compressed message with a lower offset than the last message inside it"
                 }
                 DecodeErrorKind::ControlKey => "invalid key of a control record",
+                DecodeErrorKind::UnselectedTopicId => {
+                    "a topic is identified by its ID, but Entity::TopicId is not selected"
+                }
                 DecodeErrorKind::UnsupportedMagic(magic) => {
                     return write!(f, "unsupported record format (magic {magic})");
                 }
@@ -225,7 +231,8 @@ pub enum EncodeErrorKind {
     },
     /// The message does not have this version.
     UnsupportedVersion,
-    /// A value other than the default, in a version without the field. Only ignorable fields are dropped instead.
+    /// A value other than the default, in a version without the field. Only ignorable fields are dropped instead, and only if
+    /// the message still identifies its topics and reports its failure.
     FieldNotInVersion,
     /// Null in a field that cannot be null in this version.
     NullNotInVersion,
@@ -246,6 +253,9 @@ pub enum EncodeErrorKind {
     /// The iterator or closure of an [array](crate::Items#generated-elements) yielded different elements than in an earlier run,
     /// so a count or size would have been wrong.
     ElementsChanged,
+    /// A ShareFetch or ShareAcknowledge request lists a partition twice in a row. Kafka would report success, but ignore the
+    /// acknowledgements in the first entry. Arrays from a view are not checked.
+    DuplicatePartition,
 }
 
 impl EncodeError {
@@ -290,6 +300,7 @@ impl fmt::Display for EncodeErrorKind {
                 EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",
                 EncodeErrorKind::WrongType => "value does not fit the field's type",
                 EncodeErrorKind::ElementsChanged => "data changed during encoding",
+                EncodeErrorKind::DuplicatePartition => "a partition is listed twice",
                 EncodeErrorKind::BufferTooSmall { needed } => {
                     return write!(f, "buffer too small: {needed} bytes are needed");
                 }

@@ -30,7 +30,7 @@ pub use chunked::{ChunkedEvents, EventOf, Next};
 use crate::error::DecodeError;
 use crate::message::{CHUNKED, Decode, IN_PARTS, PartEnd, ReadEvent};
 use crate::schema::MAX_DEPTH;
-use crate::show::DebugBytes;
+use crate::show::ByteCount;
 use crate::wire::Reader;
 use core::iter::FusedIterator;
 use core::marker::PhantomData;
@@ -133,7 +133,7 @@ pub struct Events<'a, M> {
     of: PhantomData<fn() -> M>,
 }
 
-show!(['a, M] Events<'a, M>, |events| { rest: DebugBytes(events.r.rest()), ended });
+show!(['a, M] Events<'a, M>, |events| { rest: ByteCount(events.r.rest().len()), ended });
 
 impl<'a, M: Decode<'a>> Events<'a, M> {
     /// Starts a body that fills `bytes`.

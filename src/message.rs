@@ -7,10 +7,11 @@
 //! ```text
 //! message! {
 //!     /// What the message is for.
-//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker [; topics METHOD] [; since METHOD] {
+//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker
+//!         [; topics METHOD] [; since METHOD] [; until METHOD] [; old_transactions METHOD] {
 //!         /// What the field means.
 //!         KafkaName rust_name: TYPE [nullable[(VERSIONS)]] [@(VERSIONS)] [= DEFAULT]
-//!             [, has_records] [, ignorable] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
+//!             [, RULE] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
 //!     } tagged {
 //!         TAG => KafkaName rust_name: TYPE ..;
 //!     }
@@ -25,7 +26,9 @@
 //! - `topics` is for a request that drops topic names or IDs in some versions. The method says whether a version still
 //!   identifies every topic of a value, for [`Request::best_version`].
 //! - `since` is for a request with values that older versions encode but do not understand. The method returns the first
-//!   version that understands them all.
+//!   version that understands them all. `until` is the same for a value that newer versions drop.
+//! - `old_transactions` is for a request whose newer versions need level 2 of the feature `transaction.version`. The method
+//!   returns the last version that works below that level, or `None` outside a transaction.
 //! - `search` is for a struct that its request inspects, for example for `topics` or `since`. The method answers a
 //!   [`Search`](crate::wire::Search), which also reaches the generated elements that `Items::iter` omits.
 //! - `flexible none` is a message without flexible versions.
@@ -37,12 +40,25 @@
 //! - `named` gives Kafka's name of a struct where request and response use one name for two layouts.
 //! - `entity` is what the value identifies according to Kafka's schema, and `our_entity` what it identifies although Kafka's
 //!   schema does not say so. The names are in [`Entity`](crate::schema::Entity).
-//! - `has_records` marks an array whose elements contain records.
 //! - A struct that several messages share is declared once, in `shared!`, and each of them says `uses`.
+//!
+//! A field has at most one RULE:
+//!
+//! | rule | meaning |
+//! |---|---|
+//! | `has_records` | The elements of the array contain records. |
+//! | `secret(KIND)` | The value may hold a credential, so only its length is printed. The kinds are in [`Secret`](crate::schema::Secret). Such a field has no other flag. |
+//! | `preset(VALUE)` | A value's `Default` has this in place of the schema's default, which does harm. Versions without the field accept both. |
+//! | `distinct_partitions` | The topics in the array must not list a partition twice in a row. |
+//! | `ignorable` | Versions without the field drop its value, as Kafka's schema says. |
+//! | `replaced_by(FIELD)` | The field is ignorable, but identifies topics. It is dropped only if the other field identifies them too. |
+//! | `repeated_in(ARRAY, ..)` | The error code is ignorable. An error is dropped only if the arrays have entries, all of which report one. |
+//! | `summarized_in(FIELD)` | The array is ignorable. An entry's error is dropped only if that error code reports one. |
 
 #[rustfmt::skip]
 #[macro_use]
 mod declare;
+mod losses;
 mod named_error;
 mod part;
 #[cfg(test)]
@@ -50,13 +66,14 @@ mod tests;
 mod version;
 mod visitor;
 
+pub(crate) use losses::{have_all_failed, is_replaced, repeats_partition};
 pub use named_error::{NamedDecodeError, NamedEncodeError};
 pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, WHOLE};
 pub use part::{MessageStruct, Part, ReadEvent, StructId};
 pub use version::VersionError;
 pub(crate) use version::is_identified;
-pub(crate) use visitor::Fields;
 pub use visitor::{FieldValue, Visit, Visitor};
+pub(crate) use visitor::{Fields, Redacted};
 
 use crate::ApiKey;
 use crate::error::{DecodeError, EncodeError};
@@ -235,10 +252,13 @@ pub trait Request: Encode {
     /// The API.
     const API_KEY: ApiKey;
 
-    /// Returns the highest of a broker's versions that can hold this request and keeps what identifies its topics.
+    /// Returns the highest of a broker's versions that can hold this request and keeps its meaning.
     ///
-    /// Newer versions of Produce, Fetch, OffsetFetch and others have a topic ID in place of the name, and encoding drops
-    /// the one that the version lacks. An OffsetFetch for all topics gets a version whose response has their names.
+    /// Newer versions of Produce, Fetch, OffsetFetch and others have a topic ID in place of the name, so the result depends on
+    /// what identifies the topics. An OffsetFetch for all topics gets a version whose response has their names.
+    ///
+    /// A transaction's versions also depend on the cluster's features, so choose those with
+    /// [`best_version_for`](crate::messages::api_versions::ApiVersionsResponseView::best_version_for).
     ///
     /// ```
     /// use kafka_view::messages::produce::{ProduceRequest, TopicProduceData};
@@ -256,6 +276,7 @@ pub trait Request: Encode {
     /// Why no version fits.
     fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
         let attempt = |version| self.keeps_topics(version).then(|| self.encoded_len(version));
+        let supported = *supported.start()..=self.max_version().min(*supported.end());
         let version = version::highest(Self::SCHEMA.versions(), supported, &attempt)?;
         let needed = self.min_version();
         if version < needed { Err(VersionError::TooOld { needed }) } else { Ok(version) }
@@ -265,6 +286,18 @@ pub trait Request: Encode {
     #[doc(hidden)]
     fn min_version(&self) -> i16 {
         i16::MIN
+    }
+
+    /// The last version that keeps the values in this request.
+    #[doc(hidden)]
+    fn max_version(&self) -> i16 {
+        i16::MAX
+    }
+
+    /// The last version that works below level 2 of `transaction.version`, if this request is part of a transaction.
+    #[doc(hidden)]
+    fn max_version_with_old_transactions(&self) -> Option<i16> {
+        None
     }
 
     /// Whether a version identifies every topic of this request.

@@ -66,12 +66,8 @@ use pass::Pass;
 ///
 /// The [module](self) has an example. An editor is called once for each selected field, in wire order.
 ///
-/// # Topic IDs
-///
-/// **A rule on [`Entity::TopicName`] does not see versions that carry only topic IDs.** These include Produce and Fetch from
-/// version 13, OffsetCommit and OffsetFetch from version 10, and every version of ShareFetch and ShareAcknowledge. The editor is
-/// not called for their topics, and no error says so. A rule that hides or protects topics must also select [`Entity::TopicId`]
-/// and learn the IDs from Metadata responses, or refuse these versions and remove them from ApiVersions responses.
+/// To rename topics, select [`Entity::NAMES`]. A rule on [`Entity::TopicName`] alone fails for a message that identifies a topic by
+/// its ID.
 pub struct Rewriter<E> {
     entities: Entities,
     editor: E,
@@ -252,7 +248,7 @@ fn append_changed(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum RewriteError {
-    /// The original is invalid.
+    /// The original is invalid, or has a topic ID that the selection [would miss](Entity::TopicName).
     Decode(DecodeError),
     /// A change does not fit the message, or the changed message does not fit the buffer.
     Encode(EncodeError),

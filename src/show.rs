@@ -1,4 +1,4 @@
-//! Bounded `Debug` and `defmt::Format` output, which never contains whole payloads, and padded `Display` output.
+//! Bounded `Debug` and `defmt::Format` output, which never contains whole payloads or secrets, and padded `Display` output.
 //!
 //! `defmt` output interns every name, so that the text stays on the host. `defmt::intern!` takes only literals, so macros intern
 //! an identifier by deriving `Format` for a local type that contains it.
@@ -220,6 +220,15 @@ impl fmt::Debug for DebugBytes<'_> {
     }
 }
 
+/// Prints the length of bytes that may hold a credential.
+pub(crate) struct ByteCount(pub usize);
+
+impl fmt::Debug for ByteCount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "[{} bytes]", self.0)
+    }
+}
+
 /// Prints a float as its bits, because printing it in decimal contains a panic.
 pub(crate) struct DebugFloat(pub f64);
 
@@ -232,7 +241,14 @@ impl fmt::Debug for DebugFloat {
 #[cfg(feature = "defmt")]
 impl defmt::Format for DebugBytes<'_> {
     fn format(&self, f: defmt::Formatter<'_>) {
-        defmt::write!(f, "{=usize} bytes", self.0.len());
+        ByteCount(self.0.len()).format(f);
+    }
+}
+
+#[cfg(feature = "defmt")]
+impl defmt::Format for ByteCount {
+    fn format(&self, f: defmt::Formatter<'_>) {
+        defmt::write!(f, "{=usize} bytes", self.0);
     }
 }
 

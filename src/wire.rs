@@ -40,7 +40,7 @@ pub use pieces::Pieces;
 pub(crate) use reader::SMALL;
 pub use reader::{Read, Reader};
 pub use records_field::Records;
-pub use search::Search;
+pub use search::{PreviousPartition, Search};
 pub use short_structs::FlatLayout;
 pub use string::Str;
 pub use tagged::{TaggedFields, TaggedFieldsIter};

@@ -5,7 +5,7 @@
 
 use kafka_view::messages::{header::RequestHeaderView, offset_fetch::*, share_fetch::*};
 use kafka_view::mutator::{Input, mutate};
-use kafka_view::{ApiKey, Decode, ErrorCode, array_from_fn, array_from_iter};
+use kafka_view::{ApiKey, Decode, Encode, EncodeErrorKind, ErrorCode, array_from_fn, array_from_iter};
 use kafka_view_fuzz::encode_checked;
 use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target, fuzzer_mutate};
 
@@ -86,9 +86,26 @@ fn check_generated(request: ShareFetchRequestView<'_>, version: i16) {
         }
     });
     let generated = ShareFetchRequest { topics: (&topics).into(), ..request.into() };
+    if repeats_partition(&request) {
+        assert_eq!(
+            generated.encoded_len(version).map_err(|error| error.kind),
+            Err(EncodeErrorKind::DuplicatePartition)
+        );
+        return;
+    }
     let bytes = encode_checked(&generated, version);
     let decoded = ShareFetchRequestView::decode(&bytes, version).expect("the request decodes");
     assert_eq!(ShareFetchRequest::from(decoded), request.into());
     let renews = |topics| ShareFetchRequest::new("g", "m", 1, topics).is_renew_ack;
     assert_eq!(renews(generated.topics), renews(request.topics.into()));
+}
+
+/// Whether a partition follows itself, with no other topic between the two.
+fn repeats_partition(request: &ShareFetchRequestView<'_>) -> bool {
+    let topics = Vec::from_iter(request.topics);
+    topics.chunk_by(|a, b| a.topic_id == b.topic_id).any(|same_topic| {
+        let partitions = same_topic.iter().flat_map(|topic| topic.partitions);
+        let indexes = Vec::from_iter(partitions.map(|partition| partition.partition_index));
+        indexes.windows(2).any(|pair| pair[0] == pair[1])
+    })
 }

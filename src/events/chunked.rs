@@ -9,7 +9,7 @@ use crate::message::{CHUNKED, Decode, FieldContent, PartEnd, WithLifetime};
 use crate::read_error::ReadError;
 use crate::records::{BatchEvent, ChunkedRecords};
 use crate::schema::{FieldType, Schema};
-use crate::show::{DebugBytes, debug_fields};
+use crate::show::{ByteCount, debug_fields};
 use crate::window::{self, Input, Window};
 use crate::wire::Reader;
 use core::fmt;
@@ -169,7 +169,7 @@ impl<E: fmt::Debug> fmt::Debug for Next<'_, E> {
         match self {
             Next::Event(event) => f.debug_tuple("Event").field(event).finish(),
             Next::Records(event) => f.debug_tuple("Records").field(event).finish(),
-            Next::Bytes { bytes, left } => debug_fields(f, "Bytes bytes left", &[&DebugBytes(bytes), left]),
+            Next::Bytes { bytes, left } => debug_fields(f, "Bytes bytes left", &[&ByteCount(bytes.len()), left]),
             Next::More => f.write_str("More"),
             Next::End => f.write_str("End"),
         }

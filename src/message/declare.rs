@@ -12,6 +12,7 @@ macro_rules! message {
     ($(#[doc = $about:literal])* $kind:ident $name:ident, $view:ident, $event:ident :
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
         $(, listeners $($listener:ident)+)? $(; topics $check:ident)? $(; since $since:ident)?
+        $(; until $until:ident)? $(; old_transactions $old:ident)?
         { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
      $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? $(; search $search:ident)?
         { $($sfields:tt)* } $(tagged { $($stagged:tt)* })? )*
@@ -20,7 +21,7 @@ macro_rules! message {
         $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? $(; search $search)?
                              { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
-        message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; $since)? }
+        message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; since $since)? $(; until $until)? $(; old $old)? }
 
         const _: () = {
             use $crate::message::{Decode, Encode, MessageStruct, StructId, WithLifetime};
@@ -59,12 +60,15 @@ macro_rules! message {
 
 /// Makes the request and the response of a module a pair.
 macro_rules! message_pair {
-    (request $name:ident, $view:ident, $key:literal $(, $check:ident)? $(; $since:ident)?) => {
+    (request $name:ident, $view:ident, $key:literal $(, $check:ident)?
+        $(; since $since:ident)? $(; until $until:ident)? $(; old $old:ident)?) => {
         impl $crate::message::Request for $name<'_> {
             type Response<'a> = Response<'a>;
             const API_KEY: $crate::ApiKey = $crate::ApiKey($key);
             $( fn keeps_topics(&self, version: i16) -> bool { self.$check(version) } )?
             $( fn min_version(&self) -> i16 { self.$since() } )?
+            $( fn max_version(&self) -> i16 { self.$until() } )?
+            $( fn max_version_with_old_transactions(&self) -> Option<i16> { self.$old() } )?
         }
     };
     (response $name:ident, $view:ident, $key:literal) => {
@@ -142,13 +146,13 @@ macro_rules! message_events {
 macro_rules! message_struct {
     ([$($about:literal)*] $name:ident, $view:ident $(named $kafka_name:ident)? $(; search $search:ident)? {
         $( $(#[doc = $doc:literal])* $($tag:literal =>)? $kafka:ident $field:ident : $t:tt $(nullable $(($($nullable:tt)*))?)?
-           $(@ $versions:tt)? $(= $default:expr)? $(, $flag:ident $(($argument:ident))?)*; )*
+           $(@ $versions:tt)? $(= $default:expr)? $(, $flag:ident $(($($argument:tt)+))?)*; )*
     }) => {
         define_struct! {
             [$($about)*] $name, $view, kafka_name!($name $($kafka_name)?), tags [$($($tag,)?)*] $(, search $search)?;
             $( [$($doc)*] $kafka $field
                ($t [$(nullable $(($($nullable)*))?)?] [$($versions)?] [$($tag)?] [$($default)?])
-               [$($flag $(($argument))?)*]; )*
+               [$($flag $(($($argument)+))?)*]; )*
         }
     };
 }
@@ -228,7 +232,7 @@ macro_rules! define_struct {
 
                 #[inline]
                 fn with_fields(&self, then: &mut dyn FnMut(&Fields<'_>)) {
-                    then(&[$( (&self.$field, is_shown!(self.$field; $declared)), )*]);
+                    then(&[$( (&visited!(self.$field; $declared $flags), is_shown!(self.$field; $declared)), )*]);
                 }
 
                 #[inline]
@@ -239,7 +243,7 @@ macro_rules! define_struct {
                 fn format_part(&self, first: u8, end: u8, f: defmt::Formatter<'_>) {
                     defmt::write!(f, "{} {{", interned!($view));
                     $( if first <= Number::$field as u8 && end > Number::$field as u8 {
-                        $crate::show::format_field(f, &Number::$field, &shown!(self.$field; $declared));
+                        $crate::show::format_field(f, &Number::$field, &shown!(self.$field; $declared $flags));
                     } )*
                     defmt::write!(f, " unknown_tagged_fields: {} }}", self.unknown_tagged_fields());
                 }
@@ -248,14 +252,14 @@ macro_rules! define_struct {
             impl Write for $name<'_> {
                 $( records_within!($field $declared $flags); )*
                 $( #[inline]
-                   fn is_found_by(&self, search: Search) -> bool { self.$search(search) } )?
+                   fn is_found_by(&self, search: Search<'_>) -> bool { self.$search(search) } )?
 
                 #[cfg_attr(not(kafka_view_small), inline(always))]
                 fn write(&self, w: &mut Writer<'_>) {
                     let version = w.version;
                     let mut tagged = 0;
                     $( w.at($view::STRUCT_ID, Number::$field as u8);
-                       write_field!(w version tagged $field self.$field; $declared $flags); )*
+                       write_field!(w version tagged self $field; $declared $flags); )*
                     write_tags!($tags w self.unknown_tagged_fields, {
                         let known = known_tags!(in $tags version $( $declared )*);
                         let mut unknown = w.tag_section(known, &$tags, tagged, &self.unknown_tagged_fields);
@@ -280,7 +284,7 @@ macro_rules! define_struct {
             }
 
             show!($name<'_>, |value| {
-                $( $field: shown!(value.$field; $declared), )* unknown_tagged_fields: value.unknown_tagged_fields,
+                $( $field: shown!(value.$field; $declared $flags), )* unknown_tagged_fields: value.unknown_tagged_fields,
             });
             impl fmt::Debug for $view<'_> {
                 #[inline]
@@ -322,7 +326,7 @@ macro_rules! define_struct {
             impl Default for $name<'_> {
                 #[inline]
                 fn default() -> Self {
-                    Self { $( $field: default!($declared), )* unknown_tagged_fields: Default::default() }
+                    Self { $( $field: initial_value!($declared $flags), )* unknown_tagged_fields: Default::default() }
                 }
             }
         };
@@ -430,6 +434,11 @@ macro_rules! default {
         None
     };
 }
+/// What `Default` puts into a value.
+macro_rules! initial_value {
+    ($declared:tt [preset($preset:expr) $($rest:tt)*]) => { $preset };
+    ($declared:tt $flags:tt) => { default!($declared) };
+}
 /// Whether a field of a view or of a value holds its default.
 macro_rules! is_default {
     ($e:expr; (float64 [] $versions:tt $tag:tt [])) => {
@@ -533,29 +542,48 @@ macro_rules! known_tags {
 
 // ---- Writing
 
-/// Writes a field in the order of the struct. One that the version lacks must hold its default, unless it is ignorable.
+/// Writes a field in the order of the struct, or checks that the version may leave it out.
 ///
 /// For a tagged field, it only decides whether the end of the struct will have it.
 macro_rules! write_field {
-    ($w:ident $v:ident $tagged:ident $field:ident $e:expr; ($t:tt $nullable:tt [] [] $default:tt) $flags:tt) => {
-        write_value!($w $v $e; $t $nullable)
+    ($w:ident $v:ident $tagged:ident $this:ident $field:ident; $declared:tt [distinct_partitions]) => {
+        if $crate::message::repeats_partition(&$this.$field) { $w.fail($crate::EncodeErrorKind::DuplicatePartition) }
+        write_field!($w $v $tagged $this $field; $declared [])
     };
-    ($w:ident $v:ident $tagged:ident $field:ident $e:expr; ($t:tt $nullable:tt [$versions:tt] [] $default:tt) $flags:tt) => {
-        if in_versions!($v $versions) { write_value!($w $v $e; $t $nullable) }
-        else { write_absent!($w is_default!($e; ($t $nullable [] [] $default)); $flags) }
+    ($w:ident $v:ident $tagged:ident $this:ident $field:ident; ($t:tt $nullable:tt [] [] $default:tt) $flags:tt) => {
+        write_value!($w $v $this.$field; $t $nullable)
     };
-    ($w:ident $v:ident $tagged:ident $field:ident $e:expr; ($t:tt $nullable:tt [$($versions:tt)?] $tag:tt $default:tt)
+    ($w:ident $v:ident $tagged:ident $this:ident $field:ident; ($t:tt $nullable:tt [$versions:tt] [] $default:tt) $flags:tt) => {
+        if in_versions!($v $versions) { write_value!($w $v $this.$field; $t $nullable) }
+        else { write_absent!($w $this $field is_default!($this.$field; ($t $nullable [] [] $default)); $flags) }
+    };
+    ($w:ident $v:ident $tagged:ident $this:ident $field:ident; ($t:tt $nullable:tt [$($versions:tt)?] $tag:tt $default:tt)
         $flags:tt) => {
-        let $field = !is_default!($e; ($t $nullable [] $tag $default));
-        if !in_versions!($v $($versions)?) { write_absent!($w !$field; $flags) }
+        let $field = !is_default!($this.$field; ($t $nullable [] $tag $default));
+        if !in_versions!($v $($versions)?) { write_absent!($w $this $field !$field; $flags) }
         let $field = $field && in_versions!($v $($versions)?);
         $tagged = u32::wrapping_add($tagged, $field.into());
     };
 }
+/// Checks a field that the version lacks. It must hold its default, unless one of its flags says otherwise.
 macro_rules! write_absent {
-    ($w:ident $is_default:expr; []) => { $w.absent($is_default) };
-    ($w:ident $is_default:expr; [ignorable $($rest:tt)*]) => { () };
-    ($w:ident $is_default:expr; [$other:tt $($rest:tt)*]) => { write_absent!($w $is_default; [$($rest)*]) };
+    ($w:ident $this:ident $field:ident $is_default:expr; []) => { $w.absent($is_default) };
+    ($w:ident $this:ident $field:ident $is_default:expr; [ignorable $($rest:tt)*]) => { () };
+    ($w:ident $this:ident $field:ident $is_default:expr; [preset($preset:expr) $($rest:tt)*]) => {
+        $w.absent($is_default || $this.$field == $preset)
+    };
+    ($w:ident $this:ident $field:ident $is_default:expr; [replaced_by($other:ident) $($rest:tt)*]) => {
+        $w.absent($crate::message::is_replaced(&$this.$field, &$this.$other))
+    };
+    ($w:ident $this:ident $field:ident $is_default:expr; [repeated_in($($array:ident),+) $($rest:tt)*]) => {
+        $w.absent($is_default || $crate::message::have_all_failed(|search| $($this.$array.contains(search))||+))
+    };
+    ($w:ident $this:ident $field:ident $is_default:expr; [summarized_in($code:ident) $($rest:tt)*]) => {
+        $w.absent(!$this.$code.is_ok() || !$this.$field.contains(Search::Failure))
+    };
+    ($w:ident $this:ident $field:ident $is_default:expr; [$other:tt $($rest:tt)*]) => {
+        write_absent!($w $this $field $is_default; [$($rest)*])
+    };
 }
 macro_rules! write_value {
     ($w:ident $v:ident $e:expr; classic_string $nullable:tt) => { $w.classic(|w| write_value!(w $v $e; string $nullable)) };
@@ -649,18 +677,30 @@ macro_rules! is_equal {
         $a == $b
     };
 }
-/// A field as `show!` prints it: not all of its bytes.
+/// A field as a visitor gets it, and as a view prints it.
+macro_rules! visited {
+    ($e:expr; ($t:tt [] $($rest:tt)*) [secret $kind:tt]) => { $crate::message::Redacted($e) };
+    ($e:expr; $declared:tt [secret $kind:tt]) => { $e.map($crate::message::Redacted) };
+    ($e:expr; $declared:tt $flags:tt) => { $e };
+}
+/// A field as `show!` prints it: not all of its bytes, and none of a secret.
 macro_rules! shown {
-    ($e:expr; (bytes [] $($rest:tt)*)) => {
+    ($e:expr; ($t:tt [] $($rest:tt)*) [secret $kind:tt]) => {
+        $crate::show::ByteCount($e.len())
+    };
+    ($e:expr; $declared:tt [secret $kind:tt]) => {
+        $e.map(|secret| $crate::show::ByteCount(secret.len()))
+    };
+    ($e:expr; (bytes [] $($rest:tt)*) $flags:tt) => {
         $crate::wire::DebugBytes($e)
     };
-    ($e:expr; (bytes $($rest:tt)*)) => {
+    ($e:expr; (bytes $($rest:tt)*) $flags:tt) => {
         $e.map($crate::wire::DebugBytes)
     };
-    ($e:expr; (float64 $($rest:tt)*)) => {
+    ($e:expr; (float64 $($rest:tt)*) $flags:tt) => {
         $crate::wire::DebugFloat($e)
     };
-    ($e:expr; $declared:tt) => {
+    ($e:expr; $declared:tt $flags:tt) => {
         $e
     };
 }
@@ -686,7 +726,15 @@ macro_rules! field_info {
     };
 }
 macro_rules! flags {
-    ([$($flag:ident $(($entity:ident))?)*]) => { Flags::NONE $(.$flag($(Entity::$entity)?))* };
+    ([$($flag:ident $(($($argument:tt)+))?)*]) => { Flags::NONE $(.$flag($(flag_argument!($flag $($argument)+))?))* };
+}
+/// What the table keeps of a flag's argument.
+macro_rules! flag_argument {
+    (entity $entity:ident) => { Entity::$entity };
+    (our_entity $entity:ident) => { Entity::$entity };
+    (secret $kind:ident) => { $crate::schema::Secret::$kind };
+    (replaced_by $field:ident) => { Number::$field as u8 };
+    ($($other:tt)+) => { () };
 }
 macro_rules! default_value {
     ($nullable:tt []) => {
@@ -749,8 +797,13 @@ macro_rules! facts {
         "`", stringify!($kafka), "`: ", kafka_type!($t), ", ", versions_text!($($versions)?),
         other_versions_text!([$($versions)?] $($flags)?),
         $(", ", stringify!($null), $(" in ", versions_text!($nv),)?)?
-        $(", default ", stringify!($default),)? $(", tag ", $tag,)? "."
+        $(", default ", stringify!($default),)? $(", tag ", $tag,)? ".", preset_text!($($flags)?)
     ) };
+}
+#[cfg(doc)]
+macro_rules! preset_text {
+    ([preset($preset:expr) $($rest:tt)*]) => { concat!(" `Default` sets it to ", stringify!($preset), ".") };
+    ($($other:tt)*) => { "" };
 }
 #[cfg(doc)]
 macro_rules! versions_text {
@@ -772,6 +825,11 @@ macro_rules! other_versions_text {
     ([] $flags:tt) => { "" }; ($versions:tt) => { "" };
     ($versions:tt []) => { " (must be the default in others)" };
     ($versions:tt [ignorable $($rest:tt)*]) => { " (ignored in others)" };
+    ($versions:tt [replaced_by($other:ident) $($rest:tt)*]) => { concat!(" (others need `", stringify!($other), "` instead)") };
+    ($versions:tt [repeated_in $($rest:tt)*]) => { " (others need an error in every entry instead)" };
+    ($versions:tt [summarized_in($code:ident) $($rest:tt)*]) => {
+        concat!(" (others need `", stringify!($code), "` to report a failure)")
+    };
     ($versions:tt [$other:tt $($rest:tt)*]) => { other_versions_text!($versions [$($rest)*]) };
 }
 #[cfg(doc)]

@@ -206,6 +206,9 @@ fn visit_fields(
         for (((facts, info), (field, is_shown)), number) in facts.iter().zip(info.fields).zip(fields).zip(0..) {
             if *is_shown && numbers.contains(&number) && facts.is_in(version) {
                 visitor.field(info.name, facts.field_type());
+                if let Some(kind) = info.secret {
+                    visitor.secret(kind);
+                }
                 field.visit(version, visitor);
             }
         }

@@ -11,11 +11,12 @@ use core::ops::RangeInclusive;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum VersionError {
-    /// The broker and this crate have no version of the API in common.
+    /// The broker and this crate have no version of the API in common, or only versions that are too new for the request.
     Unsupported,
     /// Every common version needs a name or an ID that one of the topics lacks.
     MissingTopicNameOrId,
-    /// The request has a value that the common versions do not understand, such as a special timestamp of ListOffsets.
+    /// The request has a value that the common versions do not understand, such as a special timestamp of ListOffsets, or
+    /// the record limit of ShareFetch.
     TooOld {
         /// The first version that does.
         needed: i16,

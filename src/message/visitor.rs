@@ -1,6 +1,7 @@
 //! Shows the fields of any view, one by one.
 
-use crate::schema::FieldType;
+use crate::schema::{FieldType, Secret};
+use crate::show::ByteCount;
 use crate::wire::{Array, DebugBytes, DebugFloat, Read, Records, Str, TaggedFields, Uuid};
 use crate::{ApiKey, ErrorCode};
 use core::fmt;
@@ -12,6 +13,8 @@ use core::fmt;
 pub trait Visitor {
     /// A field comes next, with Kafka's name, and its type or the type of its elements.
     fn field(&mut self, name: &'static str, field_type: FieldType) {}
+    /// The value of that field may hold a credential, so keep it out of logs.
+    fn secret(&mut self, kind: Secret) {}
     /// A struct begins.
     fn begin_struct(&mut self, name: &'static str) {}
     /// The unknown tagged fields of the struct, if it has any.
@@ -81,6 +84,27 @@ field_values! {
     ErrorCode: value, v => v.int(value.0.into()); ApiKey: value, v => v.int(value.0.into());
     f64: value, v => v.float(value), DebugFloat; Uuid: value, v => v.uuid(value); Str<'_>: value, v => v.string(value);
     &[u8]: value, v => v.bytes(value), DebugBytes; Records<'_>: value, v => v.records(value);
+}
+
+/// A secret field. A visitor gets its value, but it prints only its length.
+pub(crate) struct Redacted<T>(pub T);
+
+impl<T: Visit> Visit for Redacted<T> {
+    fn visit(&self, version: i16, visitor: &mut dyn Visitor) {
+        self.0.visit(version, visitor);
+    }
+}
+
+impl FieldValue for Redacted<Str<'_>> {
+    fn debug(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&ByteCount(self.0.len()), f)
+    }
+}
+
+impl FieldValue for Redacted<&[u8]> {
+    fn debug(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&ByteCount(self.0.len()), f)
+    }
 }
 
 impl<T: Visit> Visit for Option<T> {

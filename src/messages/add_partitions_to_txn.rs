@@ -1,5 +1,7 @@
 //! AddPartitionsToTxn: adds partitions to a transaction (KIP-98).
 
+use crate::wire::Search;
+
 message! {
     /// Adds partitions to a transaction, before records are written to them (KIP-98). Clients send versions up to 3.
     /// Brokers send version 4 and later, for several transactions at once (KIP-890).
@@ -47,7 +49,7 @@ message! {
         /// Throttle time in milliseconds; 0 if no quota was exceeded.
         ThrottleTimeMs           throttle_time_ms:              int32;
         /// The error for the whole request.
-        ErrorCode                error_code:                    error_code @(4..), ignorable;
+        ErrorCode                error_code:                    error_code @(4..), repeated_in(results_by_topic_v3_and_below);
         /// The result for each transaction.
         ResultsByTransaction     results_by_transaction:
             [AddPartitionsToTxnResult, AddPartitionsToTxnResultView] @(4..);
@@ -63,7 +65,7 @@ message! {
         TopicResults    topic_results:    [AddPartitionsToTxnTopicResult, AddPartitionsToTxnTopicResultView];
     }
     /// The result for a topic.
-    struct AddPartitionsToTxnTopicResult, AddPartitionsToTxnTopicResultView {
+    struct AddPartitionsToTxnTopicResult, AddPartitionsToTxnTopicResultView; search matches {
         /// The topic name.
         Name               name:                 string, map_key, entity(topicName);
         /// The result for each partition.
@@ -71,10 +73,24 @@ message! {
             [AddPartitionsToTxnPartitionResult, AddPartitionsToTxnPartitionResultView];
     }
     /// The result for a partition.
-    struct AddPartitionsToTxnPartitionResult, AddPartitionsToTxnPartitionResultView {
+    struct AddPartitionsToTxnPartitionResult, AddPartitionsToTxnPartitionResultView; search matches {
         /// The partition index.
         PartitionIndex     partition_index:      int32, map_key;
         /// The error for this partition.
         PartitionErrorCode partition_error_code: error_code;
+    }
+}
+
+impl AddPartitionsToTxnTopicResult<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        self.results_by_partition.contains(search)
+    }
+}
+
+impl AddPartitionsToTxnPartitionResult<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.partition_error_code)
     }
 }

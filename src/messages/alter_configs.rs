@@ -24,7 +24,7 @@ message! {
         /// The config name, such as `retention.ms`.
         Name  name:  string, map_key;
         /// The config value, as text; null is rejected.
-        Value value: string nullable;
+        Value value: string nullable, secret(ConfigValue);
     }
 }
 

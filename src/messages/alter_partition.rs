@@ -18,9 +18,9 @@ message! {
     /// Partitions of a topic.
     struct RequestTopicData, RequestTopicDataView named TopicData; search matches {
         /// The topic name; replaced by the topic ID in version 2.
-        TopicName  topic_name: string @(..=1), ignorable, our_entity(topicName);
+        TopicName  topic_name: string @(..=1), replaced_by(topic_id), our_entity(topicName);
         /// The topic ID (KIP-841).
-        TopicId    topic_id:   uuid @(2..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(2..), replaced_by(topic_name), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [RequestPartitionData, RequestPartitionDataView];
     }
@@ -63,9 +63,9 @@ message! {
     /// Partitions of a topic.
     struct ResponseTopicData, ResponseTopicDataView named TopicData {
         /// The topic name; replaced by the topic ID in version 2.
-        TopicName  topic_name: string @(..=1), ignorable, our_entity(topicName);
+        TopicName  topic_name: string @(..=1), replaced_by(topic_id), our_entity(topicName);
         /// The topic ID (KIP-841).
-        TopicId    topic_id:   uuid @(2..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(2..), replaced_by(topic_name), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [ResponsePartitionData, ResponsePartitionDataView];
     }
@@ -96,7 +96,7 @@ impl AlterPartitionRequest<'_> {
 
 impl RequestTopicData<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.topic_name, self.topic_id, version >= 2))
     }
 }

@@ -26,9 +26,9 @@ message! {
         /// The number of hash iterations.
         Iterations     iterations:      int32;
         /// The random salt.
-        Salt           salt:            bytes;
+        Salt           salt:            bytes, secret(Credential);
         /// The salted password (`SaltedPassword` in RFC 5802).
-        SaltedPassword salted_password: bytes;
+        SaltedPassword salted_password: bytes, secret(Credential);
     }
 }
 

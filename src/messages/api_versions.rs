@@ -152,11 +152,21 @@ impl ApiVersionsResponse<'static> {
 impl<'a> ApiVersionsResponseView<'a> {
     /// Returns the version in which to send `request` to this broker: see [`Request::best_version`].
     ///
+    /// Below level 2 of the finalized feature `transaction.version`, a transaction stops at Produce 11, EndTxn 4 and
+    /// TxnOffsetCommit 4, and has to send AddPartitionsToTxn and AddOffsetsToTxn (KIP-890). A response below version 3 has no
+    /// features, which counts as level 0.
+    ///
     /// # Errors
     /// Why no version fits. [`Unsupported`](VersionError::Unsupported) if the broker lacks the API.
     pub fn best_version_for<R: Request>(&self, request: &R) -> Result<i16, VersionError> {
         let api = self.api_keys.iter().find(|api| api.api_key == R::API_KEY).ok_or(VersionError::Unsupported)?;
-        request.best_version(api.min_version..=api.max_version)
+        let limit = request.max_version_with_old_transactions().filter(|_| !self.has_new_transactions());
+        request.best_version(api.min_version..=api.max_version.min(limit.unwrap_or(i16::MAX)))
+    }
+
+    /// Whether the whole cluster uses the transaction protocol of KIP-890.
+    fn has_new_transactions(&self) -> bool {
+        self.finalized_features.iter().any(|feature| feature.name == "transaction.version" && feature.max_version_level >= 2)
     }
 
     /// Returns the highest version of an API that both the broker and this crate support. That version may drop topic

@@ -123,7 +123,7 @@ message! {
         /// The config name, such as `retention.ms`.
         Name         name:          string;
         /// The config value, as text; null removes the config.
-        Value        value:         string nullable;
+        Value        value:         string nullable, secret(ConfigValue);
     }
 }
 
@@ -221,11 +221,11 @@ message! {
         /// The SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
         Mechanism  mechanism:  int8;
         /// The random salt.
-        Salt       salt:       bytes;
+        Salt       salt:       bytes, secret(Credential);
         /// The stored key, which verifies the client's proof (RFC 5802).
-        StoredKey  stored_key: bytes;
+        StoredKey  stored_key: bytes, secret(Credential);
         /// The server key, which proves the server's identity (RFC 5802).
-        ServerKey  server_key: bytes;
+        ServerKey  server_key: bytes, secret(Credential);
         /// The number of hash iterations.
         Iterations iterations: int32;
     }

@@ -45,7 +45,7 @@ message! {
         /// The token ID, used as the SCRAM user name.
         TokenId                     token_id:                       string;
         /// The token's HMAC; in base64, the SCRAM password.
-        Hmac                        hmac:                           bytes;
+        Hmac                        hmac:                           bytes, secret(Credential);
         /// Throttle time in milliseconds; 0 if no quota was exceeded.
         ThrottleTimeMs              throttle_time_ms:               int32;
     }

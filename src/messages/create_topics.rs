@@ -37,7 +37,7 @@ message! {
         /// The config name, such as `retention.ms`.
         Name  name:  string, map_key;
         /// The config value, as text; null is rejected.
-        Value value: string nullable;
+        Value value: string nullable, secret(ConfigValue);
     }
 }
 
@@ -55,7 +55,7 @@ message! {
         /// The topic name.
         Name              name:               string, map_key, entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId           topic_id:           uuid @(7..), ignorable, our_entity(topicId);
+        TopicId           topic_id:           uuid @(7..), replaced_by(name), our_entity(topicId);
         /// The error for this topic.
         ErrorCode         error_code:         error_code;
         /// The error as text; null if there is none.
@@ -76,7 +76,7 @@ message! {
         /// The config name, such as `retention.ms`.
         Name         name:          string;
         /// The config value, as text; null if sensitive.
-        Value        value:         string nullable;
+        Value        value:         string nullable, secret(ConfigValue);
         /// Whether the config is read-only while the broker runs.
         ReadOnly     read_only:     bool;
         /// 1 topic, 2 broker, 3 all brokers, 4 server properties file, 5 built-in default, 6 broker logger, 7 client

@@ -10,7 +10,7 @@ message! {
         /// The topics, each by name or by ID (KIP-516).
         Topics     topics:      [DeleteTopicState, DeleteTopicStateView] @(6..);
         /// The topic names; replaced by `topics` in version 6.
-        TopicNames topic_names: [string] @(..=5), ignorable, entity(topicName);
+        TopicNames topic_names: [string] @(..=5), replaced_by(topics), entity(topicName);
         /// How long to wait until the topics are gone, in milliseconds.
         TimeoutMs  timeout_ms:  int32;
     }
@@ -37,7 +37,7 @@ message! {
         /// The topic name; null if the request gave a topic ID that is unknown or that the client may not look up.
         Name         name:          string nullable(6..), map_key, entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId      topic_id:      uuid @(6..), ignorable, our_entity(topicId);
+        TopicId      topic_id:      uuid @(6..), replaced_by(name), our_entity(topicId);
         /// The error for this topic.
         ErrorCode    error_code:    error_code;
         /// The error as text; null if there is none.

@@ -50,7 +50,7 @@ message! {
         /// The config name, such as `retention.ms`.
         Name          name:          string;
         /// The current value, as text; null if sensitive or not set.
-        Value         value:         string nullable;
+        Value         value:         string nullable, secret(ConfigValue);
         /// Whether the config is read-only while the broker runs.
         ReadOnly      read_only:     bool;
         /// Whether the value is the default; replaced by `config_source` in version 1.
@@ -73,7 +73,7 @@ message! {
         /// The config name at this source; brokers and topics use different names.
         Name   name:   string;
         /// The config value, as text; null if sensitive or not set.
-        Value  value:  string nullable;
+        Value  value:  string nullable, secret(ConfigValue);
         /// The config source, numbered as in `config_source`.
         Source source: int8;
     }

@@ -46,7 +46,7 @@ message! {
         /// The token ID, used as the SCRAM user name.
         TokenId                     token_id:                       string;
         /// The token's HMAC; in base64, the SCRAM password.
-        Hmac                        hmac:                           bytes;
+        Hmac                        hmac:                           bytes, secret(Credential);
         /// Principals that may renew or expire the token, besides its owner.
         Renewers                    renewers:
             [DescribedDelegationTokenRenewer, DescribedDelegationTokenRenewerView];

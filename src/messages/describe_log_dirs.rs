@@ -1,5 +1,7 @@
 //! DescribeLogDirs: describes the log directories of a broker (KIP-113).
 
+use crate::wire::Search;
+
 message! {
     /// Describes the log directories of a broker and the replicas in them (KIP-113).
     request DescribeLogDirsRequest, DescribeLogDirsRequestView, DescribeLogDirsRequestEvent:
@@ -23,12 +25,12 @@ message! {
         /// Throttle time in milliseconds; 0 if no quota was exceeded.
         ThrottleTimeMs throttle_time_ms: int32;
         /// The error for the whole request.
-        ErrorCode      error_code:       error_code @(3..), ignorable;
+        ErrorCode      error_code:       error_code @(3..), repeated_in(results);
         /// The log directories.
         Results        results:          [DescribeLogDirsResult, DescribeLogDirsResultView];
     }
     /// A log directory.
-    struct DescribeLogDirsResult, DescribeLogDirsResultView {
+    struct DescribeLogDirsResult, DescribeLogDirsResultView; search matches {
         /// The error for this log directory.
         ErrorCode   error_code:   error_code;
         /// Absolute path of the log directory.
@@ -67,5 +69,12 @@ impl DescribeLogDirsRequest<'_> {
     #[must_use]
     pub fn all_topics() -> Self {
         Self { topics: None, ..Default::default() }
+    }
+}
+
+impl DescribeLogDirsResult<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
     }
 }

@@ -4,7 +4,7 @@ message! {
     /// Commits or aborts a transaction (KIP-98). Since version 5, each transaction has its own producer epoch, so that
     /// late requests of an earlier transaction are fenced (KIP-890).
     request EndTxnRequest, EndTxnRequestView, EndTxnRequestEvent:
-        key 26, versions 0..=5, flexible 3.., listeners broker {
+        key 26, versions 0..=5, flexible 3.., listeners broker; old_transactions last_without_new_epoch {
         /// The transactional ID.
         TransactionalId transactional_id: string, entity(transactionalId);
         /// The producer ID.
@@ -28,5 +28,12 @@ message! {
         ProducerId     producer_id:      int64 @(5..) = -1, ignorable, entity(producerId);
         /// The producer epoch for the next transaction; -1 on error (KIP-890).
         ProducerEpoch  producer_epoch:   int16 @(5..) = -1, ignorable;
+    }
+}
+
+impl EndTxnRequest<'_> {
+    /// Later versions give the producer a new epoch.
+    fn last_without_new_epoch(&self) -> Option<i16> {
+        Some(4)
     }
 }

@@ -5,7 +5,7 @@ message! {
     request ExpireDelegationTokenRequest, ExpireDelegationTokenRequestView, ExpireDelegationTokenRequestEvent:
         key 40, versions 0..=2, flexible 2.., listeners broker controller {
         /// The token's HMAC, which identifies it.
-        Hmac               hmac:                  bytes;
+        Hmac               hmac:                  bytes, secret(Credential);
         /// The new lifetime from now, in milliseconds; negative to expire the token immediately.
         ExpiryTimePeriodMs expiry_time_period_ms: int64;
     }

@@ -10,7 +10,7 @@ message! {
     /// Fetches records, for consumers, followers and replicas of the metadata log. Version 7 adds sessions, in which
     /// only changes are sent (KIP-227). Version 13 replaces topic names with topic IDs (KIP-516).
     request FetchRequest, FetchRequestView, FetchRequestEvent:
-        key 1, versions 0..=18, flexible 12.., listeners broker controller; topics identified_in {
+        key 1, versions 0..=18, flexible 12.., listeners broker controller; topics identified_in; since isolation_known_in {
         /// Broker ID of the follower; -1 for a consumer. Replaced by `replica_state` in version 15.
         ReplicaId           replica_id:            int32 @(..=14) = -1, entity(brokerId);
         /// How long to wait for `min_bytes`, in milliseconds.
@@ -48,9 +48,9 @@ message! {
     /// A topic.
     struct FetchTopic, FetchTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
-        Topic      topic:      string @(..=12), ignorable, entity(topicName);
+        Topic      topic:      string @(..=12), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId    topic_id:   uuid @(13..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(13..), replaced_by(topic), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [FetchPartition, FetchPartitionView];
     }
@@ -79,9 +79,9 @@ message! {
     /// Partitions of a topic to remove from the session.
     struct ForgottenTopic, ForgottenTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
-        Topic      topic:      string @(..=12), ignorable, entity(topicName);
+        Topic      topic:      string @(..=12), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId    topic_id:   uuid @(13..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(13..), replaced_by(topic), our_entity(topicId);
         /// The partition indexes.
         Partitions partitions: [int32];
     }
@@ -94,7 +94,7 @@ message! {
         /// Throttle time in milliseconds; 0 if no quota was exceeded.
         ThrottleTimeMs throttle_time_ms: int32 @(1..), ignorable;
         /// The error for the whole request.
-        ErrorCode      error_code:       error_code @(7..), ignorable;
+        ErrorCode      error_code:       error_code @(7..), repeated_in(responses);
         /// The fetch session ID; 0 if there is none (KIP-227).
         SessionId      session_id:       int32 @(7..);
         /// The fetched partitions, by topic; in a session, only those with changes.
@@ -104,16 +104,16 @@ message! {
         0 => NodeEndpoints node_endpoints: [NodeEndpoint, NodeEndpointView] @(16..);
     }
     /// Fetched partitions of a topic.
-    struct FetchableTopicResponse, FetchableTopicResponseView {
+    struct FetchableTopicResponse, FetchableTopicResponseView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
-        Topic      topic:      string @(..=12), ignorable, entity(topicName);
+        Topic      topic:      string @(..=12), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId    topic_id:   uuid @(13..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(13..), replaced_by(topic), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [PartitionData, PartitionDataView], has_records;
     }
     /// A fetched partition.
-    struct PartitionData, PartitionDataView {
+    struct PartitionData, PartitionDataView; search matches {
         /// The partition index.
         PartitionIndex       partition_index:        int32;
         /// The error for this partition.
@@ -193,18 +193,22 @@ impl<'a> FetchRequest<'a> {
     fn identified_in(&self, version: i16) -> bool {
         !self.topics.contains(Search::LostIn(version)) && !self.forgotten_topics_data.contains(Search::LostIn(version))
     }
+
+    fn isolation_known_in(&self) -> i16 {
+        if self.isolation_level == IsolationLevel::READ_UNCOMMITTED.0 { 0 } else { 4 }
+    }
 }
 
 impl FetchTopic<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.topic, self.topic_id, version >= 13))
     }
 }
 
 impl ForgottenTopic<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.topic, self.topic_id, version >= 13))
     }
 }
@@ -229,4 +233,18 @@ impl IsolationLevel {
     pub const READ_UNCOMMITTED: Self = Self(0);
     /// Up to the last stable offset. Skip aborted batches with [`ReadCommitted`](crate::records::ReadCommitted).
     pub const READ_COMMITTED: Self = Self(1);
+}
+
+impl FetchableTopicResponse<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        self.partitions.contains(search)
+    }
+}
+
+impl PartitionData<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
+    }
 }

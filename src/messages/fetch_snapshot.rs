@@ -72,7 +72,7 @@ message! {
         /// Position of the chunk in the snapshot, in bytes.
         Position         position:          int64;
         /// The chunk of the snapshot. It is declared as bytes, because it may start and end inside a batch.
-        UnalignedRecords unaligned_records: bytes;
+        UnalignedRecords unaligned_records: bytes, secret(MetadataLog);
     } tagged {
         /// The current leader, if not this node.
         0 => CurrentLeader current_leader: (LeaderIdAndEpoch, LeaderIdAndEpochView);

@@ -25,7 +25,7 @@ message! {
         /// 0 set, 1 delete (back to the default), 2 append to a list, 3 subtract from a list.
         ConfigOperation config_operation: int8, map_key;
         /// The config value, as text; null to delete. Items of a list are separated by commas.
-        Value           value:            string nullable;
+        Value           value:            string nullable, secret(ConfigValue);
     }
 }
 

@@ -56,7 +56,7 @@ message! {
         /// The topic name.
         TopicName       topic_name:       string, our_entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId         topic_id:         uuid @(5..), ignorable, our_entity(topicId);
+        TopicId         topic_id:         uuid @(5..), replaced_by(topic_name), our_entity(topicId);
         /// The partitions.
         PartitionStates partition_states: [LeaderAndIsrPartitionState, LeaderAndIsrPartitionStateView];
     }

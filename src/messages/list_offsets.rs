@@ -11,7 +11,7 @@ message! {
     request ListOffsetsRequest, ListOffsetsRequestView, ListOffsetsRequestEvent:
         key 2, versions 0..=11, flexible 6.., listeners broker; since timestamps_known_in {
         /// Broker ID of the follower; -1 for a client, -2 for a debugging client, which any replica answers.
-        ReplicaId      replica_id:      int32, entity(brokerId);
+        ReplicaId      replica_id:      int32, preset(-1), entity(brokerId);
         /// 0 read uncommitted, 1 read committed (KIP-98). With 1, the latest offset is the last stable offset,
         /// otherwise the high watermark.
         IsolationLevel isolation_level: int8 @(2..);
@@ -90,15 +90,12 @@ pub const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 impl<'a> ListOffsetsRequest<'a> {
     /// A consumer's request, which waits up to 30 seconds for tiered storage.
-    ///
-    /// The default has `replica_id` 0. The broker takes that for a follower, and ignores the isolation level.
     #[must_use]
     pub fn new(
         isolation_level: IsolationLevel,
         topics: impl Into<Items<'a, ListOffsetsTopic<'a>, ListOffsetsTopicView<'a>>>,
     ) -> Self {
         Self {
-            replica_id: -1,
             isolation_level: isolation_level.0,
             topics: topics.into(),
             timeout_ms: 30_000,
@@ -116,7 +113,7 @@ impl<'a> ListOffsetsRequest<'a> {
 
 impl ListOffsetsTopic<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         self.partitions.contains(search)
     }
 }
@@ -129,7 +126,7 @@ impl ListOffsetsPartition<'_> {
     }
 
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| match self.timestamp {
             MAX_TIMESTAMP => version >= 7,
             EARLIEST_LOCAL => version >= 8,

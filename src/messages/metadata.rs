@@ -19,7 +19,7 @@ message! {
     /// A topic, by name or by topic ID.
     struct MetadataRequestTopic, MetadataRequestTopicView; search matches {
         /// The topic ID; zero if the name is given (KIP-516).
-        TopicId topic_id: uuid @(10..), ignorable, our_entity(topicId);
+        TopicId topic_id: uuid @(10..), replaced_by(name), our_entity(topicId);
         /// The topic name; null if the topic ID is given.
         Name    name:     string nullable(10..), entity(topicName);
     }
@@ -42,7 +42,7 @@ message! {
         /// Bit field of the client's allowed operations (KIP-430); `i32::MIN` if not requested.
         ClusterAuthorizedOperations cluster_authorized_operations: int32 @(8..=10) = i32::MIN;
         /// The error for the whole request (KIP-1102).
-        ErrorCode                   error_code:                    error_code @(13..), ignorable;
+        ErrorCode                   error_code:                    error_code @(13..), repeated_in(topics);
     }
     /// A broker.
     struct MetadataResponseBroker, MetadataResponseBrokerView {
@@ -56,13 +56,13 @@ message! {
         Rack   rack:    string nullable @(1..) = null, ignorable;
     }
     /// A topic.
-    struct MetadataResponseTopic, MetadataResponseTopicView {
+    struct MetadataResponseTopic, MetadataResponseTopicView; search matches {
         /// The error for this topic.
         ErrorCode                 error_code:                  error_code;
         /// The topic name; null if the requested topic ID is unknown.
         Name                      name:                        string nullable(12..), map_key, entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId                   topic_id:                    uuid @(10..), ignorable, our_entity(topicId);
+        TopicId                   topic_id:                    uuid @(10..), replaced_by(name), our_entity(topicId);
         /// Whether this is an internal topic, such as `__consumer_offsets`.
         IsInternal                is_internal:                 bool @(1..), ignorable;
         /// The partitions, in no particular order.
@@ -89,6 +89,9 @@ message! {
     }
 }
 
+/// The first version in which a broker looks up topics by ID.
+const FIRST_WITH_IDS: i16 = 12;
+
 impl<'a> MetadataRequest<'a> {
     /// Asks for these topics. Needs version 4.
     ///
@@ -105,7 +108,10 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        !self.topics.unwrap_or_default().contains(Search::LostIn(version))
+        let topics = self.topics.unwrap_or_default();
+        // If any topic has an ID, the broker ignores all names.
+        let is_mixed = || topics.contains(Search::HasTopicId(true)) && topics.contains(Search::HasTopicId(false));
+        if version >= FIRST_WITH_IDS { !is_mixed() } else { !topics.contains(Search::LostIn(version)) }
     }
 }
 
@@ -117,12 +123,21 @@ impl<'a> MetadataRequestTopic<'a> {
     }
 
     #[inline]
-    fn matches(&self, search: Search) -> bool {
-        search.is_lost_unless(|version| match version {
-            ..=9 => self.topic_id == Uuid::ZERO || self.name.is_some_and(|name| !name.is_empty()),
+    fn matches(&self, search: Search<'_>) -> bool {
+        let has_id = self.topic_id != Uuid::ZERO;
+        match search {
+            Search::HasTopicId(wanted) => has_id == wanted,
+            Search::LostIn(..=9) => has_id && self.name.is_none_or(Str::is_empty),
             // These versions have the field, but brokers refuse an ID in it.
-            10 | 11 => self.topic_id == Uuid::ZERO,
-            _ => true,
-        })
+            Search::LostIn(10..FIRST_WITH_IDS) => has_id,
+            _ => false,
+        }
+    }
+}
+
+impl MetadataResponseTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
     }
 }

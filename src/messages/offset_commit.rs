@@ -9,7 +9,8 @@ message! {
     /// Version 0 stored them in ZooKeeper. Version 9 supports the group protocol of KIP-848, and version 10 replaces
     /// topic names with topic IDs (KIP-848).
     request OffsetCommitRequest, OffsetCommitRequestView, OffsetCommitRequestEvent:
-        key 8, versions 0..=10, flexible 8.., listeners broker; topics identified_in {
+        key 8, versions 0..=10, flexible 8.., listeners broker;
+        topics identified_in; since values_known_in; until retention_kept_in {
         /// The group ID.
         GroupId                   group_id:                      string, entity(groupId);
         /// The group generation or, with KIP-848, the member epoch; -1 outside a group.
@@ -28,9 +29,9 @@ message! {
     /// The offsets for a topic.
     struct OffsetCommitRequestTopic, OffsetCommitRequestTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 10.
-        Name       name:       string @(..=9), ignorable, entity(topicName);
+        Name       name:       string @(..=9), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-848).
-        TopicId    topic_id:   uuid @(10..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(10..), replaced_by(name), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [OffsetCommitRequestPartition, OffsetCommitRequestPartitionView];
     }
@@ -61,9 +62,9 @@ message! {
     /// The result for a topic.
     struct OffsetCommitResponseTopic, OffsetCommitResponseTopicView {
         /// The topic name; replaced by the topic ID in version 10.
-        Name       name:       string @(..=9), ignorable, entity(topicName);
+        Name       name:       string @(..=9), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-848).
-        TopicId    topic_id:   uuid @(10..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(10..), replaced_by(name), our_entity(topicId);
         /// The result for each partition.
         Partitions partitions: [OffsetCommitResponsePartition, OffsetCommitResponsePartitionView];
     }
@@ -80,11 +81,24 @@ impl OffsetCommitRequest<'_> {
     fn identified_in(&self, version: i16) -> bool {
         !self.topics.contains(Search::LostIn(version))
     }
+
+    fn values_known_in(&self) -> i16 {
+        if self.retention_time_ms != -1 {
+            return 2;
+        }
+        // Version 0 would let a member commit after it has been fenced.
+        let is_member = self.generation_id_or_member_epoch != -1 || !self.member_id.is_empty();
+        if is_member { 1 } else { 0 }
+    }
+
+    fn retention_kept_in(&self) -> i16 {
+        if self.retention_time_ms == -1 { i16::MAX } else { 4 }
+    }
 }
 
 impl OffsetCommitRequestTopic<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 10))
     }
 }

@@ -24,8 +24,8 @@
 //!
 //! [`NOTES`] has the version history, and the errors with what a client should do about each.
 //!
-//! A server should respond with [`OffsetFetchRequestView::answer`]. The versions report a group's error in three different
-//! places, and [`OffsetFetchResponse::error_code`] exists only in versions 2 to 7.
+//! A server should respond with [`OffsetFetchRequestView::answer`], because the versions report a group's error in three
+//! different places.
 
 mod answer;
 
@@ -70,9 +70,9 @@ message! {
     /// A topic, from version 8.
     struct OffsetFetchRequestTopics, OffsetFetchRequestTopicsView; search matches {
         /// The topic name; replaced by the topic ID in version 10.
-        Name             name:              string @(..=9), ignorable, entity(topicName);
+        Name             name:              string @(..=9), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-848).
-        TopicId          topic_id:          uuid @(10..), ignorable, our_entity(topicId);
+        TopicId          topic_id:          uuid @(10..), replaced_by(name), our_entity(topicId);
         /// The partition indexes.
         PartitionIndexes partition_indexes: [int32];
     }
@@ -87,19 +87,19 @@ message! {
         /// The result for each topic.
         Topics         topics:           [OffsetFetchResponseTopic, OffsetFetchResponseTopicView] @(..=7);
         /// The error for the whole request.
-        ErrorCode      error_code:       error_code @(2..=7), ignorable;
+        ErrorCode      error_code:       error_code @(2..=7), repeated_in(topics, groups);
         /// The result for each group.
         Groups         groups:           [OffsetFetchResponseGroup, OffsetFetchResponseGroupView] @(8..);
     }
     /// The result for a topic, up to version 7.
-    struct OffsetFetchResponseTopic, OffsetFetchResponseTopicView {
+    struct OffsetFetchResponseTopic, OffsetFetchResponseTopicView; search matches {
         /// The topic name.
         Name       name:       string, entity(topicName);
         /// The result for each partition.
         Partitions partitions: [OffsetFetchResponsePartition, OffsetFetchResponsePartitionView];
     }
     /// The result for a partition, up to version 7.
-    struct OffsetFetchResponsePartition, OffsetFetchResponsePartitionView {
+    struct OffsetFetchResponsePartition, OffsetFetchResponsePartitionView; search matches {
         /// The partition index.
         PartitionIndex       partition_index:        int32;
         /// Offset of the next record to consume; -1 if none was committed.
@@ -112,7 +112,7 @@ message! {
         ErrorCode            error_code:             error_code;
     }
     /// The result for a group, from version 8.
-    struct OffsetFetchResponseGroup, OffsetFetchResponseGroupView {
+    struct OffsetFetchResponseGroup, OffsetFetchResponseGroupView; search matches {
         /// The group ID.
         GroupId   group_id:   string, entity(groupId);
         /// The result for each topic.
@@ -123,9 +123,9 @@ message! {
     /// The result for a topic, from version 8.
     struct OffsetFetchResponseTopics, OffsetFetchResponseTopicsView {
         /// The topic name; replaced by the topic ID in version 10.
-        Name       name:       string @(..=9), ignorable, entity(topicName);
+        Name       name:       string @(..=9), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-848).
-        TopicId    topic_id:   uuid @(10..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(10..), replaced_by(name), our_entity(topicId);
         /// The result for each partition.
         Partitions partitions: [OffsetFetchResponsePartitions, OffsetFetchResponsePartitionsView];
     }
@@ -173,7 +173,7 @@ impl<'a> OffsetFetchRequest<'a> {
 
 impl OffsetFetchRequestTopics<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 10))
     }
 }
@@ -195,12 +195,33 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     }
 
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         match self.topics {
             Some(topics) => topics.contains(search),
             // The response would have only IDs, of topics that the client may not know.
             None => search.is_lost_unless(|version| version < 10),
         }
+    }
+}
+
+impl OffsetFetchResponseTopic<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        self.partitions.contains(search)
+    }
+}
+
+impl OffsetFetchResponsePartition<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
+    }
+}
+
+impl OffsetFetchResponseGroup<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
     }
 }
 

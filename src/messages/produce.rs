@@ -10,22 +10,22 @@ message! {
     /// Version 3 adds transactions and the current batch format (KIP-98). Since version 12, it also adds the partitions
     /// to the transaction (KIP-890). Version 13 replaces topic names with topic IDs (KIP-516).
     request ProduceRequest, ProduceRequestView, ProduceRequestEvent:
-        key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in {
+        key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in; old_transactions last_without_adding {
         /// The transactional ID; null outside transactions (KIP-98).
         TransactionalId transactional_id: string nullable @(3..) = null, entity(transactionalId);
         /// 0 no response, 1 wait for the leader, -1 wait for all in-sync replicas.
-        Acks            acks:             int16;
+        Acks            acks:             int16, preset(-1);
         /// How long to wait for other replicas, in milliseconds.
-        TimeoutMs       timeout_ms:       int32;
+        TimeoutMs       timeout_ms:       int32, preset(30_000);
         /// The topics.
         TopicData       topic_data:       [TopicProduceData, TopicProduceDataView], has_records;
     }
     /// The records for a topic.
     struct TopicProduceData, TopicProduceDataView; search matches {
         /// The topic name; replaced by the topic ID in version 13.
-        Name          name:           string @(..=12), ignorable, map_key, entity(topicName);
+        Name          name:           string @(..=12), replaced_by(topic_id), map_key, entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId       topic_id:       uuid @(13..), ignorable, map_key, our_entity(topicId);
+        TopicId       topic_id:       uuid @(13..), replaced_by(name), map_key, our_entity(topicId);
         /// The partitions.
         PartitionData partition_data: [PartitionProduceData, PartitionProduceDataView], has_records;
     }
@@ -53,9 +53,9 @@ message! {
     /// The result for a topic.
     struct TopicProduceResponse, TopicProduceResponseView {
         /// The topic name; replaced by the topic ID in version 13.
-        Name               name:                string @(..=12), ignorable, map_key, entity(topicName);
+        Name               name:                string @(..=12), replaced_by(topic_id), map_key, entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId            topic_id:            uuid @(13..), ignorable, map_key, our_entity(topicId);
+        TopicId            topic_id:            uuid @(13..), replaced_by(name), map_key, our_entity(topicId);
         /// The result for each partition.
         PartitionResponses partition_responses: [PartitionProduceResponse, PartitionProduceResponseView];
     }
@@ -113,21 +113,24 @@ shared! {
 
 impl<'a> ProduceRequest<'a> {
     /// A request that waits up to 30 seconds for all in-sync replicas.
-    ///
-    /// The default has `acks` 0, to which the broker sends no response.
     #[must_use]
     pub fn new(topics: impl Into<Items<'a, TopicProduceData<'a>, TopicProduceDataView<'a>>>) -> Self {
-        Self { acks: -1, timeout_ms: 30_000, topic_data: topics.into(), ..Default::default() }
+        Self { topic_data: topics.into(), ..Default::default() }
     }
 
     fn identified_in(&self, version: i16) -> bool {
         !self.topic_data.contains(Search::LostIn(version))
     }
+
+    /// Later versions add the partitions to the transaction.
+    fn last_without_adding(&self) -> Option<i16> {
+        self.transactional_id.map(|_| 11)
+    }
 }
 
 impl TopicProduceData<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 13))
     }
 }

@@ -5,7 +5,7 @@ message! {
     request RenewDelegationTokenRequest, RenewDelegationTokenRequestView, RenewDelegationTokenRequestEvent:
         key 39, versions 0..=2, flexible 2.., listeners broker controller {
         /// The token's HMAC, which identifies it.
-        Hmac          hmac:            bytes;
+        Hmac          hmac:            bytes, secret(Credential);
         /// The new lifetime from now on, in milliseconds, up to the token's maximum; negative for the broker's default.
         RenewPeriodMs renew_period_ms: int64;
     }

@@ -5,7 +5,7 @@ message! {
     request SaslAuthenticateRequest, SaslAuthenticateRequestView, SaslAuthenticateRequestEvent:
         key 36, versions 0..=2, flexible 2.., listeners broker controller {
         /// The client's token, in the mechanism's own format.
-        AuthBytes auth_bytes: bytes;
+        AuthBytes auth_bytes: bytes, secret(Credential);
     }
 }
 
@@ -18,7 +18,7 @@ message! {
         /// The error as text; null if there is none.
         ErrorMessage      error_message:       string nullable, our_entity(errorMessage);
         /// The broker's token, in the mechanism's own format.
-        AuthBytes         auth_bytes:          bytes;
+        AuthBytes         auth_bytes:          bytes, secret(Credential);
         /// Time until the client must authenticate again, in milliseconds; 0 for never (KIP-368).
         SessionLifetimeMs session_lifetime_ms: int64 @(1..), ignorable;
     }

@@ -23,7 +23,7 @@ message! {
         /// Whether the request contains renew acknowledgements (KIP-1222).
         IsRenewAck        is_renew_ack:        bool @(2..);
         /// The topics.
-        Topics            topics:              [AcknowledgeTopic, AcknowledgeTopicView];
+        Topics            topics:              [AcknowledgeTopic, AcknowledgeTopicView], distinct_partitions;
     }
     /// A topic.
     struct AcknowledgeTopic, AcknowledgeTopicView; search matches {
@@ -121,7 +121,10 @@ impl<'a> AcknowledgeTopic<'a> {
     }
 
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
+        if let Search::Repeated(previous) = search {
+            previous.enter_topic(self.topic_id);
+        }
         self.partitions.contains(search)
     }
 }
@@ -137,8 +140,11 @@ impl<'a> AcknowledgePartition<'a> {
     }
 
     #[inline]
-    fn matches(&self, search: Search) -> bool {
-        self.acknowledgement_batches.contains(search)
+    fn matches(&self, search: Search<'_>) -> bool {
+        match search {
+            Search::Repeated(previous) => previous.is_repeated_by(self.partition_index),
+            _ => self.acknowledgement_batches.contains(search),
+        }
     }
 }
 

@@ -87,7 +87,7 @@ message! {
         /// The name.
         Key   key:   string;
         /// The value.
-        Value value: string;
+        Value value: string, secret(ConfigValue);
     }
     /// A member.
     struct Member, MemberView {

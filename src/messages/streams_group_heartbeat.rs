@@ -80,7 +80,7 @@ message! {
         /// The name.
         Key   key:   string;
         /// The value.
-        Value value: string;
+        Value value: string, secret(ConfigValue);
     }
     /// Source topics that must have the same number of partitions, as indexes into the subtopology's lists.
     struct CopartitionGroup, CopartitionGroupView {

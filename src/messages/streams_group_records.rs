@@ -34,7 +34,7 @@ message! {
         /// The name.
         Key   key:   string;
         /// The value.
-        Value value: string;
+        Value value: string, secret(ConfigValue);
     }
 }
 
@@ -84,7 +84,7 @@ message! {
         /// The name.
         Key   key:   string;
         /// The value.
-        Value value: string;
+        Value value: string, secret(ConfigValue);
     }
 }
 
@@ -243,7 +243,7 @@ message! {
         /// The name.
         key   key:   string;
         /// The value.
-        value value: string;
+        value value: string, secret(ConfigValue);
     }
     /// Source topics that must have the same number of partitions because they are joined, as indexes into the
     /// subtopology's lists.

@@ -8,7 +8,7 @@ message! {
     /// (KIP-447). Version 5 makes AddOffsetsToTxn unnecessary (KIP-890). Version 6 replaces topic names with topic IDs
     /// (KIP-1319).
     request TxnOffsetCommitRequest, TxnOffsetCommitRequestView, TxnOffsetCommitRequestEvent:
-        key 28, versions 0..=6, flexible 3.., listeners broker; topics identified_in {
+        key 28, versions 0..=6, flexible 3.., listeners broker; topics identified_in; old_transactions last_without_adding {
         /// The transactional ID.
         TransactionalId           transactional_id:              string, entity(transactionalId);
         /// The group ID.
@@ -30,9 +30,9 @@ message! {
     /// The offsets for a topic.
     struct TxnOffsetCommitRequestTopic, TxnOffsetCommitRequestTopicView; search matches {
         /// The topic name; replaced by the topic ID in version 6.
-        Name       name:       string @(..=5), ignorable, entity(topicName);
+        Name       name:       string @(..=5), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-1319).
-        TopicId    topic_id:   uuid @(6..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(6..), replaced_by(name), our_entity(topicId);
         /// The partitions.
         Partitions partitions: [TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestPartitionView];
     }
@@ -61,9 +61,9 @@ message! {
     /// The result for a topic.
     struct TxnOffsetCommitResponseTopic, TxnOffsetCommitResponseTopicView {
         /// The topic name; replaced by the topic ID in version 6.
-        Name       name:       string @(..=5), ignorable, entity(topicName);
+        Name       name:       string @(..=5), replaced_by(topic_id), entity(topicName);
         /// The topic ID (KIP-1319).
-        TopicId    topic_id:   uuid @(6..), ignorable, our_entity(topicId);
+        TopicId    topic_id:   uuid @(6..), replaced_by(name), our_entity(topicId);
         /// The result for each partition.
         Partitions partitions: [TxnOffsetCommitResponsePartition, TxnOffsetCommitResponsePartitionView];
     }
@@ -80,11 +80,16 @@ impl TxnOffsetCommitRequest<'_> {
     fn identified_in(&self, version: i16) -> bool {
         !self.topics.contains(Search::LostIn(version))
     }
+
+    /// Later versions add the group's offsets to the transaction.
+    fn last_without_adding(&self) -> Option<i16> {
+        Some(4)
+    }
 }
 
 impl TxnOffsetCommitRequestTopic<'_> {
     #[inline]
-    fn matches(&self, search: Search) -> bool {
+    fn matches(&self, search: Search<'_>) -> bool {
         search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 6))
     }
 }

@@ -1,5 +1,7 @@
 //! UpdateFeatures: upgrades or downgrades cluster-wide features (KIP-584).
 
+use crate::wire::Search;
+
 message! {
     /// Changes the levels of cluster-wide features (KIP-584). Version 1 tells safe downgrades from unsafe ones, and can
     /// validate without applying (KIP-778).
@@ -37,15 +39,22 @@ message! {
         /// The error as text; null if there is none.
         ErrorMessage   error_message:    string nullable, our_entity(errorMessage);
         /// The result for each feature.
-        Results        results:          [UpdatableFeatureResult, UpdatableFeatureResultView] @(..=1), ignorable;
+        Results        results:          [UpdatableFeatureResult, UpdatableFeatureResultView] @(..=1), summarized_in(error_code);
     }
     /// The result for a feature.
-    struct UpdatableFeatureResult, UpdatableFeatureResultView {
+    struct UpdatableFeatureResult, UpdatableFeatureResultView; search matches {
         /// The feature name.
         Feature      feature:       string, map_key;
         /// The error for this feature.
         ErrorCode    error_code:    error_code;
         /// The error as text; null if there is none.
         ErrorMessage error_message: string nullable, our_entity(errorMessage);
+    }
+}
+
+impl UpdatableFeatureResult<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        search.is_outcome(self.error_code)
     }
 }

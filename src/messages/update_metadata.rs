@@ -51,7 +51,7 @@ message! {
         /// The topic name.
         TopicName       topic_name:       string, our_entity(topicName);
         /// The topic ID (KIP-516).
-        TopicId         topic_id:         uuid @(7..), ignorable, our_entity(topicId);
+        TopicId         topic_id:         uuid @(7..), replaced_by(topic_name), our_entity(topicId);
         /// The partitions.
         PartitionStates partition_states: [UpdateMetadataPartitionState, UpdateMetadataPartitionStateView];
     }

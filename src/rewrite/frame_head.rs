@@ -43,7 +43,8 @@ impl FrameHead {
     /// Starts to read the body, including the embedded messages that may have selected fields.
     pub(super) fn select(&self, entities: Entities) -> Result<ChunkedSelect, DecodeError> {
         let body_len = self.len - self.body_start;
-        ChunkedSelect::with_candidates(self.known_schema()?, body_len, self.version, entities, entities.candidates())
+        let candidates = entities.with_refused().candidates();
+        ChunkedSelect::with_candidates(self.known_schema()?, body_len, self.version, entities, candidates)
     }
 
     /// Turns an error's offset in the body into one in the frame.

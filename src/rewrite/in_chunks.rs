@@ -12,7 +12,7 @@ use crate::ApiKey;
 use crate::error::DecodeError;
 use crate::frame::PREFIX;
 use crate::schema::{ChunkedSelect, Entity, Found, Schema};
-use crate::show::DebugBytes;
+use crate::show::ByteCount;
 use crate::window::Window;
 use crate::wire::Buffer;
 use core::fmt;
@@ -47,7 +47,7 @@ use core::fmt;
 /// # };
 /// # let records = vec![7; 100_000];
 /// # let (mut received, mut sent) = (&data("orders".into(), records[..].into())[..], Vec::<u8>::new());
-/// let mut rewriter = Rewriter::new(&[Entity::TopicName], |field| {
+/// let mut rewriter = Rewriter::new(Entity::NAMES, |field| {
 ///     if let Value::String(name) = field.value() {
 ///         field.replace_pieces(&[b"tenant.", name.as_bytes()]);
 ///     }
@@ -109,7 +109,7 @@ impl fmt::Debug for Piece<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Piece::More => f.write_str("More"),
-            Piece::Send(bytes) => write!(f, "Send({:?})", DebugBytes(bytes)),
+            Piece::Send(bytes) => write!(f, "Send({:?})", ByteCount(bytes.len())),
             Piece::End => f.write_str("End"),
         }
     }
@@ -120,7 +120,7 @@ impl defmt::Format for Piece<'_> {
     fn format(&self, f: defmt::Formatter<'_>) {
         match self {
             Piece::More => defmt::write!(f, "More"),
-            Piece::Send(bytes) => defmt::write!(f, "Send({})", DebugBytes(bytes)),
+            Piece::Send(bytes) => defmt::write!(f, "Send({})", ByteCount(bytes.len())),
             Piece::End => defmt::write!(f, "End"),
         }
     }
@@ -259,8 +259,9 @@ impl ChunkedRewrite {
             select.resume(content, self.left - PREFIX, &mut |selector, source| pass.show_all(selector, source));
         result.map_err(|error| self.head.in_frame(error))?;
 
-        let is_finished = !select.selector().is_possible() || select.remaining_of(rewriter.entities).is_zero();
-        let others = rewriter.entities.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
+        let awaited = rewriter.entities.with_refused();
+        let is_finished = !select.selector().is_possible() || select.remaining_of(awaited).is_zero();
+        let others = awaited.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
         let defers_addresses = !is_finished
             && self.left > window.capacity()
             && ends_with_hints(schema, self.head.version)

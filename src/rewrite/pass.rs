@@ -88,7 +88,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     pub(super) fn run(mut self, start: usize, body: &'b [u8]) -> Result<(), DecodeError> {
         let r = self.schema.reader(body, self.version)?;
         let mut source = StepReader::whole(r);
-        let mut selector = Selector::new(self.schema, &r, self.entities, self.entities.candidates());
+        let mut selector = Selector::new(self.schema, &r, self.entities, self.entities.with_refused().candidates());
         self.start = start;
         self.show_all(&mut selector, &mut source);
         selector.check(&source)

@@ -51,7 +51,7 @@ impl ChunkedSelect {
     /// [`UnsupportedVersion`](DecodeErrorKind::UnsupportedVersion).
     pub fn new(schema: &'static Schema, len: usize, version: i16, entities: &[Entity]) -> Result<Self, DecodeError> {
         let entities = Entities::of(entities);
-        Self::with_candidates(schema, len, version, entities, entities.with_typed_names())
+        Self::with_candidates(schema, len, version, entities, entities.with_refused().with_typed_names())
     }
 
     pub(crate) fn with_candidates(
@@ -73,8 +73,10 @@ impl ChunkedSelect {
     ///
     /// # Errors
     /// The errors of [`skip`](super::skip), with offsets in the body. [`InvalidLength`](DecodeErrorKind::InvalidLength) if the
-    /// message does not end within its length, or if bytes before `received` were never cleared. The first error of `visit`,
-    /// which thereby refuses the message. After any error, no more bytes are cleared, and later calls fail too.
+    /// message does not end within its length, or if bytes before `received` were never cleared.
+    /// [`UnselectedTopicId`](DecodeErrorKind::UnselectedTopicId) for a topic that a rule on [names](Entity::TopicName) would miss.
+    /// The first error of `visit`, which thereby refuses the message. After any error, no more bytes are cleared, and later
+    /// calls fail too.
     pub fn read<'a, E: From<DecodeError>>(
         &mut self,
         received: &'a [u8],

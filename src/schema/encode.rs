@@ -1,8 +1,9 @@
 //! Encodes a tree of values as any message, guided by its schema.
 
+use super::field::WhenAbsent;
 use super::{DefaultValue, Field, FieldInfo, FieldType, Names, Schema, Value};
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
-use crate::wire::{Str, TaggedFields, Write, Writer};
+use crate::wire::{Str, TaggedFields, Uuid, Write, Writer};
 use heapless::Vec;
 
 /// A tree of values that [`Message::encode`](crate::messages::Message::encode) can write as any message: JSON, a
@@ -76,9 +77,7 @@ impl Encoder {
         for (id, field, info) in self.fields(struct_id) {
             w.at(id.struct_id, id.field);
             if !field.is_in(version) {
-                if !info.is_ignorable {
-                    w.absent(self.is_default(field, info, value(info)));
-                }
+                w.absent(tree.is_none_or(|tree| self.can_leave_out(version, struct_id, field, info, tree)));
             } else if field.tag().is_none() {
                 self.write_field(w, field, info, value(info));
             }
@@ -156,6 +155,52 @@ impl Encoder {
         }
     }
 
+    /// Whether a version may leave out a field that it lacks. `of` is the struct with the field.
+    fn can_leave_out<'t, T: Tree<'t>>(
+        self,
+        version: i16,
+        struct_id: u8,
+        field: &Field,
+        info: &'static FieldInfo,
+        of: T,
+    ) -> bool {
+        match info.when_absent {
+            WhenAbsent::Refuse => self.is_default(field, info, of.field(info)),
+            WhenAbsent::Drop => true,
+            WhenAbsent::DropIfReplacedBy(other) => {
+                let other = self.names.field_info(FieldId { struct_id, field: other });
+                topic_count(of.field(info)) <= topic_count(other.and_then(|other| of.field(other)))
+            }
+            WhenAbsent::DropIfFailureRemains => {
+                !self.outcomes_in_field(version, field, of.field(info)).has_failure
+                    || self.outcomes_in_struct(version, struct_id, of) == Outcomes::FAILURE
+            }
+        }
+    }
+
+    /// What a struct reports: by its own error code if the version has one, and otherwise by the entries of its arrays.
+    fn outcomes_in_struct<'t, T: Tree<'t>>(self, version: i16, struct_id: u8, tree: T) -> Outcomes {
+        let is_code = |field: &Field| field.field_type() == FieldType::ErrorCode && field.is_in(version);
+        if let Some((_, field, info)) = self.fields(struct_id).find(|(_, field, _)| is_code(field)) {
+            return self.outcomes_in_field(version, field, tree.field(info));
+        }
+        let arrays = self.fields(struct_id).filter(|(_, field, _)| field.is_array());
+        arrays
+            .map(|(_, field, info)| self.outcomes_in_field(version, field, tree.field(info)))
+            .fold(Outcomes::NONE, Outcomes::and)
+    }
+
+    /// What an error code reports, or the entries of an array.
+    fn outcomes_in_field<'t, T: Tree<'t>>(self, version: i16, field: &Field, tree: Option<T>) -> Outcomes {
+        if field.field_type() == FieldType::ErrorCode {
+            let is_ok = tree.is_none_or(|tree| tree.value() == Some(Value::Int(0)));
+            return if is_ok { Outcomes::SUCCESS } else { Outcomes::FAILURE };
+        }
+        let (Some(struct_id), Some(tree)) = (field.struct_id(), tree) else { return Outcomes::NONE };
+        let entries = (0..tree.elements().unwrap_or(0)).map_while(|index| tree.item(index));
+        entries.map(|entry| self.outcomes_in_struct(version, struct_id, entry)).fold(Outcomes::NONE, Outcomes::and)
+    }
+
     fn is_default<'t, T: Tree<'t>>(self, field: &Field, info: &FieldInfo, tree: Option<T>) -> bool {
         let Some(tree) = tree else { return true };
         match (tree.value(), tree.elements()) {
@@ -172,6 +217,36 @@ impl Encoder {
             (Some(_), _) if field.is_array() || field.struct_id().is_some() => false,
             (Some(value), _) => value == info.default.value(field.field_type()),
         }
+    }
+}
+
+/// What some error codes report.
+#[derive(Clone, Copy, PartialEq)]
+struct Outcomes {
+    has_success: bool,
+    has_failure: bool,
+}
+
+impl Outcomes {
+    const NONE: Self = Outcomes { has_success: false, has_failure: false };
+    const SUCCESS: Self = Outcomes { has_success: true, has_failure: false };
+    const FAILURE: Self = Outcomes { has_success: false, has_failure: true };
+
+    fn and(self, other: Self) -> Self {
+        Outcomes {
+            has_success: self.has_success || other.has_success,
+            has_failure: self.has_failure || other.has_failure,
+        }
+    }
+}
+
+/// The number of topics that a name, an ID or an array identifies.
+fn topic_count<'t>(tree: Option<impl Tree<'t>>) -> usize {
+    let Some(tree) = tree else { return 0 };
+    match tree.value() {
+        Some(Value::String(name)) => usize::from(!name.is_empty()),
+        Some(Value::Uuid(id)) => usize::from(id != Uuid::ZERO),
+        _ => tree.elements().unwrap_or(0),
     }
 }
 

@@ -40,6 +40,11 @@ macro_rules! entities {
 // Each entity with its name in a declaration. The first five are Kafka's.
 entities! {
     /// The name of a topic.
+    ///
+    /// Newer versions of many APIs identify topics by ID, which a rule on names would miss. So unless you also select
+    /// [`TopicId`](Self::TopicId), or all of [`NAMES`](Self::NAMES), a topic with an ID and no name is the error
+    /// [`UnselectedTopicId`](crate::DecodeErrorKind::UnselectedTopicId). In a request, a name beside an ID does not count,
+    /// because the broker goes by the ID.
     TopicName topicName;
     /// The ID of a group of any kind: consumer, share, streams.
     GroupId groupId;
@@ -101,8 +106,11 @@ entities! {
 }
 
 impl Entity {
-    /// The names that clients choose, so that a proxy can give each tenant its own: topics, groups, transactional IDs, and the
-    /// coordinator keys that repeat them in responses. Patterns and ACLs for all resources need more than a prefix.
+    /// The selection for renaming, such as giving each tenant a prefix. It has the names that clients choose: topics, groups,
+    /// transactional IDs, and the coordinator keys that repeat them in responses. Patterns and ACLs for all resources need more than
+    /// a prefix.
+    ///
+    /// Topic IDs need no renaming, so they pass unseen. To restrict access to topics, select [`TopicId`](Self::TopicId) too.
     pub const NAMES: &'static [Entity] =
         &[Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey];
 
@@ -174,6 +182,12 @@ impl Entities {
 
     pub(crate) fn without(self, others: &[Entity]) -> Self {
         Entities(self.0 & !Entities::of(others).0)
+    }
+
+    /// These entities, and the topic IDs that have to be refused if a rule on names would miss them.
+    pub(crate) fn with_refused(self) -> Self {
+        let is_renaming = Entities::of(Entity::NAMES).0 & !self.0 == 0;
+        if is_renaming { self } else { self.implying(Entity::TopicName, Entity::TopicId.bit()) }
     }
 
     /// These entities, and the names whose [type](Entity::of_type) may make them one of these.

@@ -1,6 +1,7 @@
 //! The type, versions and tag of a field.
 
 use super::entity::Entity;
+use super::secret::Secret;
 use crate::error::DecodeErrorKind;
 use crate::wire::{FlatLayout, Reader};
 
@@ -69,7 +70,7 @@ field_types! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Field {
     field_type: FieldType,
-    /// The size of a value of the type in bytes, with [`ARRAY`] set if the field is an array of them.
+    /// The size of a value of the type in bytes, with [`ARRAY`] set if the field is an array of them, and with [`SECRET`].
     width: u8,
     tag: u8,
     /// The ID of the struct, if the type is a struct. Otherwise the number of the [`Entity`], or [`NONE`].
@@ -80,6 +81,8 @@ pub struct Field {
 
 /// In [`Field::width`]: the field is an array.
 const ARRAY: u8 = 0x80;
+/// In [`Field::width`]: the field is a [`Secret`]. No such field is an array.
+const SECRET: u8 = 0x40;
 
 /// Stands for no tag, no struct, no entity or no last version.
 pub(crate) const NONE: u8 = u8::MAX;
@@ -114,13 +117,26 @@ pub(crate) struct Flags {
     entity: Option<Entity>,
     /// Kafka's name of the entity, if its schema has the mark.
     pub(super) entity_type: Option<&'static str>,
-    pub(super) is_ignorable: bool,
+    pub(super) when_absent: WhenAbsent,
     pub(super) is_map_key: bool,
+    pub(super) secret: Option<Secret>,
+}
+
+/// What encoding does with a value other than the default, in a version without the field.
+#[derive(Clone, Copy)]
+pub(super) enum WhenAbsent {
+    Refuse,
+    Drop,
+    /// Drops it if the struct's field with this index identifies as many topics.
+    DropIfReplacedBy(u8),
+    /// Drops it unless it reports a failure that the rest of the struct does not.
+    DropIfFailureRemains,
 }
 
 /// The flags of a declaration.
 impl Flags {
-    pub(crate) const NONE: Self = Flags { entity: None, entity_type: None, is_ignorable: false, is_map_key: false };
+    pub(crate) const NONE: Self =
+        Flags { entity: None, entity_type: None, when_absent: WhenAbsent::Refuse, is_map_key: false, secret: None };
 
     /// What the value identifies, as Kafka's schema says.
     pub(crate) const fn entity(self, entity: Entity) -> Self {
@@ -131,13 +147,33 @@ impl Flags {
         Flags { entity: Some(entity), ..self }
     }
     pub(crate) const fn ignorable(self) -> Self {
-        Flags { is_ignorable: true, ..self }
+        Flags { when_absent: WhenAbsent::Drop, ..self }
+    }
+    pub(crate) const fn replaced_by(self, field: u8) -> Self {
+        Flags { when_absent: WhenAbsent::DropIfReplacedBy(field), ..self }
+    }
+    pub(crate) const fn repeated_in(self, (): ()) -> Self {
+        Flags { when_absent: WhenAbsent::DropIfFailureRemains, ..self }
+    }
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out UpdateFeatures"))]
+    pub(crate) const fn summarized_in(self, (): ()) -> Self {
+        Flags { when_absent: WhenAbsent::DropIfFailureRemains, ..self }
+    }
+    pub(crate) const fn secret(self, kind: Secret) -> Self {
+        Flags { secret: Some(kind), ..self }
     }
     pub(crate) const fn map_key(self) -> Self {
         Flags { is_map_key: true, ..self }
     }
-    /// Only matters for encoding.
+
+    // These only matter for the structs that programs fill in.
     pub(crate) const fn has_records(self) -> Self {
+        self
+    }
+    pub(crate) const fn distinct_partitions(self) -> Self {
+        self
+    }
+    pub(crate) const fn preset(self, (): ()) -> Self {
         self
     }
 }
@@ -154,7 +190,9 @@ impl Field {
     ) -> Self {
         Field {
             field_type,
-            width: field_type.width() as u8 | if is_array { ARRAY } else { 0 },
+            width: field_type.width() as u8
+                | if is_array { ARRAY } else { 0 }
+                | if flags.secret.is_some() { SECRET } else { 0 },
             tag: match tag {
                 Some(tag) => tag,
                 None => NONE,
@@ -184,9 +222,14 @@ impl Field {
         self.width & ARRAY != 0
     }
 
+    /// Whether the value may hold a credential.
+    pub(super) const fn is_secret(&self) -> bool {
+        self.width & SECRET != 0
+    }
+
     /// The size of the field in bytes, or 0 if it varies.
     pub(super) const fn fixed_width(&self) -> u8 {
-        if self.is_array() { 0 } else { self.width }
+        if self.is_array() { 0 } else { self.width & !SECRET }
     }
 
     /// The size of an array's elements in bytes; 0 if it varies, or if the field is no array.

@@ -97,6 +97,25 @@ mod tests {
         }
     }
 
+    /// `Select` looks for a topic's name beside its ID, and expects no other UUID to have an entity.
+    #[test]
+    fn a_topic_id_is_next_to_its_name() {
+        let entity = |field: &Field| field.entity().and_then(|entity| Entity::from_number(entity as u8));
+        for message in Message::all() {
+            for fields in message.schema().struct_ids().map(|id| message.schema().fields(id)) {
+                for (at, field) in fields.iter().enumerate() {
+                    let is_topic_id = entity(field) == Some(Entity::TopicId);
+                    assert_eq!(is_topic_id, field.field_type() == FieldType::Uuid && entity(field).is_some());
+                    let names = fields.iter().enumerate().filter(|(_, name)| entity(name) == Some(Entity::TopicName));
+                    for (name_at, name) in names.filter(|_| is_topic_id) {
+                        let is_plain = |field: &Field| !field.is_array() && field.tag().is_none();
+                        assert!(name_at.abs_diff(at) == 1 && is_plain(name) && is_plain(field), "{message:?}");
+                    }
+                }
+            }
+        }
+    }
+
     /// `Select` reads the field that says what another one identifies. A struct in between would hide it.
     #[test]
     fn no_struct_is_between_a_field_and_its_type() {

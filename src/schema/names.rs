@@ -1,7 +1,8 @@
 //! The names, docs and defaults of a message, which only text and encoding need.
 
 use super::by_struct_id;
-use super::field::{FieldType, Flags};
+use super::field::{FieldType, Flags, WhenAbsent};
+use super::secret::Secret;
 use super::value::Value;
 use crate::FieldId;
 use crate::wire::{Records, Str, Uuid};
@@ -37,13 +38,17 @@ pub struct FieldInfo {
     pub about: &'static str,
     /// The value of the field in messages that do not have it.
     pub default: DefaultValue,
-    /// Whether encoding drops the value, rather than failing, in versions without the field.
+    /// Whether encoding drops the value, rather than failing, in versions without the field. It fails nonetheless if the message
+    /// would lose a topic's identity or a failure.
     pub is_ignorable: bool,
+    pub(super) when_absent: WhenAbsent,
     /// Whether the field is the key, or part of the key, of the elements of its array.
     pub is_map_key: bool,
     /// What the value identifies according to Kafka's schema: `topicName`, `groupId`, `brokerId`, `producerId` or
     /// `transactionalId`. [`Field::entity`](super::Field::entity) knows more.
     pub entity_type: Option<&'static str>,
+    /// How the field may hold a credential, if it may.
+    pub secret: Option<Secret>,
 }
 
 /// The value of a field in messages that do not have it.
@@ -86,8 +91,18 @@ impl Names {
 
 impl FieldInfo {
     pub(crate) const fn new(name: &'static str, about: &'static str, default: DefaultValue, flags: Flags) -> Self {
-        let Flags { is_ignorable, is_map_key, entity_type, .. } = flags;
-        FieldInfo { name, about: about.trim_ascii(), default, is_ignorable, is_map_key, entity_type }
+        let Flags { when_absent, is_map_key, entity_type, secret, .. } = flags;
+        let is_ignorable = !matches!(when_absent, WhenAbsent::Refuse);
+        FieldInfo {
+            name,
+            about: about.trim_ascii(),
+            default,
+            is_ignorable,
+            when_absent,
+            is_map_key,
+            entity_type,
+            secret,
+        }
     }
 }
 

@@ -3,13 +3,17 @@
 use super::entity::{Entities, Entity};
 use super::selector::{Found, Selector};
 use super::step_reader::StepReader;
+use super::value::DebugValue;
 use super::{Event, Path, Schema, Value};
 use crate::error::{DecodeError, FieldId};
+use crate::show::debug_fields;
+use core::fmt;
 use core::iter::FusedIterator;
 
 /// The fields of a message that identify certain [entities](Entity): an iterator in wire order.
 ///
-/// It works for every message, and skips parts without such fields. An error ends it.
+/// It works for every message, and skips parts without such fields. An error ends it. A topic ID is an error if you select only
+/// [`TopicName`](Entity::TopicName).
 ///
 /// Some bytes contain another message with topic names: select [`ConsumerSubscription`](Entity::ConsumerSubscription) and
 /// [`ConsumerAssignment`](Entity::ConsumerAssignment), too, and read these messages.
@@ -48,7 +52,7 @@ impl<'a> Select<'a> {
     ) -> Result<Self, DecodeError> {
         let r = schema.reader(bytes, version)?;
         let entities = Entities::of(entities);
-        let selector = Selector::new(schema, &r, entities, entities.candidates());
+        let selector = Selector::new(schema, &r, entities, entities.with_refused().candidates());
         Ok(Select { selector, source: StepReader::whole(r), found: Found::NOTHING })
     }
 
@@ -79,7 +83,7 @@ impl<'a> Iterator for Select<'a> {
 impl FusedIterator for Select<'_> {}
 
 /// A field that identifies something.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct Selected<'a> {
     /// What the value identifies.
@@ -100,6 +104,15 @@ impl<'a> Selected<'a> {
     pub(super) fn of(found: &Found<'a>) -> Option<Self> {
         let (Event::Value(value), Some(entity)) = (found.event, found.entity) else { return None };
         Some(Selected { entity, value, broker_id: found.broker_id, field: found.field, index: found.index })
+    }
+}
+
+impl fmt::Debug for Selected<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // No other entity selects a secret field.
+        let value = DebugValue { value: self.value, is_secret: self.entity == Entity::OtherString };
+        let values: [&dyn fmt::Debug; 5] = [&self.entity, &value, &self.broker_id, &self.field, &self.index];
+        debug_fields(f, "Selected entity value broker_id field index", &values)
     }
 }
 

@@ -7,9 +7,9 @@ use super::selection::Selection;
 use super::skip::{OpenArray, Skipper};
 use super::step_reader::StepReader;
 use super::walk::read_value;
-use super::{Event, Field, MAX_DEPTH, Path, Schema, Value};
-use crate::error::{DecodeError, FieldId, clamp};
-use crate::wire::{Read, Reader};
+use super::{Event, Field, MAX_DEPTH, MessageKind, Path, Schema, Value};
+use crate::error::{DecodeError, DecodeErrorKind, FieldId, clamp};
+use crate::wire::{Read, Reader, Str, Uuid};
 use heapless::Vec;
 
 /// A place in a message. It borrows no bytes, so it can continue in another [`StepReader`] unless it [is in a tag](Self::is_in_tag).
@@ -24,6 +24,8 @@ pub(crate) struct Selector {
     holders: Vec<Holder, MAX_DEPTH>,
     /// The latest type of a resource or coordinator.
     name_type: i64,
+    /// Whether the latest topic name was neither null nor empty.
+    has_topic_name: bool,
     /// The latest broker ID, and its field.
     broker_id: Option<(FieldId, i32)>,
     /// The field that was read last, and the index of the element.
@@ -72,7 +74,8 @@ impl<'a> Found<'a> {
 }
 
 impl Selector {
-    /// Starts before a message. It reads the fields of the `candidates`, and selects those that turn out to be `entities`.
+    /// Starts before a message. It reads the fields of the `candidates`, and selects those that turn out to be `entities`. It refuses
+    /// a topic that only an ID identifies, if IDs are candidates but not selected.
     #[inline]
     pub(crate) fn new(schema: &'static Schema, r: &Reader<'_>, entities: Entities, candidates: Entities) -> Self {
         let selection = Selection::new(schema, r.version, candidates);
@@ -84,6 +87,7 @@ impl Selector {
             state: State::Skipping,
             holders: Vec::new(),
             name_type: 0,
+            has_topic_name: false,
             broker_id: None,
             last_read: None,
         };
@@ -256,6 +260,10 @@ impl Selector {
             Value::Int(broker_id) if entity == Entity::BrokerId && !field.is_array() => {
                 self.broker_id = i32::try_from(broker_id).ok().map(|broker_id| (id, broker_id));
             }
+            Value::Uuid(topic_id) if !self.entities.contains(entity) => self.refuse_unnamed(id, topic_id, source),
+            _ if entity == Entity::TopicName => {
+                self.has_topic_name = matches!(value, Value::String(name) if !name.is_empty());
+            }
             _ => {}
         }
         if entity.is_address() {
@@ -265,6 +273,31 @@ impl Selector {
             entity = self.type_of(id, type_entity, source).map_or(entity, |name_type| entity.of_type(name_type));
         }
         found.entity = self.entities.contains(entity).then_some(entity);
+    }
+
+    /// Fails the step if the topic ID that was just read, but is not selected, is all that identifies its topic.
+    #[inline(never)]
+    fn refuse_unnamed(&self, id: FieldId, topic_id: Uuid, source: &mut StepReader<'_>) {
+        // A broker goes by the ID, whatever name the request has beside it.
+        let is_named = self.schema.kind != MessageKind::Request && self.has_name_beside(id, source);
+        if topic_id != Uuid::ZERO && !is_named {
+            let start = source.position();
+            source.reader().fail(DecodeErrorKind::UnselectedTopicId, start);
+        }
+    }
+
+    /// Whether the topic ID that was just read has a name. The name comes before the ID, or directly after it.
+    fn has_name_beside(&self, topic_id: FieldId, source: &mut StepReader<'_>) -> bool {
+        let version = source.version();
+        let mut fields = self.schema.fields_with_ids(topic_id.struct_id);
+        match fields.find(|(_, field)| field.entity() == Some(Entity::TopicName) && field.is_in(version)) {
+            Some((name, _)) if name.field < topic_id.field => self.has_topic_name,
+            Some((_, field)) => {
+                let name = source.peek(|r| Str::read_nullable(r, field.is_nullable_in(version)));
+                name.is_some_and(|name| !name.is_empty())
+            }
+            None => false,
+        }
     }
 
     /// Returns the type of the name that was just read. A type comes before its name, or directly after it.

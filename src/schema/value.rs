@@ -1,9 +1,13 @@
 //! A value of any type.
 
+use crate::show::ByteCount;
 use crate::wire::{DebugBytes, DebugFloat, Records, Str, Uuid};
 use core::fmt;
 
 /// A value of any type. Floats are equal if their bits are.
+///
+/// A value does not know whether its field is [secret](super::Secret), so `Debug` prints only the length of a string or of bytes.
+/// To log a value with its content, use [`Step::debug_value`](super::Step::debug_value).
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Value<'a> {
@@ -70,9 +74,25 @@ impl fmt::Debug for Value<'_> {
             Value::Int(value) => write!(f, "Int({value})"),
             Value::Float(value) => write!(f, "Float({:?})", DebugFloat(value)),
             Value::Uuid(value) => value.fmt(f),
-            Value::String(value) => write!(f, "String({value:?})"),
-            Value::Bytes(value) => write!(f, "Bytes({:?})", DebugBytes(value)),
+            Value::String(value) => write!(f, "String({:?})", ByteCount(value.len())),
+            Value::Bytes(value) => write!(f, "Bytes({:?})", ByteCount(value.len())),
             Value::Records(value) => value.fmt(f),
+        }
+    }
+}
+
+/// Prints a value with the content of its string or bytes, unless its field is secret.
+pub(super) struct DebugValue<'a> {
+    pub value: Value<'a>,
+    pub is_secret: bool,
+}
+
+impl fmt::Debug for DebugValue<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.value {
+            Value::String(text) if !self.is_secret => write!(f, "String({text:?})"),
+            Value::Bytes(bytes) if !self.is_secret => write!(f, "Bytes({:?})", DebugBytes(bytes)),
+            value => value.fmt(f),
         }
     }
 }

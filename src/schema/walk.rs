@@ -1,9 +1,12 @@
 //! Decodes any message step by step, guided by its schema.
 
 use super::limits::MAX_LEVELS;
+use super::value::DebugValue;
 use super::{Field, FieldType, Schema, Value, tag};
 use crate::error::{DecodeError, DecodeErrorKind as Kind, FieldId, clamp};
+use crate::show::debug_fields;
 use crate::wire::{Read, Reader, Records, Str, TaggedField, Uuid};
+use core::fmt;
 use core::iter::FusedIterator;
 use heapless::Vec;
 
@@ -47,7 +50,8 @@ pub enum Event<'a> {
 }
 
 /// An event and its place in the message.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, PartialEq)]
+#[non_exhaustive]
 pub struct Step<'a> {
     /// What was found.
     pub event: Event<'a>,
@@ -59,6 +63,31 @@ pub struct Step<'a> {
     pub start: u32,
     /// The byte after the last.
     pub end: u32,
+    /// Whether the event is a string or bytes that may hold a [credential](super::Secret).
+    pub is_secret: bool,
+}
+
+impl<'a> Step<'a> {
+    /// Returns the event's value for a log, if it has one. It prints strings and bytes, but only the length of a secret.
+    #[must_use]
+    pub fn debug_value(&self) -> Option<impl fmt::Debug + use<'a>> {
+        let Event::Value(value) = self.event else { return None };
+        Some(DebugValue { value, is_secret: self.is_secret })
+    }
+}
+
+impl fmt::Debug for Step<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let print = |event: &dyn fmt::Debug, f: &mut fmt::Formatter<'_>| {
+            let values: [&dyn fmt::Debug; 6] =
+                [event, &self.field, &self.index, &self.start, &self.end, &self.is_secret];
+            debug_fields(f, "Step event field index start end is_secret", &values)
+        };
+        match self.debug_value() {
+            Some(value) => print(&format_args!("Value({value:?})"), f),
+            None => print(&self.event, f),
+        }
+    }
 }
 
 /// Decodes any message by its schema: an iterator over its structs, arrays, values and tagged fields, in wire order.
@@ -298,7 +327,10 @@ impl<'a> Iterator for Walk<'a> {
         }
         self.ended = event.is_none();
         let (field, index) = self.at.map_or((None, None), |(field, index)| (Some(field), index));
-        event.map(|event| Ok(Step { event, field, index, start: clamp(start), end: clamp(self.r.position()) }))
+        let event = event?;
+        let is_secret = matches!(event, Event::Value(Value::String(_) | Value::Bytes(_)))
+            && field.and_then(|id| self.schema.field(id)).is_some_and(Field::is_secret);
+        Some(Ok(Step { event, field, index, start: clamp(start), end: clamp(self.r.position()), is_secret }))
     }
 }
 

@@ -18,7 +18,7 @@ pub(super) trait DynGenerator: Sync {
     fn write(&self, w: &mut Writer<'_>);
 
     /// Whether `search` finds any element.
-    fn contains(&self, search: Search) -> bool;
+    fn contains(&self, search: Search<'_>) -> bool;
 }
 
 impl<G: Generator> DynGenerator for G {
@@ -38,7 +38,7 @@ impl<G: Generator> DynGenerator for G {
         }
     }
 
-    fn contains(&self, search: Search) -> bool {
+    fn contains(&self, search: Search<'_>) -> bool {
         let mut sink = ElementSink::new(Purpose::Search(search));
         self.run(&mut sink);
         matches!(sink.purpose, Purpose::Found)
@@ -55,7 +55,7 @@ pub(crate) struct ElementSink<'b> {
 enum Purpose<'b> {
     Count,
     Write(Writer<'b>),
-    Search(Search),
+    Search(Search<'b>),
     /// The search has succeeded.
     Found,
 }

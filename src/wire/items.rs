@@ -112,12 +112,14 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
     }
 
     /// Whether `search` finds any element, including generated ones.
-    pub(crate) fn contains(&self, search: Search) -> bool
+    #[inline]
+    pub(crate) fn contains(&self, search: Search<'_>) -> bool
     where
         T: Write,
     {
         match &self.0 {
             Elements::Slice(slice) => slice.iter().any(|value| value.is_found_by(search)),
+            Elements::Untyped(Untyped::Decoded { .. }, _) if matches!(search, Search::Repeated(_)) => false,
             Elements::Untyped(Untyped::Decoded { array, .. }, _) => {
                 array.cast::<V>().iter().any(|view| T::from(view).is_found_by(search))
             }

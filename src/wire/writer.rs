@@ -52,7 +52,7 @@ pub trait Write: Sized {
     }
 
     /// Whether this element of an array is, or contains, what `search` looks for.
-    fn is_found_by(&self, _search: Search) -> bool {
+    fn is_found_by(&self, _search: Search<'_>) -> bool {
         false
     }
 

@@ -3,6 +3,7 @@
 //! The test logs into memory. The decoder of `defmt-print` and probe-rs then reads the names from the test's own executable.
 
 use defmt_decoder::Table;
+use kafka_view::messages::alter_configs::{AlterConfigsRequestView, AlterableConfig};
 use kafka_view::messages::heartbeat::{HeartbeatResponse, HeartbeatResponseView};
 use kafka_view::messages::list_groups::ListGroupsResponseView;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
@@ -103,4 +104,16 @@ fn an_event() {
 fn a_stored_key() {
     let key = GroupKey::decode(b"\0\x02\0\x01g").unwrap();
     assert_shown(key, r#"GroupMetadata(GroupMetadataKeyView { group: "g", unknown_tagged_fields: none })"#);
+}
+
+#[test]
+fn a_config_value_is_only_its_length() {
+    let body = b"\0\0\0\x01\x04\0\0\0\0\0\x01\0\x01k\0\x07hunter2\0";
+    let request = AlterConfigsRequestView::decode(body, 0).unwrap();
+    let view = request.resources.iter().flat_map(|resource| resource.configs).next().unwrap();
+    let fields = r#"name: "k", value: Some(7 bytes), unknown_tagged_fields: none"#;
+    assert_shown(view, &format!("AlterableConfigView {{ {fields} }}"));
+    assert_shown(AlterableConfig::from(view), &format!("AlterableConfig {{ {fields} }}"));
+    let event = Events::<AlterConfigsRequestView<'_>>::new(body, 0).unwrap().nth(2).unwrap().unwrap();
+    assert_shown(event, &format!("AlterableConfig(AlterableConfigView {{ {fields} }})"));
 }

@@ -41,14 +41,11 @@ mod respond {
     }
 
     fn assert_fails_only_by_id(topic_id: Uuid) {
-        let topics = [OffsetFetchRequestTopics {
-            name: "other".into(),
-            topic_id,
-            partition_indexes: (&[0]).into(),
-            ..Default::default()
-        }];
-        let groups = [OffsetFetchRequestGroup::new("billing", &topics)];
-        for (version, expected) in [(9, Ok(None)), (10, Err(ErrorCode::UNKNOWN_TOPIC_ID))] {
+        for (version, name, expected) in [(9, "other", Ok(None)), (10, "", Err(ErrorCode::UNKNOWN_TOPIC_ID))] {
+            let partition_indexes = (&[0]).into();
+            let topics =
+                [OffsetFetchRequestTopics { name: name.into(), topic_id, partition_indexes, ..Default::default() }];
+            let groups = [OffsetFetchRequestGroup::new("billing", &topics)];
             let mut request = Vec::new();
             frame::append_request(&OffsetFetchRequest::new(&groups), version, 7, None, &mut request).unwrap();
             assert_eq!(offsets(&call(&request[frame::PREFIX..]), version), [expected]);

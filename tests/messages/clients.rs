@@ -1,16 +1,19 @@
 //! Committed offsets, coordinators, constructors and the choice of a version. `tests/kafka/share` tries them on a broker.
 
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse, ApiVersionsResponseView};
+use kafka_view::messages::Message;
+use kafka_view::messages::api_versions::{
+    ApiVersion, ApiVersionsResponse, ApiVersionsResponseView, FinalizedFeatureKey,
+};
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ForgottenTopic, IsolationLevel};
 use kafka_view::messages::find_coordinator::*;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::offset_fetch::*;
-use kafka_view::messages::produce::{ProduceRequest, TopicProduceData};
+use kafka_view::messages::produce::{ProduceRequest, ProduceRequestView, TopicProduceData};
 use kafka_view::messages::{
-    alter_partition, delete_topics, describe_delegation_token, init_producer_id, list_offsets, offset_commit,
+    alter_partition, delete_topics, describe_delegation_token, end_txn, init_producer_id, list_offsets, offset_commit,
     share_fetch, txn_offset_commit,
 };
-use kafka_view::{ApiKey, Decode, Encode, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError};
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError, array_from_iter};
 
 const ID: Uuid = Uuid([7; 16]);
 const ANY: std::ops::RangeInclusive<i16> = i16::MIN..=i16::MAX;
@@ -228,8 +231,9 @@ fn no_other_request_can_drop_a_topic() {
         }
         let text = std::fs::read_to_string(file.path()).unwrap();
         let Some((request, _)) = text.split_once("\n    response ") else { continue };
-        let can_drop = |field: &str| ["@(", "ignorable", "entity(topic"].iter().all(|part| field.contains(part));
-        if request.split(';').any(can_drop) && !request.contains("; topics ") {
+        let is_droppable = |field: &str| field.contains("ignorable") || field.contains("replaced_by");
+        let can_drop = |field: &str| field.contains("@(") && field.contains("entity(topic") && is_droppable(field);
+        if request.split(';').any(can_drop) && !request.contains(" topics identified_in") {
             unchecked.push(file.file_name());
         }
     }
@@ -279,5 +283,100 @@ fn special_timestamps_need_their_versions() {
         let request = ListOffsetsRequest::new(IsolationLevel::READ_COMMITTED, &topics);
         let versions = [needed - 1, needed].map(|max| request.best_version(0..=max));
         assert_eq!(versions, [Err(VersionError::TooOld { needed }), Ok(needed)]);
+    }
+}
+
+#[test]
+fn values_do_not_start_with_harmful_defaults() {
+    use {list_offsets::*, share_fetch::*};
+    let (produce, new_produce) = (ProduceRequest::default(), ProduceRequest::new(&[]));
+    assert_eq!([(produce.acks, produce.timeout_ms), (new_produce.acks, new_produce.timeout_ms)], [(-1, 30_000); 2]);
+    assert_eq!(ListOffsetsRequest::default().replica_id, -1);
+    assert_eq!(
+        [ShareFetchRequest::default().batch_size, ShareFetchRequest::new("g", "m", 0, &[]).batch_size],
+        [500; 2]
+    );
+
+    // Views and tables have the schema's defaults.
+    assert_eq!(view::<ShareFetchRequestView<'_>>(&ShareFetchRequest::default(), 0).batch_size, 0);
+    assert_eq!((ProduceRequestView::default().acks, ListOffsetsRequestView::default().replica_id), (0, 0));
+    let mut body = Vec::new();
+    Message::from_name("ProduceRequest").unwrap().append_to(9, (), &mut body).unwrap();
+    assert_eq!(ProduceRequestView::decode(&body, 9).map(|view| (view.acks, view.timeout_ms)), Ok((0, 0)));
+
+    let with_size = |batch_size| ShareFetchRequest { batch_size, ..Default::default() };
+    assert_eq!([0, 500, 7].map(|size| with_size(size).encoded_len(0).is_ok()), [true, true, false]);
+    assert_eq!(view::<ShareFetchRequestView<'_>>(&with_size(0), 1).batch_size, 0);
+}
+
+#[test]
+fn the_best_version_keeps_values_that_change_the_result() {
+    use share_fetch::{ShareAcquireMode, ShareFetchRequest};
+    let fetch = ShareFetchRequest::new("g", "m", 0, &[]);
+    let strict = ShareFetchRequest { share_acquire_mode: ShareAcquireMode::RECORD_LIMIT.0, ..fetch };
+    assert_eq!(fetch.best_version(1..=1), Ok(1));
+    assert_eq!([1, 2].map(|max| strict.best_version(1..=max)), [Err(VersionError::TooOld { needed: 2 }), Ok(2)]);
+
+    assert_eq!(FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &[]).best_version(0..=3), Ok(3));
+    let committed = FetchRequest::new(IsolationLevel::READ_COMMITTED, &[]);
+    assert_eq!([3, 4].map(|max| committed.best_version(0..=max)), [Err(VersionError::TooOld { needed: 4 }), Ok(4)]);
+
+    let commit = offset_commit::OffsetCommitRequest::default();
+    let retained = offset_commit::OffsetCommitRequest { retention_time_ms: 1000, ..commit };
+    let expected = [Err(VersionError::TooOld { needed: 2 }), Ok(4), Err(VersionError::Unsupported)];
+    assert_eq!([0..=1, 0..=10, 5..=10].map(|supported| retained.best_version(supported)), expected);
+    let of_member = offset_commit::OffsetCommitRequest { generation_id_or_member_epoch: 3, ..commit };
+    assert_eq!(
+        [commit, of_member].map(|commit| commit.best_version(0..=0)),
+        [Ok(0), Err(VersionError::TooOld { needed: 1 })]
+    );
+}
+
+#[test]
+fn metadata_by_name_is_not_mixed_with_metadata_by_id() {
+    let by_name = MetadataRequestTopic::by_name("a");
+    let by_id = MetadataRequestTopic { topic_id: ID, ..Default::default() };
+    let by_both = MetadataRequestTopic { topic_id: ID, ..by_name };
+    for (topics, expected) in [
+        ([by_name, by_name], Ok(13)),
+        ([by_id, by_both], Ok(13)),
+        ([by_both, by_name], Ok(9)),
+        ([by_name, by_both], Ok(9)),
+        ([by_id, by_name], Err(VersionError::MissingTopicNameOrId)),
+    ] {
+        assert_eq!(MetadataRequest::new(&topics).best_version(ANY), expected);
+        assert_eq!(MetadataRequest::new(&array_from_iter(topics)).best_version(ANY), expected);
+    }
+}
+
+#[test]
+fn transactions_follow_the_finalized_feature() {
+    let apis = [(ApiKey::PRODUCE, 13), (ApiKey::END_TXN, 5), (ApiKey::TXN_OFFSET_COMMIT, 6)]
+        .map(|(api_key, max_version)| ApiVersion { api_key, max_version, ..Default::default() });
+    let feature = |name: &'static str, level| FinalizedFeatureKey {
+        name: name.into(),
+        max_version_level: level,
+        min_version_level: level,
+        ..Default::default()
+    };
+    let produce = ProduceRequest::new(&[]);
+    for (level, expected) in
+        [(None, [13, 11, 4, 4]), (Some(1), [13, 11, 4, 4]), (Some(2), [13, 13, 5, 6]), (Some(3), [13, 13, 5, 6])]
+    {
+        let mut features = vec![feature("metadata.version", 30)];
+        features.extend(level.map(|level| feature("transaction.version", level)));
+        let response = ApiVersionsResponse {
+            api_keys: (&apis).into(),
+            finalized_features: (&features).into(),
+            ..Default::default()
+        };
+        let broker: ApiVersionsResponseView<'_> = view(&response, 4);
+        let versions = [
+            broker.best_version_for(&produce),
+            broker.best_version_for(&ProduceRequest { transactional_id: Some("t".into()), ..produce }),
+            broker.best_version_for(&end_txn::EndTxnRequest::default()),
+            broker.best_version_for(&txn_offset_commit::TxnOffsetCommitRequest::default()),
+        ];
+        assert_eq!(versions, expected.map(Ok), "{level:?}");
     }
 }

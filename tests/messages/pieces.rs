@@ -109,6 +109,7 @@ proptest! {
             .iter()
             .map(|partitions| TopicProduceData {
                 name: "topic".into(),
+                topic_id: kafka_view::Uuid([7; 16]),
                 partition_data: partitions.into(),
                 ..Default::default()
             })

@@ -58,6 +58,7 @@ fn errors_have_texts() {
         D::NestedCompression,
         D::WrapperOffset,
         D::ControlKey,
+        D::UnselectedTopicId,
     ];
     assert_texts(kinds);
     assert_texts(kinds.map(decode_error));
@@ -77,6 +78,7 @@ fn errors_have_texts() {
         E::TagsNotInVersion,
         E::WrongType,
         E::ElementsChanged,
+        E::DuplicatePartition,
     ];
     assert_texts(kinds);
     assert_texts(kinds.map(encode_error));

@@ -727,7 +727,7 @@ impl Editor for Changes {
 
 #[test]
 fn rewriting_does_not_allocate() {
-    let entities = [Entity::TopicName, Entity::GroupId];
+    let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey];
     let mut rewriter = Rewriter::with_editor(&entities, Changes::default());
     let (mut out, mut selected, mut changed, mut errors) = (vec![0; 1 << 16], 0, 0, 0);
     for (message, version, bytes) in vectors::bodies() {

@@ -96,7 +96,9 @@ impl<'a, F: LookUp<'a>> Write for OffsetFetchAnswer<'a, F> {
         } else {
             topics = GroupTopics::count(RequestedGroup::single(&self.request), &self.look_up, w.version);
             response.topics = Items::generated(&topics);
-            response.error_code = topics.error_code();
+            if w.version >= FIRST_WITH_GROUP_ERROR {
+                response.error_code = topics.error_code();
+            }
         }
         response.write(w);
     }

@@ -261,6 +261,7 @@ fn debug_of_all_other_types() {
         FieldType: message.schema().field(id).unwrap().field_type();
         Field: message.schema().field(id).unwrap();
         Entity: schema::Entity::TransactionalIdPattern;
+        Secret: schema::Secret::ConfigValue;
         Names: message.names();
         StructInfo: message.names().struct_info(0).unwrap();
         FieldInfo: message.names().field_info(id).unwrap();
@@ -461,7 +462,8 @@ impl rewrite::Editor for Shows<'_> {
 /// The names of all public types outside the messages.
 fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
-    const INTERNAL: [&str; 7] = ["Search", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
+    const INTERNAL: [&str; 8] =
+        ["Search", "PreviousPartition", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {

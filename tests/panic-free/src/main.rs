@@ -650,6 +650,7 @@ extern "C" fn main() -> i32 {
         if let Ok(mut walk) = Walk::new(schema, input(), number()) {
             for step in walk.by_ref() {
                 show(step);
+                show(step.as_ref().ok().and_then(schema::Step::debug_value));
             }
             output(write!(Text, "{}", walk.path().with(names)));
             show((walk.rest().len(), walk));

@@ -158,10 +158,12 @@ fn prefixes(of: &[Entity], prefix: &[u8]) -> Rewriter<impl Editor> {
     })
 }
 
-/// Checks that each entity is found alone. Returns the number of fields, with those of messages inside bytes.
+/// Checks that each entity is found alone, apart from the IDs that topic names need. Returns the number of fields,
+/// with those of messages inside bytes.
 fn count_selected(message: Message, version: i16, bytes: &[u8]) -> usize {
     let of = |entity| {
-        let fields = Select::new(message.schema(), bytes, version, &[entity]).unwrap().map(Result::unwrap);
+        let fields =
+            Select::new(message.schema(), bytes, version, &[entity, Entity::TopicId]).unwrap().map(Result::unwrap);
         let counts = fields.filter(|field| field.entity == entity).map(|field| match field.value {
             Value::Bytes(bytes) => embedded(entity, bytes)
                 .map_or(1, |(message, version, len)| 1 + count_selected(message, version, &bytes[2..2 + len])),
@@ -174,7 +176,7 @@ fn count_selected(message: Message, version: i16, bytes: &[u8]) -> usize {
 
 /// Checks all changes of a body against a tree. Returns whether it has names of topics, groups or transactions.
 pub fn check(message: Message, version: i16, bytes: &[u8]) -> bool {
-    check_names(message, version, bytes, &[Entity::TopicName])
+    check_names(message, version, bytes, &[Entity::TopicName, Entity::TopicId])
         | check_names(message, version, bytes, &[Entity::GroupId])
         | check_names(message, version, bytes, &[Entity::TransactionalId])
 }

@@ -32,6 +32,7 @@ pub mod signals;
 pub mod small_heap;
 pub mod streaming;
 pub mod strict;
+pub mod topic_ids;
 pub mod tree;
 #[cfg(feature = "values")]
 pub mod values;

@@ -14,7 +14,19 @@ const SELECTIONS: [&[Entity]; 5] = [
     &[TopicName, TopicId],
     &[Host, Port, ErrorCode],
     &[GroupId, TransactionalId, BrokerId, Records],
-    &[TopicName, GroupId, CoordinatorKey, CoordinatorType, ConfigResource, AclResource, Host, Port, OtherString, Bool],
+    &[
+        TopicName,
+        GroupId,
+        TransactionalId,
+        CoordinatorKey,
+        CoordinatorType,
+        ConfigResource,
+        AclResource,
+        Host,
+        Port,
+        OtherString,
+        Bool,
+    ],
 ];
 
 /// Checks that `ChunkedSelect` clears the last byte exactly if `Walk` accepts the body, and finds the same fields as `Select`.

@@ -3,8 +3,8 @@
 use super::answer;
 use super::group::{Group, Topic};
 use crate::{Body, BodyReader, assert_yields, decode_checked, encode_checked};
-use kafka_view::Request;
 use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestView};
+use kafka_view::{Encode, EncodeErrorKind, Request};
 
 pub fn check(body: &[u8], version: i16, choice: u8) {
     let mut reader = BodyReader::new(body, version >= 6);
@@ -36,6 +36,11 @@ fn check_constructors(view: &OffsetFetchRequestView<'_>, version: i16, mut expec
     if version >= 8 {
         let other = if version == 10 { 9 } else { 10 };
         assert_eq!(request.keeps_topics(other), expected.iter().all(|group| group.keeps_topics(other)));
+        // A decoded topic has either its name or its ID, and the other version has no place for that one.
+        let mut topics = expected.iter().flat_map(|group| group.topics.iter().flatten());
+        let loses_topic = topics.any(|topic| !topic.name.is_empty() || topic.topic_id != [0; 16]);
+        let error = request.encoded_len(other).err().map(|error| error.kind);
+        assert_eq!(error, loses_topic.then_some(EncodeErrorKind::FieldNotInVersion));
     }
     for group in &mut expected {
         group.member_id = None;

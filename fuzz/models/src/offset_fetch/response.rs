@@ -1,26 +1,47 @@
 //! Checks the decoders of a response, and `committed_offsets`.
 
 use crate::{Body, BodyReader, assert_yields, decode_checked};
-use kafka_view::messages::offset_fetch::{CommittedOffset, OffsetFetchResponseView};
-use kafka_view::{BrokerError, ErrorScope};
+use kafka_view::messages::offset_fetch::{CommittedOffset, OffsetFetchResponse, OffsetFetchResponseView};
+use kafka_view::{BrokerError, Encode, EncodeErrorKind, ErrorCode, ErrorScope};
 
 pub fn check(body: &[u8], version: i16, choice: u8) {
     let mut reader = BodyReader::new(body, version >= 6);
-    let expected = fields(&mut reader, version).items;
+    let model = fields(&mut reader, version);
     let Some(response) = decode_checked::<OffsetFetchResponseView<'_>>(body, version, reader) else { return };
-    assert_yields(|| response.committed_offsets(), |item| item.map(Offset::from).map_err(failure), &expected, choice);
+    assert_yields(
+        || response.committed_offsets(),
+        |item| item.map(Offset::from).map_err(failure),
+        &model.items,
+        choice,
+    );
+    check_error_of_request(&response, version, &model);
+}
+
+/// Adds an error for the whole request. A version without that field accepts it only if all entries report an error themselves.
+fn check_error_of_request(view: &OffsetFetchResponseView<'_>, version: i16, model: &Response<'_>) {
+    let failed = OffsetFetchResponse { error_code: ErrorCode::NOT_COORDINATOR, ..(*view).into() };
+    let failures = model.items.iter().filter(|item| match item {
+        Ok(partition) => version <= 1 && partition.offset.is_err(),
+        Err(_) => true,
+    });
+    let entries = if version <= 1 { model.items.len() } else { model.groups };
+    let is_kept = (2..=7).contains(&version) || (entries > 0 && failures.count() == entries);
+    let error = failed.encoded_len(version).err().map(|error| error.kind);
+    assert_eq!(error, (!is_kept).then_some(EncodeErrorKind::FieldNotInVersion));
 }
 
 pub struct Response<'a> {
     pub throttle_time_ms: Option<i32>,
     /// What `committed_offsets` has to yield.
     pub items: Vec<Result<Offset<'a>, Failure>>,
+    pub groups: usize,
     /// The number of topics in groups that have failed.
     pub discarded_topics: usize,
 }
 
 impl<'a> Response<'a> {
     fn add_group(&mut self, topics: Vec<Vec<Offset<'a>>>, scope: ErrorScope, code: i16) {
+        self.groups += 1;
         if code == 0 {
             self.items.extend(topics.into_iter().flatten().map(Ok));
         } else {
@@ -33,7 +54,7 @@ impl<'a> Response<'a> {
 /// Writes or reads a response.
 pub fn fields<'a>(body: &mut impl Body<'a>, version: i16) -> Response<'a> {
     let throttle_time_ms = (version >= 3).then(|| body.int32());
-    let mut response = Response { throttle_time_ms, items: Vec::new(), discarded_topics: 0 };
+    let mut response = Response { throttle_time_ms, items: Vec::new(), groups: 0, discarded_topics: 0 };
     if version <= 7 {
         let topics = (0..body.count()).map(|_| topic(body, version, None)).collect();
         let code = if version >= 2 { body.error_code() } else { 0 };

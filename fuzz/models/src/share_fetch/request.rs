@@ -3,10 +3,10 @@
 use super::acks::{self, Ack, add_checked};
 use super::settings::Settings;
 use crate::{Body, BodyReader, BodyWriter, Input, decode_checked, encode_checked};
-use kafka_view::Uuid;
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements};
+use kafka_view::{Encode, EncodeErrorKind, Uuid};
 
 /// Uses the choices twice: as the fields of a request, and as acknowledgements in any order.
 pub fn check(input: Input<'_>, settings: &Settings) {
@@ -17,12 +17,31 @@ pub fn check(input: Input<'_>, settings: &Settings) {
     let acks = fields(&mut reader, settings.version);
     if let Some(view) = decode_checked::<ShareFetchRequestView<'_>>(&body, settings.version, reader) {
         assert_eq!(ShareFetchRequest::new("group", "member", 1, view.topics).is_renew_ack, has_renewal(&acks));
+        check_duplicates(&view, settings.version);
     }
     match settings.capacity_choice % 3 {
         0 => check_acks::<5>(input),
         1 => check_acks::<2>(input),
         _ => check_acks::<64>(input),
     }
+}
+
+/// A decoded request can always be encoded. The same partitions as values cannot if one follows itself.
+fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
+    encode_checked(&ShareFetchRequest::from(*view), version);
+
+    let listed = Vec::from_iter(view.topics.iter().filter(|topic| !topic.partitions.is_empty()));
+    let partitions =
+        Vec::from_iter(listed.iter().map(|topic| Vec::from_iter(topic.partitions.iter().map(FetchPartition::from))));
+    let topics =
+        Vec::from_iter(listed.iter().zip(&partitions).map(|(topic, list)| FetchTopic::new(topic.topic_id, &list[..])));
+    let mut keys = Vec::new();
+    for topic in &listed {
+        keys.extend(topic.partitions.iter().map(|partition| (topic.topic_id, partition.partition_index)));
+    }
+    let has_duplicate = keys.windows(2).any(|pair| pair[0] == pair[1]);
+    let error = ShareFetchRequest { topics: topics[..].into(), ..(*view).into() }.encoded_len(version).err();
+    assert_eq!(error.map(|error| error.kind), has_duplicate.then_some(EncodeErrorKind::DuplicatePartition));
 }
 
 fn check_acks<const N: usize>(mut input: Input<'_>) {

@@ -1,0 +1,210 @@
+//! Encoding fails rather than lose a topic's identity, a failure or acknowledgements.
+
+use crate::support::tree::Node;
+use crate::support::values::{self, Filling};
+use kafka_view::messages::Message;
+use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use kafka_view::messages::offset_fetch::*;
+use kafka_view::messages::share_acknowledge::*;
+use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
+use kafka_view::messages::update_features::{UpdatableFeatureResult, UpdateFeaturesResponse};
+use kafka_view::schema::{Entity, FieldType};
+use kafka_view::{Decode, Encode, EncodeErrorKind, ErrorCode, FieldId, Str, Uuid, array_from_fn, array_from_iter};
+use test_support::any_message::AnyMessage;
+
+const ID: Uuid = Uuid([7; 16]);
+
+/// The name of the field that the version would lose.
+fn lost_field<M: Encode>(value: &M, version: i16) -> Option<&'static str> {
+    let error = value.encoded_len(version).err()?;
+    assert_eq!(error.kind, EncodeErrorKind::FieldNotInVersion);
+    Some(error.named::<M>().field().unwrap().1)
+}
+
+#[test]
+fn a_topic_keeps_its_name_or_its_id() {
+    let (name, nothing) = (Str::from("orders"), Str::default());
+    for (name, topic_id, expected) in [
+        (name, Uuid::ZERO, [None, Some("Name")]),
+        (nothing, ID, [Some("TopicId"), None]),
+        (name, ID, [None, None]),
+        (nothing, Uuid::ZERO, [None, None]),
+    ] {
+        let topics = [OffsetFetchRequestTopics { name, topic_id, ..Default::default() }];
+        let groups = [OffsetFetchRequestGroup::new("g", &topics)];
+        assert_eq!([9, 10].map(|version| lost_field(&OffsetFetchRequest::new(&groups), version)), expected);
+    }
+
+    let names = [name, name];
+    let topics = [DeleteTopicState { name: Some(name), ..Default::default() }; 2];
+    let request = |len| DeleteTopicsRequest { topics: topics[..len].into(), ..DeleteTopicsRequest::by_name(&names) };
+    assert_eq!([0, 1, 2].map(|len| lost_field(&request(len), 6)), [Some("TopicNames"), Some("TopicNames"), None]);
+}
+
+#[test]
+fn an_error_of_the_request_needs_to_be_in_every_group() {
+    let error_code = ErrorCode::NOT_COORDINATOR;
+    let failed = OffsetFetchResponse { error_code, ..Default::default() };
+    let lost = [1, 2, 7, 8, 9].map(|version| lost_field(&failed, version).is_some());
+    assert_eq!(lost, [true, false, false, true, true]);
+    for (codes, expected) in [([error_code, ErrorCode::NONE], Some("ErrorCode")), ([error_code; 2], None)] {
+        let groups = codes.map(|error_code| OffsetFetchResponseGroup { error_code, ..Default::default() });
+        assert_eq!(lost_field(&OffsetFetchResponse { groups: (&groups).into(), ..failed }, 9), expected);
+        let generated = array_from_iter(groups);
+        assert_eq!(lost_field(&OffsetFetchResponse { groups: (&generated).into(), ..failed }, 9), expected);
+    }
+}
+
+#[test]
+fn an_error_of_a_feature_needs_to_fail_the_request() {
+    let (ok, failed) = (ErrorCode::NONE, ErrorCode::INVALID_UPDATE_VERSION);
+    for (of_feature, error_code, expected) in [(failed, ok, Some("Results")), (failed, failed, None), (ok, ok, None)] {
+        let results = [ok, of_feature].map(|error_code| UpdatableFeatureResult { error_code, ..Default::default() });
+        let response = UpdateFeaturesResponse { error_code, results: (&results).into(), ..Default::default() };
+        assert_eq!(lost_field(&response, 2), expected);
+    }
+}
+
+/// Keeps only the arrays of structs, and the other fields for which `keeps` is true.
+fn strip(message: Message, struct_id: u8, node: &mut Node<'_>, keeps: &dyn Fn(FieldId) -> bool) {
+    match node {
+        Node::Array(items) => items.iter_mut().for_each(|item| strip(message, struct_id, item, keeps)),
+        Node::Struct { fields, unknown } => {
+            unknown.clear();
+            for (field, index) in message.schema().fields(struct_id).iter().zip(0..) {
+                let id = FieldId { struct_id, field: index };
+                let name = message.names().field_info(id).unwrap().name;
+                match (fields.get_mut(name), field.struct_id()) {
+                    (Some(inner), Some(inner_id)) if field.is_array() && keeps(id) => {
+                        strip(message, inner_id, inner, keeps)
+                    }
+                    (Some(_), None) if keeps(id) => {}
+                    _ => drop(fields.remove(name)),
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Whether a field is the wanted one, or an array on the way to it.
+fn leads_to(message: Message, id: FieldId, wanted: FieldId) -> bool {
+    let fields_of =
+        |struct_id| (0..message.schema().fields(struct_id).len() as u8).map(move |field| FieldId { struct_id, field });
+    let inner = message.schema().field(id).unwrap().struct_id();
+    id == wanted || inner.into_iter().flat_map(fields_of).any(|id| leads_to(message, id, wanted))
+}
+
+/// Sets only the kept fields in one version, and encodes the result in another. Returns the field of the error, on which the value
+/// and the table have to agree.
+fn convert(message: Message, from: i16, to: i16, keeps: &dyn Fn(FieldId) -> bool) -> Option<FieldId> {
+    let mut tree = values::filled(message, from, Filling { text: "t", bytes: b"b", len: 2, tagged_defaults: false });
+    strip(message, 0, &mut tree, keeps);
+    let body = tree.encode(message, from).unwrap();
+    let by_value = AnyMessage::from(message).encoded_len(&body, from, to).err().map(|error| (error.kind, error.field));
+    let by_table = tree.encode(message, to).err().map(|error| (error.kind, error.field));
+    assert_eq!(by_value, by_table, "{message:?} from {from} to {to}");
+    by_value.map(|(_, field)| field)
+}
+
+/// A field of this kind that a Kafka release adds needs `replaced_by` or `repeated_in` in its declaration.
+#[test]
+fn no_message_drops_its_only_identity_or_failure() {
+    let mut dropped = Vec::new();
+    let mut refused = 0;
+    for message in Message::all() {
+        let schema = message.schema();
+        for struct_id in schema.struct_ids() {
+            for (field, index) in schema.fields(struct_id).iter().zip(0..) {
+                let id = FieldId { struct_id, field: index };
+                let matters = matches!(field.entity(), Some(Entity::TopicName | Entity::TopicId | Entity::ErrorCode));
+                let Some(from) = schema.versions().rfind(|version| field.is_in(*version)) else { continue };
+                let lacking = schema.versions().filter(|version| !field.is_in(*version));
+                let Some(to) = lacking.min_by_key(|version| version.abs_diff(from)).filter(|_| matters) else {
+                    continue;
+                };
+                match convert(message, from, to, &|other| leads_to(message, other, id)) {
+                    Some(_) => refused += 1,
+                    None => dropped.push(message.names().field(id).unwrap()),
+                }
+            }
+        }
+    }
+    assert!(refused >= 35, "{refused}");
+    // The first is about configs that the version lacks too. The key of the second has the topic's name.
+    assert_eq!(dropped, [("CreatableTopicResult", "TopicConfigErrorCode"), ("OffsetCommitValue", "topicId")]);
+}
+
+#[test]
+fn an_error_may_be_dropped_if_all_entries_repeat_it() {
+    for (name, from, to) in [
+        ("FetchResponse", 7, 6),
+        ("MetadataResponse", 13, 12),
+        ("DescribeLogDirsResponse", 3, 2),
+        ("OffsetFetchResponse", 2, 1),
+    ] {
+        let message = Message::from_name(name).unwrap();
+        let field = |id| message.schema().field(id).unwrap();
+        let is_code = |id| field(id).field_type() == FieldType::ErrorCode;
+        let is_array = |id| field(id).struct_id().is_some();
+        assert_eq!(convert(message, from, to, &|id| is_array(id) || is_code(id)), None, "{name}");
+        let lost = convert(message, from, to, &|id| is_array(id) || (is_code(id) && id.struct_id == 0));
+        assert_eq!(message.names().field(lost.unwrap()), Some((name, "ErrorCode")));
+    }
+}
+
+/// Whether both requests refuse these topics, each with its ID and its partitions, from slices and from closures.
+fn has_duplicate(listed: &[(u8, &[i32])]) -> bool {
+    let id = |byte| Uuid([byte; 16]);
+    let partitions: Vec<Vec<_>> = listed
+        .iter()
+        .map(|(_, indexes)| indexes.iter().map(|index| AcknowledgePartition::new(*index, &[])).collect())
+        .collect();
+    let topics: Vec<_> = listed
+        .iter()
+        .zip(&partitions)
+        .map(|((byte, _), partitions)| AcknowledgeTopic::new(id(*byte), partitions))
+        .collect();
+    let error = ShareAcknowledgeRequest::new("g", "m", 1, &topics).encoded_len(1).err();
+    let expected = "ShareAcknowledgeRequest.Topics: a partition is listed twice";
+    assert!(error.is_none_or(|error| error.named::<ShareAcknowledgeRequest<'_>>().to_string() == expected));
+
+    let topics = array_from_fn(|topics| {
+        for (byte, indexes) in listed {
+            let partitions = array_from_iter(indexes.iter().map(|index| FetchPartition::new(*index, &[])));
+            topics.push(FetchTopic::new(id(*byte), &partitions));
+        }
+    });
+    let fetch_error = ShareFetchRequest::new("g", "m", 1, &topics).encoded_len(1).err();
+    assert_eq!(fetch_error.map(|error| error.kind), error.map(|error| error.kind));
+    error.is_some()
+}
+
+#[test]
+fn a_partition_is_not_listed_twice_in_a_row() {
+    assert!(has_duplicate(&[(1, &[0, 0])]));
+    assert!(has_duplicate(&[(0, &[5]), (1, &[3, 4, 4, 5])]));
+    assert!(has_duplicate(&[(1, &[0, 1]), (1, &[1])]));
+    assert!(has_duplicate(&[(1, &[0]), (1, &[]), (1, &[0])]));
+    assert!(!has_duplicate(&[(0, &[0])]));
+    assert!(!has_duplicate(&[(1, &[0, 1]), (1, &[2]), (2, &[2])]));
+}
+
+#[test]
+fn a_proxy_can_forward_a_duplicate_partition() {
+    let partitions = [FetchPartition::new(0x0101_0101, &[]), FetchPartition::new(0x0202_0202, &[])];
+    let topics = [FetchTopic::new(ID, &partitions)];
+    let mut body = Vec::new();
+    ShareFetchRequest::new("g", "m", 1, &topics).append_to(1, &mut body).unwrap();
+    let second = body.windows(4).position(|bytes| bytes == [2; 4]).unwrap();
+    body[second..][..4].fill(1);
+
+    let view = ShareFetchRequestView::decode(&body, 1).unwrap();
+    let topics = view.topics.encode_with(|topic, place| place.write(topic.into()));
+    for request in [view.into(), ShareFetchRequest { topics: (&topics).into(), ..view.into() }] {
+        let mut forwarded = Vec::new();
+        request.append_to(1, &mut forwarded).unwrap();
+        assert_eq!(forwarded, body);
+        assert!(request.encoded_len(2).is_ok());
+    }
+}
