@@ -30,7 +30,7 @@ use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::{ErrorCode, Str, Uuid};
 
 /// Creates a topic with two batches of one record in its first partition.
-fn create(name: &str) -> (Connection, Uuid) {
+pub fn create(name: &str) -> (Connection, Uuid) {
     let mut broker = Connection::open();
     let topics = [CreatableTopic { name: name.into(), num_partitions: 2, replication_factor: 1, ..Default::default() }];
     broker.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() });
@@ -40,7 +40,7 @@ fn create(name: &str) -> (Connection, Uuid) {
 }
 
 /// Produces by name. A transactional batch uses the name as its transactional ID.
-fn produce(broker: &mut Connection, name: &str, settings: BatchSettings) {
+pub fn produce(broker: &mut Connection, name: &str, settings: BatchSettings) {
     let mut buf = [0; 100];
     let mut batch = RecordBatchBuilder::new(&mut buf, settings).unwrap();
     batch.push(&NewRecord { timestamp: -1, ..Default::default() }).unwrap();
@@ -78,7 +78,8 @@ fn consumers_stop_at_an_open_transaction() {
     {
         let partitions = [ListOffsetsPartition::new(0, timestamp)];
         let topics = [ListOffsetsTopic { name: name.into(), partitions: (&partitions).into(), ..Default::default() }];
-        let request = ListOffsetsRequest::new(level, &topics);
+        let request = ListOffsetsRequest { isolation_level: level.0, topics: (&topics).into(), ..Default::default() };
+        assert_eq!(request.replica_id, ListOffsetsRequest::new(level, &topics).replica_id);
         let offsets = [request, ListOffsetsRequest { replica_id: 0, ..request }].map(|request| {
             broker.call(&request).topics.iter().flat_map(|topic| topic.partitions).next().unwrap().offset
         });

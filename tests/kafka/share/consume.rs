@@ -33,6 +33,10 @@ fn share_groups_consume_every_kind_of_log() {
             .consume(&[0, 1, 2, 8, 9, 10, 12, 13, 14], 20),
         redeliver(join("redelivery", "share-codecs")),
     ];
+    // With the schema's `batch_size` of 0, the broker would never answer.
+    let from_default: Tune = |request| request.batch_size = ShareFetchRequest::default().batch_size;
+    Member { tune: from_default, ..Member::<16>::join("default", "share-transactions", "read_committed") }
+        .consume(&[0, 1, 2, 8, 9, 10, 12, 13, 14], 20);
     // With room for one range, the markers are accepted with the records.
     Member::<1>::join("one-range", "share-transactions", "read_uncommitted").consume(&uncommitted, 20);
 

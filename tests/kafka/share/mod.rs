@@ -5,3 +5,4 @@ mod constructors;
 mod consume;
 mod group;
 mod readme;
+mod transactions;
