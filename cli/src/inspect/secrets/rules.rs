@@ -1,35 +1,13 @@
-//! Decides which fields and configs are secret. Kafka's schemas do not mark them.
+//! Decides which configs and texts are secret. The library's declarations mark the secret fields.
 
 use kafka_view::messages::Message;
+use kafka_view::schema::Secret;
 use std::sync::LazyLock;
 
-/// How a bytes field holds secrets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Holds {
-    /// All of it is secret.
-    Secret,
-    /// It is a request with its header.
-    Request,
-    /// It is a part of the metadata log.
-    Metadata,
-}
-
-/// Classifies a bytes field by its name.
-pub(super) fn field(name: &str) -> Option<Holds> {
-    match name {
-        // The response in an envelope does not state its API, so it may be a new delegation token.
-        "AuthBytes" | "Hmac" | "Salt" | "SaltedPassword" | "StoredKey" | "ServerKey" | "ResponseData" => {
-            Some(Holds::Secret)
-        }
-        "RequestData" => Some(Holds::Request),
-        "UnalignedRecords" => Some(Holds::Metadata),
-        _ => None,
-    }
-}
-
+/// Whether a message has a field that is secret whatever its value. Most configs are harmless.
 pub(super) fn has_secret_field(message: Message) -> bool {
-    let structs = (0..=u8::MAX).map_while(|id| message.names().struct_info(id));
-    structs.flat_map(|of| of.fields).any(|info| field(info.name).is_some())
+    let structs = message.schema().struct_ids().filter_map(|id| message.names().struct_info(id));
+    structs.flat_map(|of| of.fields).any(|info| info.secret.is_some_and(|kind| kind != Secret::ConfigValue))
 }
 
 /// Parts of the names of secret configs: Kafka's configs of type `password`, and the usual names in plugins.
@@ -163,23 +141,6 @@ fn contains_any(text: &str, parts: &[&str]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kafka_view::schema::FieldType;
-
-    /// A new Kafka release may add a field with credentials.
-    #[test]
-    fn every_bytes_field_is_classified() {
-        let public = "assignment clienthostaddress custommetadata memberassignment membermetadata metadata metrics \
-                      requestprincipal subscription userdata";
-        for message in Message::all() {
-            let structs = (0..=u8::MAX).take_while(|&id| message.names().struct_info(id).is_some());
-            for (of, info) in structs.flat_map(|id| crate::names::fields(message, id)) {
-                let is_public = public.split(' ').any(|name| name.eq_ignore_ascii_case(info.name));
-                if of.field_type() == FieldType::Bytes {
-                    assert_ne!(is_public, field(info.name).is_some(), "{}.{}", message.name(), info.name);
-                }
-            }
-        }
-    }
 
     #[test]
     fn configs() {

@@ -1,13 +1,13 @@
 //! Finds the bytes of secrets in messages and records.
 
-use super::rules::{self, Holds};
+use super::rules;
 use crate::inspect::cut::CutBatch;
 use crate::inspect::message::{StartsWith, What};
 use crate::inspect::record::Cursor;
 use kafka_view::frame;
 use kafka_view::messages::{Message, header::RequestHeaderView};
 use kafka_view::records::{Batches, HEADER_LEN, crc32c};
-use kafka_view::schema::{Event, FieldType, MessageKind, Value, Walk};
+use kafka_view::schema::{Event, FieldType, MessageKind, Secret, Value, Walk};
 use kafka_view::storage::Topic;
 use kafka_view::{ApiKey, DecodeError, Uuid};
 use std::ops::Range;
@@ -174,17 +174,23 @@ impl<'a> Found<'a> {
             let end = start + step.end as usize;
             walked.end = end;
             let last = |len: usize| end.saturating_sub(len)..end;
-            let name = step.field.and_then(|id| message.names().field_info(id)).map_or("", |info| info.name);
+            let info = step.field.and_then(|id| message.names().field_info(id));
+            let name = info.map_or("", |info| info.name);
+            let secret = info.and_then(|info| info.secret);
             match step.event {
+                Event::Value(Value::String(text)) if secret == Some(Secret::ConfigValue) => {
+                    config_value = last(text.len());
+                    walked.values.push(config_value.clone());
+                    if is_sensitive || rules::is_secret_config(config_name, text.as_bytes()) {
+                        self.add(std::mem::take(&mut config_value));
+                    }
+                }
                 Event::Value(Value::String(text)) => {
                     let text = text.as_bytes();
                     walked.values.push(last(text.len()));
                     match name {
+                        _ if secret.is_some() => self.add(last(text.len())),
                         "Name" | "Key" | "key" => (config_name, config_value) = (text, 0..0),
-                        "Value" | "value" if is_sensitive || rules::is_secret_config(config_name, text) => {
-                            self.add(last(text.len()));
-                        }
-                        "Value" => config_value = last(text.len()),
                         // A broker quotes the value that it refuses.
                         "ErrorMessage" if rules::has_credential(text) => self.add(last(text.len())),
                         "Topic" => is_metadata = text == METADATA_TOPIC,
@@ -199,7 +205,7 @@ impl<'a> Found<'a> {
                 Event::EndStruct { .. } if name != "Synonyms" => is_sensitive = false,
                 Event::Value(Value::Bytes(bytes)) => {
                     walked.values.push(last(bytes.len()));
-                    self.bytes_field(name, last(bytes.len()));
+                    self.bytes_field(secret, last(bytes.len()));
                 }
                 Event::Value(Value::Records(records)) => {
                     walked.has_records = true;
@@ -223,15 +229,15 @@ impl<'a> Found<'a> {
         }
     }
 
-    fn bytes_field(&mut self, name: &str, span: Range<usize>) {
+    fn bytes_field(&mut self, secret: Option<Secret>, span: Range<usize>) {
         // Envelopes do not nest, which bounds the recursion.
         let is_request = |bytes| RequestHeaderView::preamble(bytes).is_ok_and(|it| it.api_key != ApiKey::ENVELOPE);
-        match rules::field(name) {
-            Some(Holds::Request) if is_request(self.bytes(span.clone())) => {
+        match secret {
+            Some(Secret::Request) if is_request(self.bytes(span.clone())) => {
                 self.message(span, What::Requests, StartsWith::Header);
             }
-            Some(Holds::Secret | Holds::Request) => self.add(span),
-            Some(Holds::Metadata) => self.metadata(span),
+            Some(Secret::MetadataLog) => self.metadata(span),
+            Some(_) => self.add(span),
             None => {}
         }
     }
