@@ -10,6 +10,9 @@ use crate::sync::lock;
 use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, DecodeError, ErrorCode, Uuid};
 
+/// What identifies a topic.
+const TOPICS: &[Entity] = &[Entity::TopicName, Entity::TopicId];
+
 /// Maximum number of topic IDs to look up at once.
 const MAX_LOOKUP: usize = 512;
 
@@ -46,7 +49,7 @@ impl Client {
         let inherited = lock(&self.sessions).resume(request)?;
         self.tenant.prefix.guard(request)?;
         configs::guard(request)?;
-        let names_topics = request.api == ApiKey::METADATA && request.select(&[Entity::TopicName])?.next().is_some();
+        let names_topics = request.api == ApiKey::METADATA && request.select(TOPICS)?.next().is_some();
         let names = if self.tenant.has_ambiguous_prefix { Name::all_in(request)? } else { Vec::new() };
         let named = request.select(&[Entity::TopicId])?.filter_map(|field| match field.map(|field| field.value) {
             // A zero ID means that the topic is given by name.
