@@ -43,7 +43,7 @@ pub fn run(input: &[u8]) {
 
     if listener.tenant.is_some() {
         for (header, body) in to_broker.iter().filter_map(|frame| RequestHeaderView::split(frame).ok()) {
-            let names = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId];
+            let names = [Entity::TopicName, Entity::TopicId, Entity::GroupId, Entity::TransactionalId];
             for name in names_in(header.request_api_key, MessageKind::Request, header.request_api_version, body, &names)
             {
                 assert!(name.starts_with(PREFIX_OF_TENANT.as_bytes()), "{} {name:?}", header.request_api_key);
@@ -56,7 +56,7 @@ pub fn run(input: &[u8]) {
             assert!(host.starts_with(b"node-") || host == b"gateway", "{api_key} {version} {host:?}");
         }
         if listener.tenant.is_some() {
-            let names = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId];
+            let names = [Entity::TopicName, Entity::TopicId, Entity::GroupId, Entity::TransactionalId];
             for name in names_in(api_key, MessageKind::Response, version, body, &names) {
                 // A refusal repeats the names of the request.
                 let full = [PREFIX_OF_TENANT.as_bytes(), &name].concat();

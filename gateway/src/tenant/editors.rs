@@ -21,11 +21,13 @@ impl<'a> RequestEditor<'a> {
         RequestEditor { client, api, exchange }
     }
 
-    /// The fields to pass to `edit`.
+    /// The fields to pass to `edit`. Admission has checked the topic IDs, so they are needed only for masking.
     pub fn entities(&self) -> &'static [Entity] {
         match self.exchange.has_masks() || Exchange::only_reports_ids(self.api) {
-            true => &[TopicName, GroupId, TransactionalId, TopicPattern, TransactionalIdPattern, TopicId],
-            false => &[TopicName, GroupId, TransactionalId, TopicPattern, TransactionalIdPattern],
+            true => {
+                &[TopicName, GroupId, TransactionalId, CoordinatorKey, TopicPattern, TransactionalIdPattern, TopicId]
+            }
+            false => &[TopicName, GroupId, TransactionalId, CoordinatorKey, TopicPattern, TransactionalIdPattern],
         }
     }
 
@@ -75,7 +77,7 @@ impl<'a> ResponseEditor<'a> {
             // IDs and messages lie between the records, so selecting them stops the response from streaming.
             ApiKey::FETCH | ApiKey::SHARE_FETCH if self.has_masks => &[TopicName, TopicId, ErrorMessage],
             ApiKey::SHARE_FETCH if is_whole => &[ErrorMessage],
-            ApiKey::FETCH | ApiKey::SHARE_FETCH => &[TopicName],
+            ApiKey::FETCH | ApiKey::SHARE_FETCH => Entity::NAMES,
             ApiKey::LIST_CONFIG_RESOURCES => &[TopicName, GroupId, ConfigResource, BrokerId],
             _ => &[
                 TopicName,

@@ -65,10 +65,9 @@ fn earlier_requests_get_their_responses() {
 fn fields_after_streamed_records_are_checked() {
     let records = vec![7; 1_500_000];
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }; 2];
-    let topics =
-        [TopicProduceData { topic_id: TOPICS[0].1, partition_data: (&partitions).into(), ..Default::default() }];
-    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
-    let [classic, flexible] = [8, 13].map(|version| content_of(&request, version));
+    let topic = TopicProduceData { partition_data: (&partitions).into(), ..Default::default() };
+    let classic = content_of(&ProduceRequest::new(&[topic]), 8);
+    let flexible = content_of(&ProduceRequest::new(&[TopicProduceData { topic_id: TOPICS[0].1, ..topic }]), 13);
     // This one ends with the first partition's last record.
     let cut = &classic[..classic.len() - records.len() - 8];
     let bad_tags = [&flexible[..flexible.len() - 1], &OVERFLOWING_ZERO].concat();

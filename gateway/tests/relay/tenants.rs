@@ -52,7 +52,8 @@ fn no_request_names_anything_of_others() {
         let (header, body) = RequestHeaderView::split(request).unwrap();
         let (api, version) = (header.request_api_key, header.request_api_version);
         let schema = Message::of(api, MessageKind::Request).unwrap().schema();
-        let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::AclResource];
+        let entities =
+            [Entity::TopicName, Entity::TopicId, Entity::GroupId, Entity::TransactionalId, Entity::AclResource];
         for field in Select::new(schema, body, version, &entities).into_iter().flatten() {
             let Value::String(name) = field.unwrap().value else { continue };
             assert!(name.is_empty() || name.as_bytes().starts_with(b"a."), "{api} {version}: {name}");
@@ -79,7 +80,7 @@ fn no_response_names_a_broker_or_anything_of_others() {
             *answers += 1;
             let (_, body) = ResponseHeaderView::split(&answer, row.api, row.version).unwrap();
             let schema = Message::of(row.api, MessageKind::Response).unwrap().schema();
-            let names = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId];
+            let names = [Entity::TopicName, Entity::TopicId, Entity::GroupId, Entity::TransactionalId];
             let names = if gateway.port == tenant.port { &names[..] } else { &[] };
             let entities = [&[Entity::Host][..], names].concat();
             for field in Select::new(schema, body, row.version, &entities).unwrap() {
