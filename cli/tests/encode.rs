@@ -18,13 +18,13 @@ fn a_dropped_value_is_named() {
         (
             "OffsetFetchRequest",
             "10",
-            offset_fetch(&json!([{ "name": "orders" }])),
+            offset_fetch(&json!([{ "name": "orders", "topicId": id }])),
             "groups[0].topics[0].name: version 10 lacks this field, which ends with version 9",
         ),
         (
             "OffsetFetchRequest",
             "9",
-            offset_fetch(&json!([{ "name": "a" }, { "topicId": id }, { "topicId": id }])),
+            offset_fetch(&json!([{ "name": "a" }, { "name": "b", "topicId": id }, { "name": "c", "topicId": id }])),
             "groups[0].topics[1].topicId and 1 more: version 9 lacks this field, which begins with version 10",
         ),
         // Zero is not the default of this field.
@@ -49,6 +49,13 @@ fn a_dropped_value_is_named() {
 }
 
 #[test]
+fn a_topics_only_name_is_not_dropped() {
+    let output = encode("OffsetFetchRequest", "10", &offset_fetch(&json!([{ "name": "orders" }])));
+    assert_eq!(output.status, 1);
+    assert!(output.stderr.contains("OffsetFetchRequestTopics.Name: this version does not have"), "{}", output.stderr);
+}
+
+#[test]
 fn a_dropped_default_is_no_loss() {
     for (message, version, json) in [
         ("OffsetFetchRequest", "10", offset_fetch(&json!([{ "name": "" }]))),
@@ -64,7 +71,7 @@ fn a_dropped_default_is_no_loss() {
 #[test]
 fn lines_name_each_dropped_field_once() {
     let line = |name| {
-        let json = offset_fetch(&json!([{ "name": name }]));
+        let json = offset_fetch(&json!([{ "name": name, "topicId": "BwcHBwcHBwcHBwcHBwcHBw" }]));
         format!("{}\n", json!({ "message": "OffsetFetchRequest", "version": 10, "json": json }))
     };
     let output = kafka_view(&["encode", "--lines"], ["", "a", "b"].map(line).concat().as_bytes());
