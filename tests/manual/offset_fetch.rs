@@ -61,10 +61,10 @@ mod print_groups {
     fn names_each_group() {
         print_groups(response(9, &["audit", "secret", "billing"]));
         let expected = [
-            "error: secret failed with GROUP_AUTHORIZATION_FAILED",
-            "error: billing: partition 0 failed with UNSTABLE_OFFSET_COMMIT",
-            "billing: partition 1 resumes at 42",
-            "billing: partition 2 has no offset",
+            r#"error: "secret" failed with GROUP_AUTHORIZATION_FAILED"#,
+            r#"error: "billing": partition 0 failed with UNSTABLE_OFFSET_COMMIT"#,
+            r#""billing": partition 1 resumes at 42"#,
+            r#""billing": partition 2 has no offset"#,
         ];
         assert_eq!(printed()[3..], expected);
     }
