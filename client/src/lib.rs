@@ -43,7 +43,7 @@
 //!
 //! | feature | adds |
 //! |---|---|
-//! | `full` | for hosts: `tokio`, `properties`, `file`, `log` and `native`; it needs a C compiler and Rust 1.87 |
+//! | `full` | for hosts: `tokio`, `properties`, `file`, `log` and `native`; it needs a C compiler |
 //! | `scram` (default) | SCRAM-SHA-256 and SCRAM-SHA-512 |
 //! | `std` | [`Client`] with its blocking clients, `StdNetwork`, and the processor's CRC instructions |
 //! | `tokio` | `std`, [`Client::tokio`], the shared producer, `serve` for concurrent jobs, and `TokioNetwork` |
@@ -52,7 +52,7 @@
 //! | `file` | `std`, [`Client::outbox`] and `FileStorage`, on Unix |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; `zstd` needs a heap |
 //! | `zstd-decode` | consumers read zstd without a heap |
-//! | `native` | for hosts: all four codecs, with faster gzip and zstd; it needs a C compiler and Rust 1.87 |
+//! | `native` | for hosts: all four codecs, with faster gzip and zstd; it needs a C compiler |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
 //! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |
