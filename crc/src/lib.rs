@@ -1,12 +1,12 @@
 //! CRC-32C with the processor's instructions, for `kafka-view`. It needs neither `std` nor a heap, and does not panic.
 //!
 //! This is a separate crate so that `kafka-view` can forbid `unsafe` code. Here, `unsafe` is used only to detect the
-//! instructions and to call them. All input is read through slices. The crate is an implementation detail:
-//! call `kafka_view::records::crc32c` instead.
+//! instructions, to call them, and to turn bytes into vectors. All input is read through slices. The crate is an
+//! implementation detail: call `kafka_view::records::crc32c` instead.
 //!
 //! | processor | instructions | detection |
 //! |---|---|---|
-//! | x86-64 | SSE 4.2, and PCLMULQDQ if present | at run time, except in SGX enclaves and without an operating system |
+//! | x86-64 | SSE 4.2; if present, PCLMULQDQ, or VPCLMULQDQ with AVX2 or AVX-512 | at run time, except in SGX enclaves and without an operating system |
 //! | AArch64 | CRC32 | at run time on Linux and Android, or with the feature `std` |
 //!
 //! Instructions that the target always has, as on Apple's processors, need no detection.

@@ -1,10 +1,9 @@
 //! The CRC instructions of AArch64. They are optional in ARMv8.0, and mandatory from ARMv8.1.
 
 #![allow(unsafe_code, reason = "the instructions may only run after they were detected")]
-#![allow(unused_unsafe, reason = "in Rust 1.86, intrinsics are unsafe even where their features are enabled")]
 
-use super::lanes;
-use core::arch::aarch64::{__crc32cb, __crc32cd};
+use super::lanes::{self, CrcInstructions};
+use core::arch::aarch64::{__crc32cb, __crc32cd, __crc32ch, __crc32cw};
 
 #[inline]
 pub(crate) fn update(register: u32, bytes: &[u8]) -> Option<u32> {
@@ -34,9 +33,43 @@ fn detect_crc() -> bool {
 
 #[target_feature(enable = "crc")]
 fn in_three_lanes(register: u32, bytes: &[u8]) -> u32 {
-    // SAFETY: this function enables the instruction.
-    let feed_word = |register: u64, word| unsafe { __crc32cd(register as u32, word) }.into();
-    // SAFETY: as above.
-    let feed_byte = |register, byte| unsafe { __crc32cb(register, byte) };
-    lanes::in_three_lanes(register, bytes, feed_word, feed_byte)
+    lanes::in_three_lanes(Crc::new(), register, bytes)
+}
+
+/// Proves that the processor has the CRC instructions.
+#[derive(Clone, Copy)]
+struct Crc(());
+
+impl Crc {
+    #[inline]
+    #[target_feature(enable = "crc")]
+    fn new() -> Self {
+        Crc(())
+    }
+}
+
+impl CrcInstructions for Crc {
+    #[inline(always)]
+    fn feed_word(self, register: u64, word: u64) -> u64 {
+        // SAFETY: `self` proves that the processor has the instruction.
+        unsafe { __crc32cd(register as u32, word) }.into()
+    }
+
+    #[inline(always)]
+    fn feed_u32(self, register: u32, value: u32) -> u32 {
+        // SAFETY: `self` proves that the processor has the instruction.
+        unsafe { __crc32cw(register, value) }
+    }
+
+    #[inline(always)]
+    fn feed_u16(self, register: u32, value: u16) -> u32 {
+        // SAFETY: `self` proves that the processor has the instruction.
+        unsafe { __crc32ch(register, value) }
+    }
+
+    #[inline(always)]
+    fn feed_u8(self, register: u32, value: u8) -> u32 {
+        // SAFETY: `self` proves that the processor has the instruction.
+        unsafe { __crc32cb(register, value) }
+    }
 }

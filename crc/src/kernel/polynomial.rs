@@ -11,11 +11,26 @@ const ONE: u32 = 1 << 31;
 /// Returns x^`exponent`.
 pub(super) const fn power_of_x(mut exponent: usize) -> u32 {
     let mut power = ONE;
+    let mut square = times_x(ONE);
     while exponent > 0 {
-        power = times_x(power);
-        exponent -= 1;
+        if exponent % 2 == 1 {
+            power = multiply(power, square);
+        }
+        square = multiply(square, square);
+        exponent /= 2;
     }
     power
+}
+
+/// Returns `value` / x^`exponent`.
+#[cfg(target_arch = "x86_64")]
+pub(super) const fn divide_by_power_of_x(mut value: u32, mut exponent: usize) -> u32 {
+    while exponent > 0 {
+        // Adding the polynomial clears the term x^0, which makes the value a multiple of x.
+        value = if value & ONE == 0 { value << 1 } else { ((value ^ CASTAGNOLI) << 1) | 1 };
+        exponent -= 1;
+    }
+    value
 }
 
 pub(super) const fn multiply(mut a: u32, mut b: u32) -> u32 {
