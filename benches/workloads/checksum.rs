@@ -20,7 +20,7 @@ pub fn workloads() -> Vec<Workload> {
     all
 }
 
-fn input(len: usize) -> Vec<u8> {
+pub fn input(len: usize) -> Vec<u8> {
     (0..=u8::MAX).cycle().take(len).collect()
 }
 

@@ -56,8 +56,9 @@ pub fn responses() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-fn batch(offsets: impl IntoIterator<Item = i64>, value_len: usize) -> Vec<u8> {
-    let mut buf = vec![0; 1 << 17];
+/// A batch with a value of this length at each offset. It must not exceed 1 MiB.
+pub fn batch(offsets: impl IntoIterator<Item = i64>, value_len: usize) -> Vec<u8> {
+    let mut buf = vec![0; 1 << 20];
     let settings = BatchSettings { base_offset: None, ..Default::default() };
     let mut builder = RecordBatchBuilder::new(&mut buf, settings).unwrap();
     for offset in offsets {

@@ -12,8 +12,8 @@ pub fn workloads() -> Vec<Workload> {
     let (value, by_hand) = (response(), floor::OffsetFetchResponse::new(TOPICS, PARTITIONS));
     let bytes = encoded(&value, 9);
     let request = request();
-    let names = leak((0..TOPICS).map(|i| format!("topic-{i:03}")));
-    let offsets = leak((0..PARTITIONS).map(|index| (index, 1_000_000 + i64::from(index))));
+    let names = topic_names(TOPICS);
+    let offsets = offsets();
     let all_topics = encoded(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("group")]), 9);
     let mut all = vec![
         Workload::read("read OffsetFetch request", "requested_groups", &request, by_requested_groups),
@@ -41,15 +41,15 @@ pub fn workloads() -> Vec<Workload> {
 pub fn responses() -> [(&'static str, Vec<u8>); 2] {
     [
         ("read OffsetFetch", encoded(&response(), 9)),
-        ("read OffsetFetch, metadata of 200 B", encoded(&response_with_metadata("m".repeat(200).leak()), 9)),
+        ("read OffsetFetch, metadata of 200 B", encoded(&response_of(TOPICS, "m".repeat(200).leak()), 9)),
     ]
 }
 
 pub fn response() -> OffsetFetchResponse<'static> {
-    response_with_metadata("")
+    response_of(TOPICS, "")
 }
 
-fn response_with_metadata(metadata: &'static str) -> OffsetFetchResponse<'static> {
+pub fn response_of(topics: i32, metadata: &'static str) -> OffsetFetchResponse<'static> {
     let partitions = leak((0..PARTITIONS).map(|partition_index| OffsetFetchResponsePartitions {
         partition_index,
         committed_offset: 1_000_000 + i64::from(partition_index),
@@ -57,7 +57,7 @@ fn response_with_metadata(metadata: &'static str) -> OffsetFetchResponse<'static
         metadata: Some(metadata.into()),
         ..Default::default()
     }));
-    let topics = leak((0..TOPICS).map(|i| OffsetFetchResponseTopics {
+    let topics = leak((0..topics).map(|i| OffsetFetchResponseTopics {
         name: (&*format!("topic-{i:03}").leak()).into(),
         partitions: partitions.into(),
         ..Default::default()
@@ -67,7 +67,17 @@ fn response_with_metadata(metadata: &'static str) -> OffsetFetchResponse<'static
     OffsetFetchResponse { groups: groups.into(), ..Default::default() }
 }
 
-fn partition(&(index, offset): &(i32, i64)) -> OffsetFetchResponsePartitions<'static> {
+pub fn topic_names(topics: i32) -> &'static [String] {
+    leak((0..topics).map(|i| format!("topic-{i:03}")))
+}
+
+/// The index and the offset of each partition of a topic.
+pub fn offsets() -> &'static [(i32, i64)] {
+    leak((0..PARTITIONS).map(|index| (index, 1_000_000 + i64::from(index))))
+}
+
+#[inline]
+pub fn partition(&(index, offset): &(i32, i64)) -> OffsetFetchResponsePartitions<'static> {
     OffsetFetchResponsePartitions {
         committed_leader_epoch: 7,
         ..OffsetFetchResponsePartitions::new(index, Some(offset))

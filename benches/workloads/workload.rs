@@ -38,6 +38,20 @@ impl Workload {
         Workload::transform(name, way, &[], len, move |_, output| run(output) as u64)
     }
 
+    /// An operation that appends `len` bytes to an empty `Vec` with enough capacity.
+    pub fn append(
+        name: impl Into<String>,
+        way: &'static str,
+        len: usize,
+        run: impl Fn(&mut Vec<u8>) + 'static,
+    ) -> Self {
+        Workload::with_vec(name, way, &[], len, move |_, output| {
+            output.clear();
+            run(output);
+            output.len() as u64
+        })
+    }
+
     /// An operation that reads, and writes at most `len` bytes.
     pub fn transform(
         name: impl Into<String>,

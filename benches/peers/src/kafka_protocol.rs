@@ -21,8 +21,7 @@ pub fn workloads() -> Vec<Workload> {
     }
     let plain = consume::responses().into_iter().map(|(name, bytes)| (name.to_owned(), bytes));
     for (name, bytes) in plain.chain(crate::compressed::responses()) {
-        let member = RefCell::new(Member::default());
-        all.push(read(name, &bytes, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut())));
+        all.push(consume(&name, &bytes));
     }
     for (name, bytes) in offset_fetch::responses() {
         all.push(read(name, &bytes, |mut bytes| {
@@ -61,17 +60,11 @@ pub fn workloads() -> Vec<Workload> {
     all.push(read("read Fetch", &fetch::response(), fetch_response));
     let request = encoded(&produce::request(), produce::VERSION);
     all.push(read("read Produce", &request, produce_request));
-    let mut value = ProduceRequest::decode(&mut Bytes::from(request.clone()), produce::VERSION).unwrap();
-    for partition in &mut value.topic_data[0].partition_data {
-        partition.records = Some(Bytes::from_static(produce::batch(partition.index)));
-    }
-    all.push(write("write Produce", &request, move |buf| value.encode(buf, produce::VERSION).unwrap()));
+    all.push(append_produce("write Produce", &request));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode(&mut Bytes::from(request.clone()), 1).unwrap();
     all.push(write("write ShareFetch", &request, move |buf| value.encode(buf, 1).unwrap()));
-    let offsets = encoded(&offset_fetch::response(), 9);
-    let value = OffsetFetchResponse::decode(&mut Bytes::from(offsets.clone()), 9).unwrap();
-    all.push(write("write OffsetFetch", &offsets, move |buf| value.encode(buf, 9).unwrap()));
+    all.push(append_offsets("write OffsetFetch", &encoded(&offset_fetch::response(), 9)));
     let response = metadata::large_response();
     all.push(rewrite("rewrite Metadata", &response, response.len(), |response| {
         for broker in &mut response.brokers {
@@ -87,18 +80,46 @@ pub fn workloads() -> Vec<Workload> {
     all
 }
 
+pub fn consume(name: &str, response: &[u8]) -> Workload {
+    let member = RefCell::new(Member::default());
+    read(name, response, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut()))
+}
+
+/// Has the result of [`consume`] if all records are acquired, but neither selects nor acknowledges them.
+pub fn read_acquired(name: &str, response: &[u8]) -> Workload {
+    read(name, response, |mut bytes| {
+        let mut sum = 0;
+        for topic in ShareFetchResponse::decode(&mut bytes, 1).unwrap().responses {
+            for p in topic.partitions {
+                sum += p.acquired_records.iter().map(|r| (r.last_offset - r.first_offset + 1) as u64).sum::<u64>();
+                sum += every_record(p.records);
+            }
+        }
+        sum
+    })
+}
+
+pub fn append_produce(name: &str, request: &[u8]) -> Workload {
+    let mut value = ProduceRequest::decode(&mut Bytes::copy_from_slice(request), produce::VERSION).unwrap();
+    for partition in &mut value.topic_data[0].partition_data {
+        partition.records = Some(Bytes::from_static(produce::batch(partition.index)));
+    }
+    write(name, request, move |buf| value.encode(buf, produce::VERSION).unwrap())
+}
+
+pub fn append_offsets(name: &str, response: &[u8]) -> Workload {
+    let value = OffsetFetchResponse::decode(&mut Bytes::copy_from_slice(response), 9).unwrap();
+    write(name, response, move |buf| value.encode(buf, 9).unwrap())
+}
+
 /// Copies the input into the `Bytes` that the decoder needs. The copy is not part of the operation.
 fn read(name: impl Into<String>, bytes: &[u8], run: impl Fn(Bytes) -> u64 + 'static) -> Workload {
     let counted = Bytes::copy_from_slice(bytes);
     Workload::read(name, WAY, bytes, move |_| run(counted.clone()))
 }
 
-fn write(name: &'static str, expected: &[u8], run: impl Fn(&mut Vec<u8>) + 'static) -> Workload {
-    Workload::with_vec(name, WAY, &[], expected.len(), move |_, buf| {
-        buf.clear();
-        run(buf);
-        buf.len() as u64
-    })
+fn write(name: &str, expected: &[u8], run: impl Fn(&mut Vec<u8>) + 'static) -> Workload {
+    Workload::append(name, WAY, expected.len(), run)
 }
 
 fn rewrite(name: &str, bytes: &[u8], len: usize, change: impl Fn(&mut MetadataResponse) + 'static) -> Workload {

@@ -94,9 +94,33 @@ pub fn compressed_workloads() -> Vec<Workload> {
     crate::compressed::responses().iter().map(|(name, bytes)| consume(name, bytes)).collect()
 }
 
-fn consume(name: &str, response: &[u8]) -> Workload {
+pub fn consume(name: &str, response: &[u8]) -> Workload {
     let member = RefCell::new(Member::default());
     Workload::read(name, WAY, response, move |bytes| consume_share_fetch(bytes, &mut member.borrow_mut()))
+}
+
+/// Has the result of [`consume`] if all records are acquired, but neither selects nor acknowledges them.
+pub fn read_acquired(name: &str, response: &[u8]) -> Workload {
+    Workload::read(name, WAY, response, |mut bytes| {
+        let mut sum = 0;
+        for topic in ShareFetchResponse::decode_borrow(&mut bytes, 1).unwrap().responses {
+            for p in topic.partitions {
+                sum += p.acquired_records.iter().map(|r| (r.last_offset - r.first_offset + 1) as u64).sum::<u64>();
+                sum += every_record(p.records);
+            }
+        }
+        sum
+    })
+}
+
+pub fn append_produce(name: &str, request: &[u8]) -> Workload {
+    let value = produce_value(request);
+    Workload::append(name, WAY, request.len(), move |out| value.encode(out, produce::VERSION).unwrap())
+}
+
+pub fn append_offsets(name: &str, response: &[u8]) -> Workload {
+    let value = OffsetFetchResponse::decode_borrow(&mut &*response.to_vec().leak(), 9).unwrap();
+    Workload::append(name, WAY, response.len(), move |out| value.encode(out, 9).unwrap())
 }
 
 fn write(message: &impl Encode, buf: &mut [u8], version: i16) -> usize {
@@ -213,11 +237,16 @@ fn write_records() -> Workload {
     })
 }
 
-/// Only the owned struct takes finished batches as bytes. The borrowed one would encode their records again.
 fn write_produce(request: &[u8]) -> Workload {
+    let value = produce_value(request);
+    Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION))
+}
+
+/// Only the owned struct takes finished batches as bytes. The borrowed one would encode their records again.
+fn produce_value(request: &[u8]) -> owned::produce_request::ProduceRequest {
     let mut value = owned::produce_request::ProduceRequest::decode(&mut &*request, produce::VERSION).unwrap();
     for partition in &mut value.topic_data[0].partition_data {
         partition.records = Some(RecordsPayload::Raw(produce::batch(partition.index).into()));
     }
-    Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION))
+    value
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | none | runs each operation once, for callgrind |
 //! | `time` | prints the time of each operation, in nanoseconds |
+//! | `shapes` | the same, for the workloads in which other libraries come closest |
 //! | `sizes` | prints the output size of each compressor |
 //! | `inputs DIR` | writes the messages that the Go and Java programs read, named after their workloads |
 //!
@@ -13,10 +14,11 @@
 mod bare_loops;
 mod codecs;
 mod compressed;
-#[cfg(not(feature = "native"))]
+#[cfg_attr(feature = "native", expect(dead_code, reason = "this build runs only some workloads with it"))]
 mod kafka_protocol;
-#[cfg_attr(feature = "native", expect(dead_code, reason = "this build reads only compressed batches with it"))]
+#[cfg_attr(feature = "native", expect(dead_code, reason = "this build runs only some workloads with it"))]
 mod krabka;
+mod shapes;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -32,10 +34,11 @@ fn main() -> ExitCode {
     match args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [] => workloads::run_for_callgrind(all()),
         ["time"] => print_times(all()),
+        ["shapes"] => print_times(closest()),
         ["sizes"] => codecs::print_sizes(OURS),
         ["inputs", folder] => write_inputs(Path::new(folder)),
         _ => {
-            eprintln!("usage: kafka-view-peers [time | sizes | inputs DIR]");
+            eprintln!("usage: kafka-view-peers [time | shapes | sizes | inputs DIR]");
             return ExitCode::from(2);
         }
     }
@@ -49,6 +52,8 @@ fn all() -> Vec<Workload> {
     more.extend(codecs::workloads(OURS));
     more.extend(compressed::by_delivery("portable"));
     more.extend(krabka::compressed_workloads());
+    more.extend(shapes::uncompressed());
+    more.extend(shapes::checksums());
     workloads::all(more)
 }
 
@@ -59,7 +64,26 @@ fn all() -> Vec<Workload> {
     all.extend(compressed::by_delivery(OURS));
     all.extend(bare_loops::workloads());
     all.extend(krabka::compressed_workloads());
+    all.extend(shapes::zstd(OURS));
     all.sort_by(|a, b| a.name.cmp(&b.name));
+    all
+}
+
+fn closest() -> Vec<Workload> {
+    const CLOSE: [&str; 3] = ["values of 100 kB", "100 batches of 1 record", "small transactions"];
+    let mut all = consume::workloads();
+    for (name, bytes) in consume::responses() {
+        all.extend([krabka::consume(name, &bytes), kafka_protocol::consume(name, &bytes)]);
+    }
+    all.retain(|workload| CLOSE.iter().any(|shape| workload.name.ends_with(shape)));
+    all.extend(shapes::uncompressed());
+    all.extend(shapes::zstd(OURS));
+    all.extend(shapes::checksums());
+    all.sort_by(|a, b| a.name.cmp(&b.name));
+    for ways in all.chunk_by_mut(|a, b| a.name == b.name) {
+        let expected = ways[0].checksum();
+        assert!(ways.iter_mut().all(|way| way.checksum() == expected), "the results of {} differ", ways[0].name);
+    }
     all
 }
 
