@@ -100,6 +100,10 @@
 //! at least 128 KiB. Java and librdkafka declare 2 MiB even for one record, so `zstd-decode` needs memory for their whole
 //! decompressed batch, and no more.
 //!
+//! On hosts, a [`Decompressor`] keeps a zstd window of up to 2 MiB for its next payload. It frees a larger one when the payload
+//! ends, fails or is replaced. With `native`, each thread also keeps libzstd's latest contexts for later calls: at most 700 KB for
+//! compression, and 3 MB for decompression.
+//!
 //! If the window cannot be allocated, zstd reports [`OutOfMemory`](DecompressErrorKind::OutOfMemory). Its small allocations
 //! abort instead, and gzip with `native` panics.
 //!

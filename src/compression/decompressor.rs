@@ -27,7 +27,8 @@ use core::sync::atomic::{AtomicUsize, Ordering};
 /// Decompresses payloads, one at a time, through memory that may be smaller than their output.
 ///
 /// Create it once and reuse it: its state takes up to 10.8 KB with the features `gzip` or `zstd-decode`, or both, and 0.3 KB
-/// otherwise. With `native`, the state of both codecs is on the heap.
+/// otherwise. With `native`, the state of both codecs is on the heap, where it is
+/// [kept for the next payload](super#memory).
 /// Pass the decompressor to a [`RecordReader`](crate::records::RecordReader) or a
 /// [`ChunkedEvents`](crate::ChunkedEvents) to read the records of compressed batches.
 /// To read other payloads, [`start`](Self::start) one, decompress pieces with [`fill`](Self::fill), and get
@@ -60,6 +61,9 @@ pub struct Decompressor<'w> {
     // Not part of `codec`, because they are too large to be replaced for each payload.
     #[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
     tables: Tables,
+    /// Not part of `codec` either, because setting it up takes longer than decompressing a small payload.
+    #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+    zstd: Zstd,
     /// The final result, after the end of the payload.
     end: Option<Result<(), DecompressError>>,
     /// The position of the next compressed byte.
@@ -77,8 +81,10 @@ enum State {
     Snappy,
     #[cfg(feature = "lz4")]
     Lz4(Lz4),
-    #[cfg(feature = "zstd-decode")]
+    #[cfg(kafka_view_zstd_heap_free)]
     Zstd(Zstd),
+    #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+    Zstd,
 }
 
 impl<'w> Decompressor<'w> {
@@ -95,6 +101,8 @@ impl<'w> Decompressor<'w> {
             codec: State::None,
             #[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
             tables: Tables::new(),
+            #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+            zstd: Zstd::new(),
             end: Some(Err(DecompressError::new(Kind::Interrupted, 0))), // until `start`
             at: 0,
             payload: 0,
@@ -117,6 +125,8 @@ impl<'w> Decompressor<'w> {
     /// Same as [`start`](Self::start).
     pub fn start_with_magic(&mut self, magic: i8, codec: Codec) -> Result<(), DecompressError> {
         self.codec = State::new(magic, codec).ok_or(DecompressError::new(Kind::Unavailable(codec), 0))?;
+        #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+        self.zstd.end_payload();
         self.output.clear();
         (self.end, self.at, self.payload) = (None, 0, 0);
         Ok(())
@@ -184,7 +194,7 @@ impl<'w> Decompressor<'w> {
             #[cfg(kafka_view_zstd_heap_free)]
             State::Zstd(zstd) => zstd.fill(self.tables.zstd(), input, output),
             #[cfg(any(feature = "zstd", feature = "zstd-native"))]
-            State::Zstd(zstd) => zstd.fill(input, output),
+            State::Zstd => self.zstd.fill(input, output),
         };
         self.at = input.at();
         self.end = match result {
@@ -193,6 +203,10 @@ impl<'w> Decompressor<'w> {
             Err(Halt::Error(DecompressError { kind: Kind::MemoryTooSmall { .. }, .. })) => None,
             Err(Halt::Error(error)) => Some(Err(error)),
         };
+        #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+        if self.end.is_some() {
+            self.zstd.end_payload();
+        }
         if self.output.total() > before { Ok(true) } else { result }
     }
 }
@@ -212,6 +226,21 @@ impl Decompressor<'_> {
         NEXT.store(payload.wrapping_add(2), Ordering::Relaxed);
         self.payload = payload;
         Ok(payload)
+    }
+
+    /// Frees a large window, for a reader that has stopped before the end of its payload.
+    #[inline]
+    pub(crate) fn abandon_payload(&mut self) {
+        #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+        if self.zstd.has_large_window() {
+            self.zstd.end_payload();
+            self.end = Some(Err(DecompressError::new(Kind::Interrupted, self.at)));
+        }
+    }
+
+    #[cfg(all(test, feature = "zstd", feature = "zstd-native"))]
+    pub(crate) fn has_zstd_decoder(&self) -> bool {
+        self.zstd.has_decoder()
     }
 
     /// Whether the payload with this number is still the current one.
@@ -249,8 +278,10 @@ impl State {
             Codec::Snappy => State::Snappy,
             #[cfg(feature = "lz4")]
             Codec::Lz4 => State::Lz4(Lz4::new(magic != 0)),
-            #[cfg(feature = "zstd-decode")]
+            #[cfg(kafka_view_zstd_heap_free)]
             Codec::Zstd => State::Zstd(Zstd::new()),
+            #[cfg(any(feature = "zstd", feature = "zstd-native"))]
+            Codec::Zstd => State::Zstd,
             #[allow(unreachable_patterns, reason = "only unknown codecs are left if all features are on")]
             _ => return None,
         })

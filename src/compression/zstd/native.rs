@@ -1,11 +1,14 @@
 //! The back end in C: libzstd. It allocates with `malloc`, not with Rust's global allocator.
 
+mod reused;
+
 use super::block_decoder::BlockDecoder;
 use super::format::{Block, BlockHeader, MAX_BLOCK_SIZE, header};
 use crate::compression::compress_error::CompressError;
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use crate::compression::sink::Sink;
 use alloc::boxed::Box;
+use reused::Reused;
 use zstd_safe::zstd_sys::{ZSTD_EndDirective, ZSTD_ErrorCode};
 use zstd_safe::{CCtx, CParameter, DCtx, ErrorCode, InBuffer, OutBuffer, ResetDirective};
 
@@ -15,7 +18,7 @@ const LEVEL: i32 = 3;
 const WINDOW_LOG: u32 = 19;
 
 pub(crate) struct Decoder {
-    context: DCtx<'static>,
+    context: Reused<DCtx<'static>>,
     /// The next byte of output. Reading ahead is the only way to learn whether libzstd has more.
     next: Option<u8>,
 }
@@ -23,11 +26,8 @@ pub(crate) struct Decoder {
 impl BlockDecoder for Decoder {
     fn start(previous: Option<Box<Self>>, window_size: usize) -> Result<Box<Self>, Kind> {
         // Without reuse, each tiny frame of a payload could map and unmap a large window.
-        let mut decoder = match previous {
-            Some(decoder) => decoder,
-            None => Box::new(Decoder { context: DCtx::try_create().ok_or(Kind::OutOfMemory)?, next: None }),
-        };
-        decoder.context.reset(ResetDirective::SessionOnly).map_err(error_kind)?;
+        let mut decoder = previous.unwrap_or_else(|| Box::new(Decoder { context: Reused::new(), next: None }));
+        decoder.context()?.reset(ResetDirective::SessionOnly).map_err(error_kind)?;
         decoder.feed(&header(0, window_size))?;
         Ok(decoder)
     }
@@ -52,6 +52,10 @@ impl BlockDecoder for Decoder {
 }
 
 impl Decoder {
+    fn context(&mut self) -> Result<&mut DCtx<'static>, Kind> {
+        self.context.context().ok_or(Kind::OutOfMemory)
+    }
+
     /// Feeds libzstd input up to the end of the current block at most, and reads one byte of output ahead.
     fn feed(&mut self, input: &[u8]) -> Result<(), Kind> {
         let mut next = [0];
@@ -61,7 +65,7 @@ impl Decoder {
 
     fn stream(&mut self, input: &[u8], output: &mut [u8]) -> Result<usize, Kind> {
         let mut output = OutBuffer::around(output);
-        self.context.decompress_stream(&mut output, &mut InBuffer::around(input)).map_err(error_kind)?;
+        self.context()?.decompress_stream(&mut output, &mut InBuffer::around(input)).map_err(error_kind)?;
         Ok(output.pos())
     }
 }
@@ -76,11 +80,13 @@ fn error_kind(code: ErrorCode) -> Kind {
 #[inline(never)]
 pub(crate) fn compress(input: &[u8], out: &mut Sink<'_>) -> Result<(), CompressError> {
     // The parameters are valid and the output accepts everything, so only an allocation can fail.
-    let mut context = CCtx::try_create().ok_or(CompressError::OutOfMemory)?;
-    compress_with(&mut context, input, out).map_err(|_| CompressError::OutOfMemory)
+    let mut reused = Reused::<CCtx<'static>>::new();
+    let context = reused.context().ok_or(CompressError::OutOfMemory)?;
+    compress_with(context, input, out).map_err(|_| CompressError::OutOfMemory)
 }
 
 pub(super) fn compress_with(context: &mut CCtx<'_>, input: &[u8], out: &mut Sink<'_>) -> Result<(), ErrorCode> {
+    context.reset(ResetDirective::SessionOnly)?;
     context.set_parameter(CParameter::CompressionLevel(LEVEL))?;
     context.set_parameter(CParameter::WindowLog(WINDOW_LOG))?;
     context.set_parameter(CParameter::ChecksumFlag(true))?;
@@ -98,7 +104,7 @@ pub(super) fn compress_with(context: &mut CCtx<'_>, input: &[u8], out: &mut Sink
 
 #[cfg(test)]
 impl Decoder {
-    pub(super) fn heap(&self) -> usize {
-        self.context.sizeof()
+    pub(super) fn heap(&mut self) -> usize {
+        self.context().unwrap().sizeof()
     }
 }

@@ -7,17 +7,37 @@ use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use crate::compression::output::Output;
 use crate::compression::payload::Halt;
 use crate::window::Input;
+use crate::wire::SMALL;
 use alloc::boxed::Box;
 
-/// Decompresses the frames of a payload.
+/// The largest window that is kept for the next payload: what Java and librdkafka declare at their default level.
+/// A microcontroller has no heap to spare for it.
+const MAX_KEPT_WINDOW_SIZE: usize = if SMALL { 0 } else { 2 << 20 };
+
+/// Decompresses the frames of one payload at a time.
 pub(crate) struct OnHeap<D> {
     decoder: Option<Box<D>>,
     frame: Option<Box<Frame>>,
+    /// The largest window that the decoder has had.
+    max_window_size: usize,
 }
 
 impl<D: BlockDecoder> OnHeap<D> {
     pub(crate) const fn new() -> Self {
-        OnHeap { decoder: None, frame: None }
+        OnHeap { decoder: None, frame: None, max_window_size: 0 }
+    }
+
+    /// Ends the payload, wherever it is. The decoder is kept for the next one, unless its window is large.
+    pub(in crate::compression) fn end_payload(&mut self) {
+        self.frame = None;
+        if self.has_large_window() {
+            *self = Self::new();
+        }
+    }
+
+    #[inline]
+    pub(in crate::compression) fn has_large_window(&self) -> bool {
+        self.max_window_size > MAX_KEPT_WINDOW_SIZE
     }
 
     #[inline(never)]
@@ -29,12 +49,12 @@ impl<D: BlockDecoder> OnHeap<D> {
         loop {
             let (Some(frame), Some(decoder)) = (&mut self.frame, self.decoder.as_deref_mut()) else {
                 if !Frame::find(input)? {
-                    self.decoder = None;
                     return Ok(false);
                 }
                 let frame = self.frame.insert(Box::new(Frame::read_header(input, output)?));
                 // With a smaller window, libzstd would also lower its limit on the size of a block.
                 let window_size = frame.window_size().max(MAX_BLOCK_SIZE).next_power_of_two();
+                self.max_window_size = self.max_window_size.max(window_size);
                 self.decoder = Some(D::start(self.decoder.take(), window_size).map_err(|kind| input.error(kind))?);
                 continue;
             };
@@ -50,6 +70,11 @@ impl<D: BlockDecoder> OnHeap<D> {
                 self.frame = None;
             }
         }
+    }
+
+    #[cfg(all(test, feature = "zstd", feature = "zstd-native"))]
+    pub(in crate::compression) fn has_decoder(&self) -> bool {
+        self.decoder.is_some()
     }
 
     #[cfg(all(test, feature = "zstd-native"))]

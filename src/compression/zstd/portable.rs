@@ -28,12 +28,13 @@ pub(crate) struct Decoder {
 
 impl BlockDecoder for Decoder {
     fn start(previous: Option<Box<Self>>, window_size: usize) -> Result<Box<Self>, Kind> {
-        let (mut context, buffer) = match previous {
-            Some(decoder) => (decoder.context, decoder.buffer),
-            None => (Box::new(Context::EMPTY), Vec::new()),
-        };
-        context.start_frame();
-        Ok(Box::new(Decoder { context, window_size, buffer, ready: 0..0 }))
+        let new =
+            || Box::new(Decoder { context: Box::new(Context::EMPTY), window_size, buffer: Vec::new(), ready: 0..0 });
+        let mut decoder = previous.unwrap_or_else(new);
+        decoder.context.start_frame();
+        decoder.window_size = window_size;
+        decoder.ready = 0..0;
+        Ok(decoder)
     }
 
     fn decode(&mut self, block: &Block<'_>) -> Result<(), Kind> {

@@ -7,6 +7,7 @@ use super::{native, portable};
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use crate::compression::output::Output;
 use crate::compression::sink::Sink;
+use crate::compression::{Codec, Decompressor};
 use crate::window::Input;
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -117,5 +118,60 @@ fn compressing_with_libzstd_takes_a_bounded_heap() {
         let mut context = zstd_safe::CCtx::create();
         native::compress_with(&mut context, &vec![0; len], &mut Sink::new(&mut [])).unwrap();
         assert!(context.sizeof() < most, "{} bytes for {len}", context.sizeof());
+    }
+}
+
+#[test]
+fn an_idle_decompressor_keeps_its_decoder_unless_the_window_is_large() {
+    let mut memory = [0; 100];
+    let mut decompressor = Decompressor::new(&mut memory, u64::MAX);
+    for (window, is_kept) in [(2 << 20, !crate::wire::SMALL), (4 << 20, false), (MAX_BLOCK_SIZE, !crate::wire::SMALL)] {
+        let frame = [&header(0, window)[..], &run(5, false), &run(5, true)].concat();
+        for payload in [&frame[..], &frame[..frame.len() - 1]] {
+            let mut input = payload;
+            decompressor.start(Codec::Zstd).unwrap();
+            while decompressor.fill(&mut input) == Ok(true) {}
+            assert_eq!(decompressor.has_zstd_decoder(), is_kept, "after a payload with a window of {window}");
+        }
+        decompressor.start(Codec::Zstd).unwrap();
+        assert_eq!(decompressor.fill(&mut &frame[..]), Ok(true));
+        decompressor.start(Codec::None).unwrap();
+        assert_eq!(decompressor.has_zstd_decoder(), is_kept, "after replacing a payload with a window of {window}");
+    }
+}
+
+#[test]
+fn a_failed_or_unfinished_payload_does_not_affect_the_next_one() {
+    fn check<D: BlockDecoder>() {
+        let content = text(3000);
+        let mut kept = OnHeap::<D>::new();
+        for frame in frames(&content) {
+            for at in 0..frame.len() {
+                let mut damaged = frame.clone();
+                damaged[at] ^= 0x21;
+                // The limit stops the third payload while the decoder has output ready.
+                for (payload, limit) in [(&damaged[..], 3000), (&frame[..at], 3000), (&frame[..], at)] {
+                    let expected = read(&mut OnHeap::<D>::new(), payload, limit);
+                    assert!(read(&mut kept, payload, limit) == expected, "{at}");
+                    kept.end_payload();
+                    assert!(read(&mut kept, &frame, 3000).as_ref() == Ok(&content), "{at}");
+                    kept.end_payload();
+                }
+            }
+        }
+    }
+    check::<native::Decoder>();
+    check::<portable::Decoder>();
+}
+
+#[test]
+fn a_reused_context_compresses_like_a_new_one() {
+    for len in [20_000, 100, 0, 5000, 300_000, 100] {
+        let content = text(len);
+        let mut frame = vec![0; len + 100];
+        let mut sink = Sink::new(&mut frame);
+        native::compress_with(&mut zstd_safe::CCtx::create(), &content, &mut sink).unwrap();
+        let frame_len = sink.finish().unwrap();
+        assert!(frames(&content)[0] == frame[..frame_len], "{len}");
     }
 }
