@@ -11,13 +11,13 @@
 
 use crate::api_key::ApiKey;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, FieldId};
-#[cfg(feature = "alloc")]
-use crate::message::append_encoded;
 use crate::message::{Decode, Encode, Request, Response};
 use crate::messages::api_versions::ApiVersionsResponseView;
 use crate::messages::header::{
     PlainRequestHeader, RequestHeader, RequestHeaderView, RequestPreamble, ResponseHeader, ResponseHeaderView,
 };
+#[cfg(feature = "alloc")]
+use crate::wire::append_message;
 use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -242,20 +242,21 @@ pub fn encode_request<R: Request>(
 
 /// Appends a request to `out`, ready to send, and returns its length. After an error, `out` is unchanged.
 ///
-/// Like [`Encode::append_to`], it may encode the message twice.
+/// Like [`Encode::append_to`], it may take several passes over the message.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
 #[cfg(feature = "alloc")]
 #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
-pub fn append_request(
-    request: &impl Request,
+pub fn append_request<R: Request>(
+    request: &R,
     version: i16,
     correlation_id: i32,
     client_id: Option<Str<'_>>,
     out: &mut Vec<u8>,
 ) -> Result<usize, EncodeError> {
-    append_encoded(out, |buf| encode_request(request, version, correlation_id, client_id, buf))
+    let preamble = RequestPreamble { api_key: R::API_KEY, api_version: version, correlation_id };
+    append_frame(request, version, out, |buf| Ok(Frame::request(preamble, client_id, buf)))
 }
 
 /// Writes a request as [`encode_request`] does, but with this header, including its tagged fields. The
@@ -281,11 +282,7 @@ pub fn encode_request_with_header<R: Request>(
     header: &RequestHeader<'_>,
     buf: &mut [u8],
 ) -> Result<usize, EncodeError> {
-    if header.request_api_key != R::API_KEY {
-        return Err(EncodeError { kind: EncodeErrorKind::WrongType, field: FieldId::default(), offset: 0 });
-    }
-    let version = header.request_api_version;
-    Frame::start(header, R::API_KEY.request_header_version(version), R::API_KEY, version, buf).encode(request)
+    Frame::with_header(R::API_KEY, header, buf)?.encode(request)
 }
 
 /// Appends a request with this header to `out`, and returns its length. After an error, `out` is unchanged.
@@ -294,12 +291,12 @@ pub fn encode_request_with_header<R: Request>(
 /// The errors of [`encode_request_with_header`], except for a buffer that is too small.
 #[cfg(feature = "alloc")]
 #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
-pub fn append_request_with_header(
-    request: &impl Request,
+pub fn append_request_with_header<R: Request>(
+    request: &R,
     header: &RequestHeader<'_>,
     out: &mut Vec<u8>,
 ) -> Result<usize, EncodeError> {
-    append_encoded(out, |buf| encode_request_with_header(request, header, buf))
+    append_frame(request, header.request_api_version, out, |buf| Frame::with_header(R::API_KEY, header, buf))
 }
 
 /// The number of bytes that [`encode_request`] writes.
@@ -402,19 +399,19 @@ pub fn encode_response<R: Response>(
 
 /// Appends a response to `out`, as [`append_request`] appends a request.
 ///
-/// Like [`Encode::append_to`], it may encode the message twice, so the sources of its arrays must only read.
+/// Like [`Encode::append_to`], it may take several passes over the message, so the sources of its arrays must only read.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
 #[cfg(feature = "alloc")]
 #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
-pub fn append_response(
-    response: &impl Response,
+pub fn append_response<R: Response>(
+    response: &R,
     version: i16,
     correlation_id: i32,
     out: &mut Vec<u8>,
 ) -> Result<usize, EncodeError> {
-    append_encoded(out, |buf| encode_response(response, version, correlation_id, buf))
+    append_frame(response, version, out, |buf| Ok(Frame::response(R::API_KEY, version, correlation_id, buf)))
 }
 
 /// The number of bytes that [`encode_response`] writes.
@@ -476,6 +473,15 @@ impl<'b> Frame<'b> {
         }
     }
 
+    #[inline]
+    fn with_header(api_key: ApiKey, header: &RequestHeader<'_>, buf: &'b mut [u8]) -> Result<Self, EncodeError> {
+        if header.request_api_key != api_key {
+            return Err(EncodeError { kind: EncodeErrorKind::WrongType, field: FieldId::default(), offset: 0 });
+        }
+        let version = header.request_api_version;
+        Ok(Self::start(header, api_key.request_header_version(version), api_key, version, buf))
+    }
+
     inline_on_hosts! {
         fn response(api_key: ApiKey, version: i16, correlation_id: i32, buf: &'b mut [u8]) -> Self {
             let header = ResponseHeader { correlation_id, ..Default::default() };
@@ -527,6 +533,21 @@ impl<'b> Frame<'b> {
             set_length(self.prefix, self.w.finish()?)
         }
     }
+}
+
+/// Appends a frame whose header `start` writes.
+#[cfg(feature = "alloc")]
+fn append_frame<B: Encode>(
+    body: &B,
+    version: i16,
+    out: &mut Vec<u8>,
+    start: impl Fn(&mut [u8]) -> Result<Frame<'_>, EncodeError>,
+) -> Result<usize, EncodeError> {
+    append_message(out, body.records(version, B::SCHEMA.is_flexible(version)), |buf, pass| {
+        let mut frame = start(buf)?;
+        frame.w.start_pass(pass);
+        frame.encode(body)
+    })
 }
 
 /// Writes the length of a frame of `size` bytes into its prefix, and returns `size`.

@@ -78,9 +78,9 @@ pub(crate) use visitor::{Fields, Redacted};
 use crate::ApiKey;
 use crate::error::{DecodeError, EncodeError};
 use crate::schema::{Field, FieldType, Names, Schema};
-use crate::wire::{Pieces, Read, Write};
 #[cfg(feature = "alloc")]
-use crate::{error::EncodeErrorKind, wire::append_with};
+use crate::wire::append_message;
+use crate::wire::{Pieces, Read, Write};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
 use core::fmt;
@@ -172,8 +172,8 @@ pub trait Encode: Write + Sized {
 
     /// Appends the body to `out`, and returns its length. After an error, `out` is unchanged.
     ///
-    /// A message that exceeds 1 KiB, or the spare capacity of `out`, is encoded twice: the first pass finds its length. Each pass
-    /// runs the sources of [generated elements](crate::Items#generated-elements).
+    /// Reuse `out` for speed: a large message takes an extra pass to find its length if the spare capacity is too small. There
+    /// are at most three passes, and each may run the sources of [generated elements](crate::Items#generated-elements).
     ///
     /// ```
     /// use kafka_view::{Encode, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
@@ -191,7 +191,12 @@ pub trait Encode: Write + Sized {
     #[cfg(feature = "alloc")]
     #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
     fn append_to(&self, version: i16, out: &mut Vec<u8>) -> Result<usize, EncodeError> {
-        append_encoded(out, |buf| self.encode(version, buf))
+        append_message(out, self.records(version, Self::SCHEMA.is_flexible(version)), |buf, pass| {
+            let mut w = Self::SCHEMA.writer(buf, version)?;
+            w.start_pass(pass);
+            self.write(&mut w);
+            w.finish()
+        })
     }
 
     /// Encodes the body without copying its records. Returns an iterator of its [`Pieces`], which together are what
@@ -311,31 +316,6 @@ pub trait Request: Encode {
 pub trait Response: Encode {
     /// The API.
     const API_KEY: ApiKey;
-}
-
-/// Appends what `encode` puts into a buffer, and returns its length. After an error, `out` is unchanged.
-#[cfg(feature = "alloc")]
-pub(crate) fn append_encoded(
-    out: &mut Vec<u8>,
-    encode: impl Fn(&mut [u8]) -> Result<usize, EncodeError>,
-) -> Result<usize, EncodeError> {
-    /// The memory to clear before the length is known. So a small message takes one pass if `out` has room for it.
-    const ATTEMPT: usize = 1024;
-    let start = out.len();
-    let room = out.capacity().saturating_sub(start).min(ATTEMPT);
-    append_with(out, |out| {
-        let mut encode_in = |room| {
-            out.resize(start.saturating_add(room), 0);
-            encode(out.get_mut(start..).unwrap_or_default())
-        };
-        let attempt = encode_in(room);
-        let Some(needed) = attempt.as_ref().err().and_then(EncodeError::needed) else { return attempt };
-        // A generated array that grows in every pass would never fit, so there is no third attempt.
-        encode_in(needed).map_err(|error| match error.needed() {
-            Some(_) => EncodeError { kind: EncodeErrorKind::ElementsChanged, ..error },
-            None => error,
-        })
-    })
 }
 
 /// Compares two values of one type, so that a default gets its type from the field.

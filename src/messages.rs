@@ -14,9 +14,9 @@
 
 mod share_notes;
 
-#[cfg(feature = "alloc")]
-use crate::message::append_encoded;
 use crate::schema::{self, ApiNotes, MessageKind, Names, Schema, Tree};
+#[cfg(feature = "alloc")]
+use crate::wire::append_encoded;
 use crate::{ApiKey, Decode, EncodeError};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;

@@ -1,5 +1,7 @@
 //! Reads and writes the fields of messages.
 
+#[cfg(feature = "alloc")]
+mod append;
 mod array;
 mod array_iter;
 mod buffer;
@@ -23,6 +25,8 @@ mod uuid;
 mod writer;
 
 pub(crate) use crate::show::{DebugBytes, DebugFloat, debug_bounded};
+#[cfg(feature = "alloc")]
+pub(crate) use append::{Pass, append_encoded, append_message};
 pub use array::Array;
 pub use array_iter::ArrayIter;
 pub(crate) use array_iter::debug_list;

@@ -250,6 +250,7 @@ macro_rules! define_struct {
             }
 
             impl Write for $name<'_> {
+                const IS_FLAT: bool = !has_nested_field($view::FIELDS);
                 $( records_within!($field $declared $flags); )*
                 $( #[inline]
                    fn is_found_by(&self, search: Search<'_>) -> bool { self.$search(search) } )?

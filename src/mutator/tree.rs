@@ -2,8 +2,8 @@
 
 use super::batch;
 use crate::error::{EncodeError, clamp};
-use crate::message::append_encoded;
 use crate::schema::{self, DefaultValue, Event, Field, FieldInfo, FieldType, Names, Schema, Tree, Value, Walk};
+use crate::wire::append_encoded;
 use crate::wire::{TaggedFields, Writer};
 use alloc::collections::BTreeMap;
 use alloc::{vec, vec::Vec};

@@ -2,6 +2,8 @@
 //!
 //! The writer counts what does not fit, so the same code also gives the length of a message. It keeps the first error.
 
+#[cfg(feature = "alloc")]
+use super::Pass;
 use super::{Fixed, Records, SMALL, Search, Str, TaggedFields, pieces::Note, tagged::knows};
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
 use crate::varint::{zigzag, zigzag_long};
@@ -33,14 +35,49 @@ enum State {
     WholeRecords,
     /// Leaves records where they are, and only notes their positions, for [`Pieces`](super::Pieces).
     RecordsApart,
+    /// The same, and may guess the length of an array that is unlikely to fit.
+    #[cfg(feature = "alloc")]
+    MayGuess,
+    /// Has guessed, so the position is only an estimate. Errors are left to the next pass, which finds the first one.
+    #[cfg(feature = "alloc")]
+    HasGuessed,
     /// The first error.
     Failed(EncodeError),
+}
+
+impl State {
+    #[inline(always)]
+    fn leaves_records(&self) -> bool {
+        match self {
+            State::RecordsApart => true,
+            State::WholeRecords | State::Failed(_) => false,
+            #[cfg(feature = "alloc")]
+            State::MayGuess => true,
+            #[cfg(feature = "alloc")]
+            State::HasGuessed => false,
+        }
+    }
+
+    #[inline(always)]
+    fn keeps_error(&self) -> bool {
+        match self {
+            State::WholeRecords | State::RecordsApart => true,
+            State::Failed(_) => false,
+            #[cfg(feature = "alloc")]
+            State::MayGuess => true,
+            #[cfg(feature = "alloc")]
+            State::HasGuessed => false,
+        }
+    }
 }
 
 /// A type that can be written to the wire.
 pub trait Write: Sized {
     /// Whether it is a records field or contains one.
     const HAS_RECORDS: bool = false;
+
+    /// Whether it is a struct without arrays or structs in it.
+    const IS_FLAT: bool = false;
 
     /// Writes a value.
     fn write(&self, w: &mut Writer<'_>);
@@ -93,6 +130,31 @@ impl<'b> Writer<'b> {
         }
     }
 
+    /// Selects what to write from here on.
+    #[cfg(feature = "alloc")]
+    #[inline]
+    pub(crate) fn start_pass(&mut self, pass: Pass) {
+        if !self.failed() {
+            self.state = match pass {
+                Pass::Whole => State::WholeRecords,
+                Pass::Outline => State::RecordsApart,
+                Pass::RoughOutline => State::MayGuess,
+            };
+        }
+    }
+
+    /// Counts `len` bytes in place of an array, if this pass may guess and they do not fit. Returns whether it did.
+    #[cfg(feature = "alloc")]
+    #[inline(always)]
+    pub(super) fn guess(&mut self, len: usize) -> bool {
+        let guesses = matches!(self.state, State::MayGuess | State::HasGuessed) && len > self.free.len();
+        if guesses {
+            self.state = State::HasGuessed;
+            self.room(len);
+        }
+        guesses
+    }
+
     /// Sets the field that errors name.
     pub fn at(&mut self, struct_id: u8, field: u8) {
         self.at = FieldId { struct_id, field };
@@ -112,7 +174,7 @@ impl<'b> Writer<'b> {
     inline_on_hosts! {
         /// Keeps an error, unless there is an earlier one.
         pub fn fail(&mut self, kind: Kind) {
-            if !self.failed() {
+            if self.state.keeps_error() {
                 self.state = State::Failed(EncodeError { kind, field: self.at, offset: clamp(self.position()) });
             }
         }
@@ -207,21 +269,23 @@ impl<'b> Writer<'b> {
     /// Writes whole records, or notes their position.
     #[inline]
     pub(super) fn records(&mut self, bytes: &[u8]) {
-        match self.state {
-            State::RecordsApart => self.out_of_line_with_records(|w| w.note_records(bytes.len())),
-            _ => self.raw(bytes),
+        if self.state.leaves_records() {
+            self.out_of_line_with_records(|w| w.note_records(bytes.len()));
+        } else {
+            self.raw(bytes);
         }
     }
 
     /// Writes with whole records. Values that exist only while they are written need it.
     pub(super) fn with_records(&mut self, write: impl FnOnce(&mut Self)) {
-        let is_apart = matches!(self.state, State::RecordsApart);
+        let state = self.state;
+        let is_apart = state.leaves_records();
         if is_apart {
             self.state = State::WholeRecords;
         }
         write(self);
         if is_apart && !self.failed() {
-            self.state = State::RecordsApart;
+            self.state = state;
         }
     }
 

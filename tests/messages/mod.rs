@@ -1,6 +1,7 @@
 //! Decoding, encoding and rewriting messages.
 
 mod answers;
+mod appending;
 mod chunks;
 mod clients;
 mod entities;
