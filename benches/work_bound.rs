@@ -18,7 +18,8 @@ use kafka_view::messages::share_fetch::{
     self, AcquiredRecords, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{
-    BatchSettings, Batches, HEADER_LEN, NewRecord, ReadCommitted, Recipient, RecordBatchBuilder, RecordReader,
+    BatchSettings, Batches, ControlRecord, HEADER_LEN, NewRecord, ReadCommitted, Recipient, RecordBatchBuilder,
+    RecordReader,
 };
 use kafka_view::rewrite::{ChunkedRewrite, Piece, Rewriter};
 use kafka_view::schema::{self, Entity, Select, Strict, Value, Walk};
@@ -186,8 +187,8 @@ fn cases() -> &'static [Case] {
             let response = FetchResponse { responses: (&topics).into(), ..Default::default() };
             kafka_view::frame::response_pieces(&response, 12, 1, &mut buffers.out).unwrap().map(<[u8]>::len).sum()
         }),
-        // Each batch may search all aborted transactions, so the cost per batch depends on their number.
-        ("read committed, 256 aborted", transactions, 200, |bytes, _| committed(bytes)),
+        ("aborted transactions, 1 producer", |n| transactions(n, 1), 4000, committed),
+        ("aborted transactions, many producers", |n| transactions(n, n), 4000, committed),
         // The table is full, and the newest request is always answered first, which takes the longest search.
         ("in flight, 64", zeros, 1000, |bytes, _| in_flight(bytes)),
         ("frames", frames, 2000, |mut bytes, _| {
@@ -354,18 +355,13 @@ fn windowed(codec: Codec, mut bytes: &[u8], window: &mut [u8]) -> usize {
     count
 }
 
-fn committed(bytes: &[u8]) -> usize {
-    let aborted = [AbortedTransaction { producer_id: 1, first_offset: i64::MAX, ..Default::default() }; 256];
-    let partitions = [PartitionData { aborted_transactions: Some((&aborted).into()), ..Default::default() }];
-    let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
-    let response = FetchResponse { responses: (&topics).into(), ..Default::default() };
-    let mut buf = [0; 5000];
-    let n = response.encode(11, &mut buf).unwrap();
-    let response = FetchResponseView::decode(&buf[..n], 11).unwrap();
+fn committed(bytes: &[u8], buffers: &mut Buffers) -> usize {
+    let response = FetchResponseView::decode(bytes, 12).unwrap();
     let partition = response.responses.iter().next().unwrap().partitions.iter().next().unwrap();
-    let mut table = [0; 32];
-    let mut filter = ReadCommitted::new(partition.aborted_transactions.unwrap(), &mut table).unwrap();
-    Batches::new(bytes).filter(|batch| filter.admits(&batch.unwrap()).unwrap()).count()
+    let mut filter = ReadCommitted::new(partition.aborted_transactions.unwrap(), &mut buffers.out).unwrap();
+    let admitted = partition.records.unwrap().batches().filter(|batch| filter.admits(&batch.unwrap()).unwrap()).count();
+    assert_eq!(admitted, 0);
+    admitted
 }
 
 /// Accepts and counts the acquired records of a ShareFetch response.
@@ -585,19 +581,45 @@ fn share_fetch_response(records: &[u8], acquired: &[AcquiredRecords<'_>]) -> Vec
     bytes
 }
 
-/// Batches of a committed transaction. Other transactions of the same producer were aborted.
-fn transactions(n: usize) -> Vec<u8> {
-    let settings = BatchSettings {
-        producer_id: 1,
-        producer_epoch: 0,
-        base_sequence: 0,
-        is_transactional: true,
-        last_offset: Some(0),
+/// A Fetch response with `n` aborted transactions of one batch each, which it lists in random order.
+fn transactions(n: usize, producers: usize) -> Vec<u8> {
+    let mut rng = Rng::new(1);
+    let mut records = Vec::new();
+    let mut aborted = Vec::new();
+    for first_offset in (0..).step_by(2).take(n) {
+        let producer_id = rng.below(producers) as i64;
+        aborted.push(AbortedTransaction { producer_id, first_offset, ..Default::default() });
+        let last = aborted.len() - 1;
+        aborted.swap(last, rng.below(last + 1));
+        for is_control in [false, true] {
+            let settings = BatchSettings {
+                base_offset: Some(first_offset + i64::from(is_control)),
+                producer_id,
+                producer_epoch: 0,
+                base_sequence: if is_control { -1 } else { 0 },
+                is_transactional: true,
+                is_control,
+                ..Default::default()
+            };
+            let mut buf = [0; 2 * HEADER_LEN];
+            let mut builder = RecordBatchBuilder::new(&mut buf, settings).unwrap();
+            if is_control {
+                builder.push_control(0, &ControlRecord::Abort(Default::default())).unwrap();
+            } else {
+                builder.push(&NewRecord::default()).unwrap();
+            }
+            records.extend(builder.finish().unwrap().as_bytes());
+        }
+    }
+    let partitions = [PartitionData {
+        aborted_transactions: Some((&aborted).into()),
+        records: Some(records[..].into()),
         ..Default::default()
-    };
-    let mut bytes = [0; HEADER_LEN];
-    RecordBatchBuilder::new(&mut bytes, settings).unwrap().finish().unwrap();
-    bytes.repeat(n)
+    }];
+    let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let mut bytes = Vec::new();
+    FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(12, &mut bytes).unwrap();
+    bytes
 }
 
 /// Messages of magic 1 whose key and value are null.

@@ -28,11 +28,13 @@ fn committed(data: &[u8]) {
     let partitions = [PartitionData { aborted_transactions: Some((&listed[..]).into()), ..Default::default() }];
     let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
     let response = FetchResponse { responses: (&topics).into(), ..Default::default() };
-    with_buffers([1024, 256, 2], |[bytes, batch, table]| {
+    with_buffers([1024, 256, 48], |[bytes, batch, table]| {
         let n = response.encode(11, bytes).expect("the buffer is large enough");
         let response = FetchResponseView::decode(&bytes[..n], 11).expect("an encoded response decodes");
         let partition = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
         let list = partition.expect("the response has it").aborted_transactions.expect("the response has it");
+        // Two bytes have no room for an index.
+        let table = if data.len() % 2 == 0 { table } else { &mut table[..2] };
         let mut filter = ReadCommitted::new(list, table).expect("the table has a bit for each transaction");
 
         let mut queue = aborted.iter().peekable();

@@ -1,5 +1,8 @@
 //! Leaves out the batches of aborted transactions.
 
+mod aborted_list;
+mod index;
+
 use super::batch::RecordBatch;
 use super::batch_header::BatchHeader;
 use super::control::ControlType;
@@ -7,29 +10,31 @@ use super::record::Record;
 use crate::error::DecodeError;
 use crate::messages::fetch::{AbortedTransaction, AbortedTransactionView};
 use crate::show::padded;
-use crate::wire::{Array, Items, Read, Reader, Write, Writer};
+use crate::wire::Items;
+use aborted_list::{AbortedItems, AbortedList, Key};
 use core::fmt;
+use index::{Entry, Index};
+
+/// The longest list that a filter searches for each batch if its table has no room for an index.
+const MAX_LEN_WITHOUT_INDEX: usize = 256;
 
 /// Filters the batches of a fetched partition for a consumer with the isolation level `read_committed` (KIP-98).
 ///
 /// A Fetch response contains all batches up to the last stable offset, and a list of aborted transactions with their producer
 /// and first offset. All batches of that producer are void from there up to the marker that aborts the transaction (Kafka's
-/// `CompletedFetch`). The filter stores one bit per transaction, which says whether its marker was read.
+/// `CompletedFetch`). The filter keeps a sorted index of the list in a table that you provide, and notes there which markers it has
+/// read. Each transactional batch takes one binary search.
 ///
 /// Use one filter for each partition of a response, and pass it all batches in order.
-///
-/// The filter searches the list for each transactional batch, so its work grows with batches times aborted transactions. The size
-/// of the table bounds that work, because [`new`](Self::new) refuses a list that does not fit.
 ///
 /// ```
 /// use kafka_view::messages::fetch::PartitionDataView;
 /// use kafka_view::records::ReadCommitted;
-/// use kafka_view::DecodeError;
 ///
-/// fn committed(partition: PartitionDataView<'_>) -> Result<usize, DecodeError> {
-///     let mut table = [0; 32]; // for up to 256 aborted transactions
+/// fn committed(partition: PartitionDataView<'_>) -> Result<usize, Box<dyn core::error::Error>> {
 ///     let aborted = partition.aborted_transactions.unwrap_or_default();
-///     let mut filter = ReadCommitted::new(aborted, &mut table).expect("no more than 256");
+///     let mut table = vec![0; ReadCommitted::table_len(aborted)];
+///     let mut filter = ReadCommitted::new(aborted, &mut table)?;
 ///     let mut records = 0;
 ///     for batch in partition.records.unwrap_or_default().batches() {
 ///         let batch = match batch {
@@ -45,42 +50,58 @@ use core::fmt;
 ///     }
 ///     Ok(records)
 /// }
-/// assert_eq!(committed(PartitionDataView::default()), Ok(0));
+/// assert_eq!(committed(PartitionDataView::default())?, 0);
 /// # let mut truncated = PartitionDataView::default();
 /// # truncated.records = Some([0; 8][..].into());
-/// # assert_eq!(committed(truncated), Ok(0));
+/// # assert_eq!(committed(truncated)?, 0);
+/// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 ///
 /// When reading in chunks, collect the list from its events. Call [`admits_header`](Self::admits_header) when a batch begins,
 /// and [`read_marker`](Self::read_marker) for the records of control batches.
 pub struct ReadCommitted<'a, 't> {
-    aborted: AbortedTransactions<'a, 't>,
-    /// One bit per transaction: whether it has ended.
+    aborted: AbortedList<'a, 't>,
+    index: Option<Index<'t>>,
+    /// One bit per transaction, in the order of the index if there is one: whether the transaction has ended.
     ended: &'t mut [u8],
     /// The producer and last offset of the current control batch, until its marker is read.
-    marker: Option<(i64, i64)>,
+    marker: Option<Key>,
 }
 
 impl<'a, 't> ReadCommitted<'a, 't> {
     /// Creates a filter for the aborted transactions of a partition, from a response or a slice.
     ///
+    /// `table` needs 33 bits for each transaction, which [`table_len`](Self::table_len) adds up. For a list of at most 256
+    /// transactions, one bit each is enough, and the filter then searches the whole list instead of an index.
+    ///
     /// A [generated](Items#generated-elements) list is copied into `table`, which takes 4 more bytes, and 16 for each transaction.
     ///
     /// # Errors
-    /// If `table` has less than one bit for each transaction, or no room for the copy of a generated list. That is also the
-    /// error for a generated list that changes its length.
+    /// If `table` is too small. That is also the error for a generated list that changes its length.
     pub fn new(
         aborted: impl Into<Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>>,
         table: &'t mut [u8],
     ) -> Result<Self, TableTooSmall> {
-        let listed = aborted.into();
-        let ended_len = listed.len().div_ceil(8);
-        let copy_len = AbortedTransactions::copy_len(listed);
-        let too_small = TableTooSmall { needed: ended_len.saturating_add(copy_len) };
-        let (ended, rest) = table.split_at_mut_checked(ended_len).ok_or(too_small)?;
-        let aborted = AbortedTransactions::new(listed, rest.get_mut(..copy_len).ok_or(too_small)?).ok_or(too_small)?;
+        let items = aborted.into();
+        let layout = TableLayout::of(items);
+        let needed = if items.len() <= MAX_LEN_WITHOUT_INDEX { layout.len_without_index() } else { layout.len() };
+        let too_small = TableTooSmall { needed };
+        if table.len() < needed {
+            return Err(too_small);
+        }
+        let (ended, rest) = table.split_at_mut_checked(layout.ended_len).ok_or(too_small)?;
+        let (copy, rest) = rest.split_at_mut_checked(layout.copy_len).ok_or(too_small)?;
+        let aborted = AbortedList::new(items, copy).ok_or(too_small)?;
+        let entries = rest.as_chunks_mut().0.get_mut(..items.len());
+        let index = entries.map(|entries| Index::new(&aborted, entries).ok_or(too_small)).transpose()?;
         ended.fill(0);
-        Ok(ReadCommitted { aborted, ended, marker: None })
+        Ok(ReadCommitted { aborted, index, ended, marker: None })
+    }
+
+    /// Returns the length in bytes of the table for these aborted transactions.
+    #[must_use]
+    pub fn table_len(aborted: impl Into<Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>>) -> usize {
+        TableLayout::of(aborted.into()).len()
     }
 
     /// Returns whether the next batch is for the application: `false` for control batches and batches of aborted transactions.
@@ -109,14 +130,10 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     /// Do not skip a control batch, although this returns `false` for it. Without its marker, later committed batches of the same
     /// producer are left out as well.
     pub fn admits_header(&mut self, batch: &BatchHeader<'_>) -> bool {
-        let (producer_id, last_offset) = (batch.producer_id(), batch.last_offset());
-        self.marker = (batch.is_control() && producer_id >= 0).then_some((producer_id, last_offset));
-        let is_void = batch.is_transactional()
-            && self
-                .aborted
-                .of_producer(producer_id, last_offset)
-                .any(|i| self.ended.get(i / 8).is_some_and(|bits| bits & bit(i) == 0));
-        !batch.is_control() && !is_void
+        let key = Key { producer_id: batch.producer_id(), offset: batch.last_offset() };
+        self.marker = (batch.is_control() && key.producer_id >= 0).then_some(key);
+        let is_void = || batch.is_transactional() && self.is_aborted(key);
+        !batch.is_control() && !is_void()
     }
 
     /// Reads a record of the current control batch. The first record may be a marker that aborts a transaction; others are
@@ -125,54 +142,68 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     /// # Errors
     /// [`ControlKey`](crate::DecodeErrorKind::ControlKey) if the key of the record has no control type.
     pub fn read_marker(&mut self, record: &Record<'_>) -> Result<(), DecodeError> {
-        let Some((producer_id, last_offset)) = self.marker.take() else { return Ok(()) };
+        let Some(marker) = self.marker.take() else { return Ok(()) };
         if ControlType::of_key(record.key)?.0 == ControlType::ABORT {
-            for i in self.aborted.of_producer(producer_id, last_offset) {
-                if let Some(bits) = self.ended.get_mut(i / 8) {
-                    *bits |= bit(i);
-                }
-            }
+            self.end_transactions(marker);
         }
         Ok(())
     }
-}
 
-/// The list of a filter. One of its two fields is empty.
-#[derive(Clone, Copy)]
-struct AbortedTransactions<'a, 't> {
-    listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>,
-    /// The elements that `listed` generates, which its `iter` omits.
-    copied: Array<'t, AbortedTransactionView<'t>>,
-}
-
-impl<'a, 't> AbortedTransactions<'a, 't> {
-    /// The first version of Fetch with such a list, where it is an int32 count and two int64 for each transaction.
-    const VERSION: i16 = 4;
-
-    /// The number of bytes that the copy of a list takes: none unless the list is generated.
-    fn copy_len(listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>) -> usize {
-        let is_generated = !listed.is_empty() && listed.iter().next().is_none();
-        if is_generated { listed.len().saturating_mul(16).saturating_add(4) } else { 0 }
-    }
-
-    /// `None` if a generated list does not fill `room`.
-    fn new(listed: Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>, room: &'t mut [u8]) -> Option<Self> {
-        if room.is_empty() {
-            return Some(AbortedTransactions { listed, copied: Array::default() });
+    /// Whether the producer has a transaction that began at or before the offset, and has not ended.
+    fn is_aborted(&self, batch: Key) -> bool {
+        let is_open = |i: usize| self.ended.get(i / 8).is_some_and(|bits| bits & bit(i) == 0);
+        match &self.index {
+            // A marker ends all earlier transactions of its producer, so the latest one decides.
+            Some(index) => index.begun(&self.aborted, batch).next().is_some_and(is_open),
+            None => search_begun(&self.aborted, batch).any(is_open),
         }
-        let mut w = Writer::new(room, Self::VERSION, false);
-        listed.write(&mut w);
-        w.finish().ok()?;
-        let copied = Array::read(&mut Reader::new(room, Self::VERSION, false));
-        Some(AbortedTransactions { listed, copied })
     }
 
-    /// The indexes of a producer's transactions that began at or before an offset.
-    fn of_producer(self, producer_id: i64, last_offset: i64) -> impl Iterator<Item = usize> {
-        let listed = self.listed.iter().map(|aborted| (aborted.producer_id, aborted.first_offset));
-        let copied = self.copied.iter().map(|aborted| (aborted.producer_id, aborted.first_offset));
-        let has_begun = move |&(id, first_offset): &(i64, i64)| id == producer_id && first_offset <= last_offset;
-        listed.chain(copied).enumerate().filter(move |(_, aborted)| has_begun(aborted)).map(|(i, _)| i)
+    /// Ends the producer's transactions that began at or before the offset.
+    fn end_transactions(&mut self, marker: Key) {
+        // Returns whether the transaction was open.
+        let mut end = |i: usize| {
+            let Some(bits) = self.ended.get_mut(i / 8) else { return false };
+            let was_open = *bits & bit(i) == 0;
+            *bits |= bit(i);
+            was_open
+        };
+        match &self.index {
+            // The transactions before one that has ended have ended too.
+            Some(index) => _ = index.begun(&self.aborted, marker).all(end),
+            None => search_begun(&self.aborted, marker).for_each(|i| _ = end(i)),
+        }
+    }
+}
+
+/// The numbers in the list of a producer's transactions that began at or before an offset.
+fn search_begun(list: &AbortedList<'_, '_>, batch: Key) -> impl Iterator<Item = usize> {
+    let has_begun = move |key: Key| key.producer_id == batch.producer_id && key.offset <= batch.offset;
+    list.positions().enumerate().filter(move |&(_, position)| list.key(position).is_some_and(has_begun)).map(|(i, _)| i)
+}
+
+/// The lengths in bytes of the parts of a table, in their order.
+struct TableLayout {
+    ended_len: usize,
+    copy_len: usize,
+    index_len: usize,
+}
+
+impl TableLayout {
+    fn of(items: AbortedItems<'_>) -> Self {
+        TableLayout {
+            ended_len: items.len().div_ceil(8),
+            copy_len: AbortedList::copy_len(items),
+            index_len: items.len().saturating_mul(size_of::<Entry>()),
+        }
+    }
+
+    fn len_without_index(&self) -> usize {
+        self.ended_len.saturating_add(self.copy_len)
+    }
+
+    fn len(&self) -> usize {
+        self.len_without_index().saturating_add(self.index_len)
     }
 }
 
@@ -181,7 +212,7 @@ const fn bit(i: usize) -> u8 {
     1 << (i % 8)
 }
 
-show!(ReadCommitted<'_, '_>, |filter| { aborted: filter.aborted.listed.len() });
+show!(ReadCommitted<'_, '_>, |filter| { aborted: filter.aborted.len() });
 
 /// The table of a [`ReadCommitted`] is too small for the aborted transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -58,6 +58,15 @@ impl<'a, T: Read<'a>> Array<'a, T> {
         let left = if self.is_read() { self.count() } else { 0 };
         ArrayIter { r: self.reader(), left, of: PhantomData }
     }
+
+    /// Iterates over the positions of the elements in [`as_bytes`](Self::as_bytes).
+    pub(crate) fn positions(&self) -> impl Iterator<Item = usize> + use<'a, T> {
+        let mut elements = self.iter();
+        core::iter::from_fn(move || {
+            let position = elements.r.position();
+            elements.next().map(|_| position)
+        })
+    }
 }
 
 /// Compares the elements. They may come from different versions of a message.

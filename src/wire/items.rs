@@ -77,6 +77,17 @@ impl<'a, T, V> Items<'a, T, V> {
         }
     }
 
+    pub(crate) fn as_slice(&self) -> Option<&'a [T]> {
+        let Elements::Slice(slice) = self.0 else { return None };
+        Some(slice)
+    }
+
+    /// The elements, if they come from a view.
+    pub(crate) fn as_array(&self) -> Option<Array<'a, V>> {
+        let Elements::Untyped(Untyped::Decoded { array, .. }, _) = self.0 else { return None };
+        Some(array.cast())
+    }
+
     fn source(&self) -> Option<&'a dyn DynGenerator> {
         match self.0 {
             Elements::Untyped(Untyped::Generated { source, .. }, _) => Some(source),

@@ -16,7 +16,7 @@ use kafka_view::records::{
     Batches, ControlRecordView, ControlType, HEADER_LEN, ReadCommitted, Record, RecordBatch, RecordIter, RecordReader,
     TimestampType, crc32, crc32c, crc32c_append,
 };
-use kafka_view::{Decode, DecodeError, DecodeErrorKind as Kind, Encode, Records};
+use kafka_view::{Decode, DecodeError, DecodeErrorKind as Kind, Encode, Records, TaggedField};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -1298,6 +1298,7 @@ fn faults_in_a_message() {
 
 /// A fetched partition: batches of three producers with markers here and there, and a list of aborted transactions.
 fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>)> {
+    static TAGS: [TaggedField<'_>; 2] = [TaggedField { tag: 1, bytes: b"a" }, TaggedField { tag: 2, bytes: &[7; 20] }];
     let batch = (0..8, 0..3_u8, 0..4, -1..3_i64);
     (0..100_i64, vec(batch, 0..30), vec((0..3_i64, any::<Index>()), 0..20)).prop_map(|(first, batches, aborted)| {
         let (mut field, mut offset) = (Vec::new(), first);
@@ -1315,15 +1316,15 @@ fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>
         }
         let aborted = aborted.into_iter().map(|(producer_id, at)| AbortedTransaction {
             producer_id,
-            first_offset: at.index(offset as usize + 5) as i64,
-            ..Default::default()
+            first_offset: at.index(offset as usize + 5) as i64 - 1,
+            // The elements get different lengths.
+            unknown_tagged_fields: TAGS[..at.index(3)].into(),
         });
         (field, aborted.collect())
     })
 }
 
-/// Compares `ReadCommitted`, which has a bit for each transaction, with Kafka's algorithm (`CompletedFetch`), which has
-/// a queue and a set.
+/// Compares `ReadCommitted`, with and without its index, with Kafka's algorithm (`CompletedFetch`), which has a queue and a set.
 #[test]
 fn read_committed() {
     let (shown, hidden) = (Cell::new(0), Cell::new(0));
@@ -1353,6 +1354,10 @@ fn read_committed() {
         // The same with a slice, fed as in chunks: the header, then the records.
         let mut other_table = [0xff; 3];
         let mut in_parts = ReadCommitted::new(&aborted[..], &mut other_table).unwrap();
+        let mut tables = [(); 2].map(|()| vec![0xff; ReadCommitted::table_len(list)]);
+        let [for_view, for_slice] = &mut tables;
+        let mut indexed =
+            [ReadCommitted::new(list, for_view).unwrap(), ReadCommitted::new(&aborted[..], for_slice).unwrap()];
 
         let mut queue = aborted.clone();
         queue.sort_by_key(|transaction| -transaction.first_offset);
@@ -1373,6 +1378,9 @@ fn read_committed() {
                 }
             }
             assert_eq!(filter.admits(&batch), Ok(visible));
+            for filter in &mut indexed {
+                assert_eq!(filter.admits(&batch), Ok(visible));
+            }
             assert_eq!(in_parts.admits_header(&batch), visible);
             for record in batch.records().unwrap() {
                 assert_eq!(in_parts.read_marker(&record.unwrap()), Ok(()));
@@ -1384,6 +1392,31 @@ fn read_committed() {
     });
     compared.unwrap();
     assert!(shown.get() > 5000 && hidden.get() > 5000, "{shown:?} {hidden:?}");
+}
+
+#[test]
+fn a_long_list_of_aborted_transactions_needs_an_index() {
+    let batch_of = |producer_id| {
+        let mut bytes = Batch { base_offset: 50, attributes: 0x10, ..Batch::of(&[0, 0, 0, 1, 1, 0]) }.bytes();
+        set_producer_id(&mut bytes, producer_id);
+        bytes
+    };
+    for (len, needed) in [(256, 32), (257, 33 + 4 * 257), (1000, 125 + 4 * 1000)] {
+        // Each even producer ID, in a scrambled order.
+        let transaction = |i| AbortedTransaction { producer_id: 2 * (i * 373 % len), ..Default::default() };
+        let aborted: Vec<_> = (0..len).map(transaction).collect();
+        assert_eq!(ReadCommitted::new(&aborted[..], &mut vec![0; needed - 1]).unwrap_err().needed, needed);
+        let generated = kafka_view::array_from_iter((0..len).map(transaction));
+        let mut tables = [vec![0; needed], vec![0; ReadCommitted::table_len(&generated)]];
+        let [table, larger_table] = &mut tables;
+        for filter in [ReadCommitted::new(&aborted[..], table), ReadCommitted::new(&generated, larger_table)] {
+            let mut filter = filter.unwrap();
+            for producer_id in 0..2 * len {
+                let bytes = batch_of(producer_id);
+                assert_eq!(filter.admits(&Batches::new(&bytes).next().unwrap().unwrap()), Ok(producer_id % 2 == 1));
+            }
+        }
+    }
 }
 
 fn set_producer_id(batch: &mut [u8], producer_id: i64) {

@@ -280,6 +280,7 @@ fn committed(response: FetchResponseView<'_>) {
     for partition in response.responses.iter().flat_map(|topic| topic.partitions) {
         let mut table = black_box([0; 8]);
         let aborted = partition.aborted_transactions.unwrap_or_default();
+        output(ReadCommitted::table_len(aborted));
         match ReadCommitted::new(aborted, &mut table) {
             Ok(mut filter) => {
                 show(&filter);
