@@ -82,6 +82,7 @@ mod chunked_acquired_reader;
 mod delivery;
 mod range_cursor;
 mod share_error;
+mod unsent_acks;
 
 pub use crate::messages::share_fetch::AcknowledgeType;
 pub use acknowledgements::Acknowledgements;

@@ -122,6 +122,15 @@ impl<const N: usize> Acknowledgements<N> {
         true
     }
 
+    /// Moves the end of the last range to a later offset.
+    #[cfg(not(kafka_view_small))]
+    #[inline]
+    pub(super) fn end_last_at(&mut self, last: i64) {
+        if let Some(entry) = self.slots.entries.get_mut(self.len.wrapping_sub(1)) {
+            entry.last_offset.set(last);
+        }
+    }
+
     inline_on_hosts! {
         fn start_range(&mut self, first: i64, last: i64, kind: AcknowledgeType) -> bool {
             let is_last = self.slots.entries.get(self.len.wrapping_sub(1)).is_none_or(|entry| entry.last() < first);

@@ -3,12 +3,12 @@
 use super::acknowledgements::Acknowledgements;
 use super::acquired_reader::{AcquiredReader, AcquiredRecord, Progress};
 use super::share_error::ShareError;
+use super::unsent_acks::UnsentAcks;
 use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::Decompressor;
 use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView, check_outcome};
 use crate::wire::{Array, Uuid};
 use core::mem;
-use core::ops::RangeInclusive;
 
 /// Turns a ShareFetch response into the [`Step`]s that a member has to take. The [`share`](crate::share) module has an
 /// example.
@@ -29,7 +29,7 @@ pub struct ShareDelivery<'a, 'w, const N: usize> {
     failure: Option<ShareError>,
     /// The number of ranges at which the reader pauses and the acknowledgements are sent.
     send_at: usize,
-    acks: Acknowledgements<N>,
+    acks: UnsentAcks<N>,
 }
 
 /// What a member has to do next for a partition. [`ShareDelivery::next_step`] returns it.
@@ -99,7 +99,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 pending: Pending::Nothing,
                 failure: failure.map(ShareError::from),
                 send_at: Self::FULL,
-                acks: Acknowledgements::new(),
+                acks: UnsentAcks::new(),
             }
         }
     }
@@ -121,7 +121,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
             // After a `Send` step, `acks` has reached `send_at` or the reader has ended. So `advance` runs next, and clears `acks`.
             if self.acks.len() < self.send_at {
                 if let Some(wanted) = self.reader.wanted_offset() {
-                    let on_missing = |offsets, kind| add_missing(&mut self.acks, offsets, kind);
+                    let on_missing = |offsets, kind| self.acks.add_missing(offsets, kind);
                     if let Some(record) = self.reader.take_plain(wanted, on_missing) {
                         break record;
                     }
@@ -135,14 +135,14 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 Next::Take(offset) => match self.reader.take(offset) {
                     Ok(record) => break record,
                     Err(error) => {
-                        add_missing(&mut self.acks, offset..=offset, AcknowledgeType::RELEASE);
+                        self.acks.add_missing(offset..=offset, AcknowledgeType::RELEASE);
                         report(error, &mut self.failure)
                     }
                 },
                 Next::Report(error) => report(error, &mut self.failure),
                 Next::Send => {
                     self.pending = Pending::Clear;
-                    Step::Send(&self.acks)
+                    Step::Send(self.acks.to_send())
                 }
                 Next::End => return self.failure.take().map_or(Ok(None), Err),
             };
@@ -161,7 +161,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     pub fn acknowledge(&mut self, kind: AcknowledgeType) {
         if let Pending::Acknowledge(offset) = self.pending {
             self.pending = Pending::Nothing;
-            append(&mut self.acks, offset, offset, kind);
+            self.acks.add_record(offset, kind);
         }
     }
 
@@ -199,7 +199,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 Ok(Progress::Moved) => return Next::Read,
                 Ok(Progress::Missing(offsets, kind)) => {
                     let last = *offsets.end();
-                    add_missing(&mut self.acks, offsets, kind);
+                    self.acks.add_missing(offsets, kind);
                     if kind == AcknowledgeType::RELEASE {
                         if let Some(error) = self.reader.take_truncation(last) {
                             return Next::Report(error);
@@ -207,7 +207,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                     }
                 }
                 Ok(Progress::Record(offset)) => return Next::Take(offset),
-                Ok(Progress::End) if !self.acks.is_empty() => break,
+                Ok(Progress::End) if self.acks.len() > 0 => break,
                 Ok(Progress::End) => match self.next_partition() {
                     Some(Ok(())) => {}
                     Some(Err(error)) => return Next::Report(error),
@@ -244,20 +244,4 @@ fn report<'x, const N: usize>(error: ShareError, failure: &mut Option<ShareError
     Step::Report(error)
 }
 
-inline_on_hosts! {
-    /// Acknowledges offsets without a record. A gap joins the accepted range before it, so that gaps cause no further requests.
-    fn add_missing<const N: usize>(acks: &mut Acknowledgements<N>, offsets: RangeInclusive<i64>, kind: AcknowledgeType) {
-        let (first, last) = offsets.into_inner();
-        if kind != AcknowledgeType::GAP || !acks.continue_last(first, last, AcknowledgeType::ACCEPT) {
-            append(acks, first, last, kind);
-        }
-    }
-}
-
-#[inline]
-fn append<const N: usize>(acks: &mut Acknowledgements<N>, first: i64, last: i64, kind: AcknowledgeType) {
-    let is_added = acks.append(first, last, kind);
-    debug_assert!(is_added, "offsets ascend, and the reader moves only while there is room");
-}
-
-show!([const N: usize] ShareDelivery<'_, '_, N>, |delivery| { topic_id, partition_index, reader, acks });
+show!([const N: usize] ShareDelivery<'_, '_, N>, |delivery| { topic_id, partition_index, reader, acks: delivery.acks.snapshot() });
