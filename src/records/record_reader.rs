@@ -78,6 +78,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
         Ok(())
     }
 
+    #[inline]
     pub(crate) fn decompressor(&mut self) -> &mut Decompressor<'w> {
         self.decompressor
     }

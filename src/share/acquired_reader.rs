@@ -217,7 +217,10 @@ impl<'a, 'w> AcquiredReader<'a, 'w> {
     #[inline(always)]
     pub(super) fn advance(&mut self) -> Result<Progress, ShareError> {
         let Some(wanted) = self.range.peek() else {
-            let Some(range) = self.ranges.next() else { return Ok(Progress::End) };
+            let Some(range) = self.ranges.next() else {
+                self.records.finish();
+                return Ok(Progress::End);
+            };
             return self.range.start(&range).map(|()| Progress::Moved);
         };
         if self.state.covers(wanted) {

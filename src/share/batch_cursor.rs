@@ -69,6 +69,12 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
         Ok(())
     }
 
+    /// Frees a large window of the decompressor, after the last record that is needed.
+    #[inline]
+    pub(super) fn finish(&mut self) {
+        self.reader.decompressor().abandon_payload();
+    }
+
     /// Whether a batch has been started.
     pub(super) fn has_batch(&self) -> bool {
         !matches!(self.source, Source::Empty)

@@ -8,6 +8,12 @@ use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use crate::compression::output::Output;
 use crate::compression::sink::Sink;
 use crate::compression::{Codec, Decompressor};
+use crate::message::{Decode, Encode};
+use crate::messages::share_fetch::{
+    AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
+};
+use crate::records::Batches;
+use crate::share::Acknowledgements;
 use crate::window::Input;
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -174,4 +180,26 @@ fn a_reused_context_compresses_like_a_new_one() {
         let frame_len = sink.finish().unwrap();
         assert!(frames(&content)[0] == frame[..frame_len], "{len}");
     }
+}
+
+/// The reader stops at the last acquired record, before the end of the payload.
+#[test]
+fn a_share_consumer_leaves_no_large_window_behind() {
+    let batch = include_bytes!("../../../tests/data/zstd/java-level19.batch");
+    let offset = Batches::new(batch).next().unwrap().unwrap().base_offset();
+    let ranges = [AcquiredRecords { first_offset: offset, last_offset: offset, ..Default::default() }];
+    let partitions =
+        [PartitionData { records: Some(batch[..].into()), acquired_records: (&ranges).into(), ..Default::default() }];
+    let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let mut body = Vec::new();
+    ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(1, &mut body).unwrap();
+    let (_, partition) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
+
+    let mut memory = [0; 1000];
+    let mut decompressor = Decompressor::new(&mut memory, u64::MAX);
+    let mut reader = partition.acquired(&mut decompressor).unwrap();
+    let mut acks = Acknowledgements::<2>::new();
+    assert!(reader.next_record(&mut acks).unwrap().is_some());
+    assert!(reader.next_record(&mut acks).unwrap().is_none());
+    assert!(!decompressor.has_zstd_decoder());
 }
