@@ -11,7 +11,7 @@ use crate::records::{BatchEvent, ChunkedRecords};
 use crate::schema::{FieldType, Schema};
 use crate::show::{ByteCount, debug_fields};
 use crate::window::{self, Input, Window};
-use crate::wire::Reader;
+use crate::wire::{Reader, SMALL};
 use core::fmt;
 use core::marker::PhantomData;
 
@@ -366,14 +366,27 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         decompressor: Option<&'x mut Decompressor<'_>>,
     ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
         let (input, unread) = window.input(self.at, self.end);
-        if let (true, Content::Records { start, .. }) = (Self::HAS_RECORDS, self.content) {
+        if let (true, Content::Records { start, end }) = (Self::HAS_RECORDS, self.content) {
             if let Some((record, size)) = self.records.short_record(input.bytes(), self.at - start) {
                 *unread += size;
                 (self.at, self.wanted) = (self.at + size, 0);
                 return Ok(Next::Records(Ok(BatchEvent::Record(record))));
             }
+            if !SMALL
+                && let Some((event, size)) = self.records.batch_boundary(input.bytes(), self.at - start, end - self.at)
+            {
+                *unread += size;
+                self.at += size;
+                self.wanted = 0;
+                return Ok(Next::Records(Ok(event)));
+            }
         }
-        self.any_event(input, unread, decompressor)
+        let next = self.any_event(input, unread, decompressor);
+        if !SMALL {
+            // If the call wrote straight into the result, the events above would have to go through memory as well.
+            core::hint::black_box(&next);
+        }
+        next
     }
 
     /// Reads the next event, and adds its size to `unread`, the position in the window.

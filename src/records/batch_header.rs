@@ -344,6 +344,7 @@ impl<'a> BatchHeader<'a> {
 
     /// The position of the batch in the records field. Error offsets also count from the start of the field.
     #[must_use]
+    #[inline]
     pub const fn start(&self) -> usize {
         self.start
     }

@@ -125,6 +125,53 @@ impl ChunkedRecords {
         Some((record, r.at))
     }
 
+    /// The fast path between the records: returns the end of an intact batch, or the start of an uncompressed one whose header is
+    /// at the front of `bytes`, and the number of bytes that it has read. `left` is the number of bytes left in the field.
+    #[inline(always)]
+    pub(crate) fn batch_boundary<'x>(
+        &mut self,
+        bytes: &'x [u8],
+        at: usize,
+        left: usize,
+    ) -> Option<(BatchEvent<'x>, usize)> {
+        let boundary = match self.state {
+            State::Record if self.records.left == 0 && at == self.end && self.crc.value() == self.stated_crc => {
+                self.state = State::Entry;
+                (BatchEvent::End, 0)
+            }
+            State::Entry => (BatchEvent::Begin(self.begin_plain_batch(bytes, at, left)?), HEADER_LEN),
+            _ => return None,
+        };
+        self.follows_skip = core::mem::take(&mut self.has_skipped);
+        Some(boundary)
+    }
+
+    #[inline]
+    fn begin_plain_batch<'x>(&mut self, bytes: &'x [u8], at: usize, left: usize) -> Option<BatchHeader<'x>> {
+        let header = BatchHeader::new(bytes.get(..HEADER_LEN)?, at);
+        header.fields?;
+        let size = header.size();
+        let records = RecordsToCome::new(&header).ok()?;
+        if size > left || header.payload_codec() != Codec::None || records.left > size.checked_sub(HEADER_LEN)? {
+            return None;
+        }
+        self.begin_batch(&header, at + size);
+        self.records = records;
+        self.state = State::Record;
+        self.update_crc(bytes.get(..size).unwrap_or(bytes), at);
+        Some(header)
+    }
+
+    /// Starts the checksum of a batch that ends at position `end`.
+    #[inline(always)]
+    fn begin_batch(&mut self, header: &BatchHeader<'_>, end: usize) {
+        self.start = header.start();
+        self.end = end;
+        self.stated_crc = header.crc();
+        self.crc = Checksum::crc32c();
+        self.crc_end = self.start + ATTRIBUTES_AT;
+    }
+
     /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(crate) fn next<'x>(
@@ -254,7 +301,7 @@ impl ChunkedRecords {
             return Ok(None);
         }
         let header = BatchHeader::new(front(HEADER_LEN, input)?, self.start);
-        (self.stated_crc, self.crc, self.crc_end) = (header.crc(), Checksum::crc32c(), self.start + ATTRIBUTES_AT);
+        self.begin_batch(&header, self.end);
         self.state = match RecordsToCome::new(&header) {
             Err(_) => State::Count,
             Ok(records) => {
