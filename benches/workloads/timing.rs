@@ -8,7 +8,11 @@ const ROUNDS: usize = 160;
 const MIN_ROUND: Duration = Duration::from_millis(1);
 
 /// Prints the best time of all rounds. Each round runs every workload, so a busy moment of the machine affects all.
+///
+/// The variable `ONLY` selects the workloads whose names contain it.
 pub fn print_times(mut all: Vec<Workload>) {
+    let only = std::env::var("ONLY").unwrap_or_default();
+    all.retain(|workload| workload.name.contains(&only));
     let mut times = vec![(1, f64::INFINITY); all.len()];
     // The time of a large copy depends on where its buffers lie, so all ways write into the same one.
     let mut output = Vec::with_capacity(all.iter().map(Workload::len).max().unwrap_or(0));

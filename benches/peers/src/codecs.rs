@@ -1,6 +1,6 @@
 //! Each codec beside the fastest libraries for it, on 85 kB of JSON readings.
 //!
-//! Every operation creates its own context, as this crate's functions do. For lz4 and snappy, the other libraries compress
+//! Every operation creates its own context, except that the feature `native` reuses libzstd's. For lz4 and snappy, the other libraries compress
 //! blocks of the sizes that Kafka uses, without the few bytes of framing.
 
 use kafka_view::compression::{Codec, compress, decompress};
