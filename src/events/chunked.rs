@@ -382,7 +382,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             }
         }
         let next = self.any_event(input, unread, decompressor);
-        if !SMALL {
+        if Self::HAS_RECORDS && !SMALL {
             // If the call wrote straight into the result, the events above would have to go through memory as well.
             core::hint::black_box(&next);
         }
