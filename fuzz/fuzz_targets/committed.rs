@@ -34,7 +34,7 @@ fn committed(data: &[u8]) {
         let partition = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
         let list = partition.expect("the response has it").aborted_transactions.expect("the response has it");
         // Two bytes have no room for an index.
-        let table = if data.len() % 2 == 0 { table } else { &mut table[..2] };
+        let table = if data.len().is_multiple_of(2) { table } else { &mut table[..2] };
         let mut filter = ReadCommitted::new(list, table).expect("the table has a bit for each transaction");
 
         let mut queue = aborted.iter().peekable();

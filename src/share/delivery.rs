@@ -142,7 +142,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
                 Next::Report(error) => report(error, &mut self.failure),
                 Next::Send => {
                     self.pending = Pending::Clear;
-                    Step::Send(self.acks.to_send())
+                    Step::Send(self.acks.complete())
                 }
                 Next::End => return self.failure.take().map_or(Ok(None), Err),
             };

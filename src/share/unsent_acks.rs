@@ -39,8 +39,9 @@ impl<const N: usize> UnsentAcks<N> {
         }
     }
 
+    /// Returns the acknowledgements to send.
     #[inline]
-    pub(super) fn to_send(&mut self) -> &Acknowledgements<N> {
+    pub(super) fn complete(&mut self) -> &Acknowledgements<N> {
         self.accepted_run.store(&mut self.acks);
         &self.acks
     }
