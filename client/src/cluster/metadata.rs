@@ -352,7 +352,7 @@ impl MetadataResponseReader {
         }
         self.has_stale_epoch = false;
         self.stale_epoch_refreshes += 1;
-        if self.stale_epoch_refreshes % 2 == 0 {
+        if self.stale_epoch_refreshes.is_multiple_of(2) {
             brokers.switch_to_another_broker();
         }
     }

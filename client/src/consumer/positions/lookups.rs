@@ -129,7 +129,7 @@ impl Positions<'_> {
         cursor.on_error_code(brokers, broker_error, slot, None);
         // The offset may have been committed for another topic or cluster. No leader would then ever reach its epoch, so the
         // application has to learn why the partition makes no progress.
-        if cursor.backoff.failures() % STALE_EPOCH_CHECKS_PER_ERROR == 0 {
+        if cursor.backoff.failures().is_multiple_of(STALE_EPOCH_CHECKS_PER_ERROR) {
             cursor.set_error(PartitionError::Broker(CODE));
         }
     }
