@@ -313,14 +313,14 @@ fn locate<'a, M: Decode<'a>>(bytes: &'a [u8], version: i16) -> usize {
 /// Returns the number of records and headers plus the length of all header keys.
 fn records_of(bytes: &[u8]) -> usize {
     let batches = Records::from(bytes).batches().map(|batch| batch.unwrap());
-    let records = batches.flat_map(|batch| batch.records().unwrap()).map(|record| record.unwrap());
+    let records = batches.flat_map(|batch| batch.assume_intact().records().unwrap()).map(|record| record.unwrap());
     records.map(|record| 1 + record.headers.iter().map(|header| header.key.len() + 1).sum::<usize>()).sum()
 }
 
 fn read_through(bytes: &[u8], window: &mut [u8]) -> usize {
     let batch = Batches::new(bytes).next().unwrap().unwrap();
     let mut decompressor = Decompressor::new(window, u64::MAX);
-    let mut reader = RecordReader::new(&batch, &mut decompressor).unwrap();
+    let mut reader = RecordReader::new(&batch.assume_intact(), &mut decompressor).unwrap();
     let mut count = 0;
     while reader.next_record().unwrap().is_some() {
         count += 1;
