@@ -110,9 +110,8 @@ impl<'p, R: Iterator<Item = &'p [u8]>> Iterator for Pieces<'p, R> {
     type Item = &'p [u8];
 
     fn next(&mut self) -> Option<&'p [u8]> {
-        let piece = core::mem::take(&mut self.first);
-        self.left = self.left.saturating_sub(piece.len());
-        self.load();
+        let piece = self.first;
+        self.advance(piece.len());
         (!piece.is_empty()).then_some(piece)
     }
 }
