@@ -52,24 +52,50 @@ impl CrcInstructions for Crc {
     #[inline(always)]
     fn feed_word(self, register: u64, word: u64) -> u64 {
         // SAFETY: `self` proves that the processor has the instruction.
-        unsafe { __crc32cd(register as u32, word) }.into()
+        unsafe { crc32cd(register as u32, word) }.into()
     }
 
     #[inline(always)]
     fn feed_u32(self, register: u32, value: u32) -> u32 {
         // SAFETY: `self` proves that the processor has the instruction.
-        unsafe { __crc32cw(register, value) }
+        unsafe { crc32cw(register, value) }
     }
 
     #[inline(always)]
     fn feed_u16(self, register: u32, value: u16) -> u32 {
         // SAFETY: `self` proves that the processor has the instruction.
-        unsafe { __crc32ch(register, value) }
+        unsafe { crc32ch(register, value) }
     }
 
     #[inline(always)]
     fn feed_u8(self, register: u32, value: u8) -> u32 {
         // SAFETY: `self` proves that the processor has the instruction.
-        unsafe { __crc32cb(register, value) }
+        unsafe { crc32cb(register, value) }
     }
+}
+
+// These intrinsics must be inlined, so only a function that enables the instructions may call them.
+
+#[inline]
+#[target_feature(enable = "crc")]
+fn crc32cd(register: u32, value: u64) -> u32 {
+    __crc32cd(register, value)
+}
+
+#[inline]
+#[target_feature(enable = "crc")]
+fn crc32cw(register: u32, value: u32) -> u32 {
+    __crc32cw(register, value)
+}
+
+#[inline]
+#[target_feature(enable = "crc")]
+fn crc32ch(register: u32, value: u16) -> u32 {
+    __crc32ch(register, value)
+}
+
+#[inline]
+#[target_feature(enable = "crc")]
+fn crc32cb(register: u32, value: u8) -> u32 {
+    __crc32cb(register, value)
 }
