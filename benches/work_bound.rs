@@ -187,8 +187,8 @@ fn cases() -> &'static [Case] {
             let response = FetchResponse { responses: (&topics).into(), ..Default::default() };
             kafka_view::frame::response_pieces(&response, 12, 1, &mut buffers.out).unwrap().map(<[u8]>::len).sum()
         }),
-        ("aborted transactions, 1 producer", |n| transactions(n, 1), 4000, committed),
-        ("aborted transactions, many producers", |n| transactions(n, n), 4000, committed),
+        ("aborted transactions of 1 producer, sorted", |n| transactions(n, 1), 4000, committed),
+        ("aborted transactions of many producers, sorted", |n| transactions(n, n), 4000, committed),
         // The table is full, and the newest request is always answered first, which takes the longest search.
         ("in flight, 64", zeros, 1000, |bytes, _| in_flight(bytes)),
         ("frames", frames, 2000, |mut bytes, _| {
