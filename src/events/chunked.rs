@@ -545,7 +545,7 @@ mod tests {
         PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
     };
     use crate::records::{BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader};
-    use proptest::prelude::RngCore;
+    use proptest::prelude::Rng;
     use proptest::test_runner::{RngAlgorithm, TestRng};
 
     /// Writes a response with two batches of random records, and returns its length.

@@ -413,7 +413,7 @@ message! {
 /// A view skips flat structs on the fast path, and `Events` reads them one by one.
 #[test]
 fn flat_structs_are_skipped_as_they_are_read() {
-    use proptest::prelude::RngCore;
+    use proptest::prelude::Rng;
     use proptest::test_runner::{RngAlgorithm, TestRng};
 
     assert_eq!(<RowView<'_> as crate::wire::Read<'_>>::FLAT.map(|layout| layout.since), Some(2));

@@ -160,7 +160,7 @@ show!(RecordIter<'_>, |records| { left: records.left, rest: DebugBytes(records.r
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proptest::prelude::RngCore;
+    use proptest::prelude::Rng;
     use proptest::test_runner::{RngAlgorithm, TestRng};
 
     /// Both readers return the same records and headers.
