@@ -1,6 +1,7 @@
 //! Strings, which may not be UTF-8.
 
 use super::debug_bounded;
+use crate::escape::is_unprintable;
 use crate::show::padded;
 use core::fmt::{self, Write as _};
 use core::str::Utf8Error;
@@ -120,12 +121,6 @@ impl fmt::Debug for Str<'_> {
             f.write_str("\"")
         })
     }
-}
-
-/// Whether a terminal would act on a character instead of showing it: controls, line ends, and changes of the text's direction.
-fn is_unprintable(c: char) -> bool {
-    let turns = matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    c.is_control() || turns || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
 #[cfg(feature = "defmt")]

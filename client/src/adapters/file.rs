@@ -4,6 +4,7 @@
 
 use super::network::Blocking;
 use crate::outbox::{Geometry, Medium, Storage};
+use kafka_view::escape::Escaped;
 use rustix::fs::{FlockOperation, flock, statvfs};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -60,7 +61,7 @@ impl FileStorage {
     pub fn open(path: impl AsRef<Path>, len: u64) -> io::Result<Self> {
         let path = path.as_ref();
         Self::open_or_create(path, len)
-            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", Escaped(path.display()))))
     }
 
     fn open_or_create(path: &Path, new_len: u64) -> io::Result<Self> {

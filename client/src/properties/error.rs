@@ -1,6 +1,7 @@
 //! The error for properties that cannot be used.
 
 use core::fmt;
+use kafka_view::escape::Escaped;
 use std::format;
 use std::string::{String, ToString};
 
@@ -34,7 +35,7 @@ impl PropertyError {
 
 impl fmt::Display for PropertyError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
+        write!(f, "{}", Escaped(&self.message))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Keeps text from brokers and clients from forging lines, or steering a terminal.
 
+use kafka_view::escape::is_unprintable;
 use std::fmt::{self, Debug, Display, Write};
 
 /// A longer field is cut off after about this many bytes.
@@ -33,7 +34,7 @@ struct Escaped<'a, W> {
 impl<W: Write> Write for Escaped<'_, W> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         for char in text.chars() {
-            let escape = is_active(char).then(|| char.escape_default());
+            let escape = is_unprintable(char).then(|| char.escape_default());
             self.len += escape.as_ref().map_or(char.len_utf8(), ExactSizeIterator::len);
             match escape {
                 _ if self.len > MAX_LEN => break,
@@ -43,12 +44,6 @@ impl<W: Write> Write for Escaped<'_, W> {
         }
         Ok(())
     }
-}
-
-/// Whether it is a control character, a line separator, or changes the direction of text.
-fn is_active(char: char) -> bool {
-    char.is_control()
-        || matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 #[cfg(test)]

@@ -26,4 +26,6 @@ pub fn run() {
     let (code, api) = (ErrorCode(number()), ApiKey(number()));
     output((code.action_for(api), code.action_in_transaction(api)));
     output(write!(Text, "{:<12} {:^40.8}", Str::from(input()), black_box(Uuid::ZERO)));
+    output(write!(Text, "{}", kafka_view::escape::Escaped(Str::from(input()))));
+    output(kafka_view::escape::is_unprintable(black_box('a')));
 }

@@ -9,6 +9,7 @@ use crate::error::Error;
 use crate::properties::PropertyError;
 use core::fmt;
 use core::panic::AssertUnwindSafe;
+use kafka_view::escape::Escaped;
 use std::io;
 use std::sync::Arc;
 
@@ -97,8 +98,19 @@ impl ClientError {
 
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        wording::write_problem(f, self.kind(), self.facts())?;
-        match wording::remedy(self.kind(), self.facts()) {
+        // Paths and the errors of other libraries can contain any character.
+        write!(f, "{}", Escaped(Message(self)))
+    }
+}
+
+/// The text of an error, before it is escaped.
+struct Message<'e>(&'e ClientError);
+
+impl fmt::Display for Message<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Message(error) = self;
+        wording::write_problem(f, error.kind(), error.facts())?;
+        match wording::remedy(error.kind(), error.facts()) {
             Some(remedy) => write!(f, "; {remedy}"),
             None => Ok(()),
         }
@@ -113,7 +125,7 @@ impl fmt::Debug for ClientError {
         fmt::Display::fmt(self, f)?;
         #[cfg(feature = "tokio")]
         if let (ErrorKind::Job { .. }, Some(source)) = (self.kind(), &self.facts().source) {
-            wording::write_on_one_line(f, &std::format!(": {source}"))?;
+            write!(f, ": {}", Escaped(source))?;
         }
         Ok(())
     }
@@ -142,5 +154,22 @@ impl From<io::Error> for ClientError {
 impl From<PropertyError> for ClientError {
     fn from(error: PropertyError) -> Self {
         ClientError::new(ErrorKind::Properties, ErrorFacts { source: Some(Arc::new(error)), ..ErrorFacts::default() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::string::ToString;
+
+    #[test]
+    fn the_name_of_a_file_stays_on_one_line() {
+        let facts = ErrorFacts {
+            path: Some(std::path::Path::new("a\nb\u{1b}\u{202e}").into()),
+            source: Some(Arc::new(io::Error::other("c\u{2028}"))),
+            ..ErrorFacts::default()
+        };
+        let error = ClientError::new(ErrorKind::Io(io::ErrorKind::Other), facts);
+        assert_eq!(error.to_string(), r"a\nb\u{1b}\u{202e}: c\u{2028}");
     }
 }

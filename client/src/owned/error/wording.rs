@@ -69,12 +69,6 @@ pub(super) fn quotes_source(kind: ErrorKind, facts: &ErrorFacts) -> bool {
     }
 }
 
-/// Writes an application's text with its line breaks and other control characters escaped.
-#[cfg(feature = "tokio")]
-pub(super) fn write_on_one_line(f: &mut Formatter<'_>, text: &str) -> fmt::Result {
-    text.chars().try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_debug()) } else { write!(f, "{c}") })
-}
-
 /// Says what has become of the records, and ends with a colon. Writes nothing if the error is not about records.
 fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
     match kind {
