@@ -150,6 +150,26 @@ impl<'a> Walk<'a> {
         Ok(walk)
     }
 
+    /// A walk over one struct of a message, whose first field is at the start of `bytes`. It returns to an array element that an
+    /// earlier walk has passed.
+    ///
+    /// The steps are those after the struct's [`BeginStruct`](Event::BeginStruct), up to its [`EndStruct`](Event::EndStruct).
+    /// Offsets and paths count from the struct.
+    ///
+    /// # Errors
+    /// [`UnsupportedVersion`](crate::DecodeErrorKind::UnsupportedVersion).
+    pub fn in_struct(
+        schema: &'static Schema,
+        struct_id: u8,
+        bytes: &'a [u8],
+        version: i16,
+    ) -> Result<Self, DecodeError> {
+        let mut walk = Walk::new(schema, bytes, version)?;
+        walk.levels.clear();
+        walk.enter(Level::Struct { struct_id, next: 0, field: None });
+        Ok(walk)
+    }
+
     /// The bytes that were not read yet. After the walk, the bytes after the message.
     #[must_use]
     pub fn rest(&self) -> &'a [u8] {

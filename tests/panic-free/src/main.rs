@@ -648,6 +648,7 @@ extern "C" fn main() -> i32 {
         }
         show(schema.split_version(input()));
         show((schema, names, message));
+        output(Walk::in_struct(schema, black_box(1), input(), number()).map(|mut walk| walk.next()));
         if let Ok(mut walk) = Walk::new(schema, input(), number()) {
             for step in walk.by_ref() {
                 show(step);
