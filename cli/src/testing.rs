@@ -40,12 +40,12 @@ pub mod conversation {
     use crate::traffic;
     use std::io::{self, Write};
 
-    /// Prints what `conversation --json` prints, and returns the errors in the messages.
+    /// Prints what `conversation --json --show-secrets` prints, and returns the errors in the messages.
     ///
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn json(conversation: &mut Conversation<'_>, out: &mut dyn Write) -> io::Result<Vec<String>> {
-        traffic::json(conversation, &Mask::new(Secrets::Auto, true), out, &mut |_| {})
+        traffic::json(conversation, &Mask::new(Secrets::Show), out, &mut |_| {})
     }
 
     /// Prints what `conversation -vv` prints, and returns the errors in the messages.
@@ -53,7 +53,7 @@ pub mod conversation {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn print(conversation: &mut Conversation<'_>, text: &mut Text<'_>) -> io::Result<Vec<String>> {
-        traffic::print(conversation, 2, &Mask::new(Secrets::Auto, false), text, &mut |_| {})
+        traffic::print(conversation, 2, &Mask::new(Secrets::Auto), text, &mut |_| {})
     }
 }
 
@@ -91,7 +91,7 @@ pub mod records {
         notes: &mut dyn Write,
         progress: impl FnMut(u64),
     ) -> Result<(), Error> {
-        let mask = Mask::new(Secrets::Auto, options.json);
+        let mask = Mask::new(Secrets::Auto);
         let source = Source { file: None, mask: &mask, next_offset: &mut None };
         records::print(source, input, options, text, notes, progress)
     }

@@ -1,4 +1,4 @@
-//! Credentials stay out of the output for people.
+//! Credentials stay out of the output.
 
 use crate::common::{Temporary, kafka_view};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -164,7 +164,7 @@ fn raw_tokens_and_unknown_requests() {
 }
 
 #[test]
-fn json_is_exact_unless_it_is_redacted() {
+fn only_a_conversion_shows_secrets_by_default() {
     let name = "SaslAuthenticateRequest";
     let request = message(name, 2, &plain(SECRET));
     let line = |entry, bytes: &[u8]| json!({ "entry": entry, "hex": hex::encode(bytes) }).to_string().into_bytes();
@@ -184,7 +184,7 @@ fn json_is_exact_unless_it_is_redacted() {
             .map(|flag| kafka_view(&args.split(' ').chain(flag).collect::<Vec<_>>(), &input));
         assert!(leaks(shown.text()) && shown.stderr.is_empty(), "{args}: {}", shown.stderr);
         assert!(!leaks(redacted.text()) && redacted.status == 0, "{args}");
-        let (same, advice) = if args.contains("json") { (shown, "--redact") } else { (redacted, "--show-secrets") };
+        let (same, advice) = if args.starts_with("json") { (shown, "--redact") } else { (redacted, "--show-secrets") };
         assert_eq!(default.text(), same.text(), "{args}");
         assert_eq!(default.stderr.matches(advice).count(), 1, "{args}");
     }

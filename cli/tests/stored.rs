@@ -25,7 +25,7 @@ fn batch(records: &[Pair<'_>]) -> Vec<u8> {
 
 /// The records that `--json` shows.
 fn records(topic: &str, batch: &[u8], status: i32) -> Vec<Value> {
-    let output = kafka_view(&["records", "--json", "--as", topic, "-"], batch);
+    let output = kafka_view(&["records", "--json", "--show-secrets", "--as", topic, "-"], batch);
     assert_eq!(output.status, status, "{}", output.stderr);
     let json: Value = serde_json::from_str(output.text()).unwrap();
     json["batches"][0]["records"].as_array().unwrap().clone()

@@ -55,7 +55,7 @@ pub(crate) fn run(
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
     let mut progress = |done| bar.set_position(done as u64);
-    let mask = Mask::new(args.secrets.into(), args.json);
+    let mask = Mask::new(args.secrets.into());
     let errors = if args.json {
         traffic::json(&mut conversation, &mask, text.out, &mut progress)?
     } else {

@@ -80,7 +80,7 @@ pub(crate) fn run(
             (bytes, layout)
         }
     };
-    let mask = Mask::new(args.secrets.into(), args.json);
+    let mask = Mask::new(args.secrets.into());
     let bytes = match layout {
         Some(layout) => mask.body(&bytes, layout.start(), layout.message, layout.version),
         None => mask.stream(&bytes, what, starts_with),

@@ -53,12 +53,12 @@ pub(crate) fn run(
     if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
-    let mask = Mask::new(secrets, true);
+    let mask = Mask::for_conversion(secrets);
     let masked = mask.body(&bytes, start, message, version);
     let decoded = decode_with_path(message, version, masked.get(start..).unwrap_or_default());
     // Some clients state a version, but omit its last fields.
     if decoded.as_ref().is_err_and(|fault| fault.missing.is_some()) && layout.prefix != Prefix::None {
-        note_start(&bytes, layout, args.version.is_some(), &Mask::new(secrets, false), notes)?;
+        note_start(&bytes, layout, args.version.is_some(), &Mask::new(secrets), notes)?;
     }
     let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
     writeln!(text.out, "{}", Safe(format_args!("{:#}", decoded.json)))?;

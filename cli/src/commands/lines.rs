@@ -35,7 +35,7 @@ pub(crate) fn decode_all(
     out: &mut dyn Write,
     notes: &mut dyn Write,
 ) -> io::Result<()> {
-    let mask = Mask::new(secrets, true);
+    let mask = Mask::for_conversion(secrets);
     answer_all(input, out, |line| {
         let answer = try_decode(line, &mask).unwrap_or_else(|fault| failure(&fault));
         mask.report(notes).map(|()| answer)
@@ -97,7 +97,7 @@ fn answer_all(
 /// | `uvarint`, `varint`, `varlong` | a number |
 #[must_use]
 pub fn decode(line: &[u8]) -> Value {
-    try_decode(line, &Mask::new(Secrets::Show, true)).unwrap_or_else(|fault| failure(&fault))
+    try_decode(line, &Mask::new(Secrets::Show)).unwrap_or_else(|fault| failure(&fault))
 }
 
 /// Converts JSON to bytes: `{"message","version","json","unknown"?}` to `{"ok","hex"}`.

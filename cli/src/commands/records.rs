@@ -88,7 +88,7 @@ pub(crate) fn run(
     let records = args.records || topic.is_some();
     let options = Options { records, json: args.json, verify: args.verify, topic };
     let reading = Reading { fits: &begins_with_batch, ..Reading::frames(Form::chosen(args.from, args.hex)) };
-    let mut files = Files { options, reading, mask: Mask::new(args.secrets.into(), args.json), next_offset: None };
+    let mut files = Files { options, reading, mask: Mask::new(args.secrets.into()), next_offset: None };
     let inputs = || [&args.input].into_iter().chain(&args.more);
     input::check_standard_input(inputs().map(Some))?;
     let is_folder = |input: &str| input != "-" && Path::new(input).is_dir();

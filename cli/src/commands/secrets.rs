@@ -9,7 +9,7 @@ pub(crate) struct SecretOptions {
     /// Show passwords, tokens and keys instead of masking them
     #[arg(long)]
     show_secrets: bool,
-    /// Mask passwords, tokens and keys in JSON, too
+    /// Mask passwords, tokens and keys; this is the default of every subcommand except `json`
     #[arg(long, conflicts_with = "show_secrets")]
     redact: bool,
 }

@@ -23,7 +23,7 @@ use std::ops::Range;
 /// What the command line says about secrets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Secrets {
-    /// Mask them in output for people, and warn about them in JSON.
+    /// Mask them, except in a conversion, which only warns about them.
     #[default]
     Auto,
     /// `--show-secrets`
@@ -32,7 +32,7 @@ pub(crate) enum Secrets {
     Redact,
 }
 
-/// Masks the secrets in one output. The default is for people.
+/// Masks the secrets in one output.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mask {
     action: Action,
@@ -51,13 +51,21 @@ enum Action {
 }
 
 impl Mask {
-    pub(crate) fn new(secrets: Secrets, is_json: bool) -> Self {
+    /// The mask for output that shows traffic or files.
+    pub(crate) fn new(secrets: Secrets) -> Self {
         let action = match secrets {
             Secrets::Show => Action::Ignore,
-            Secrets::Auto if is_json => Action::Warn,
             Secrets::Auto | Secrets::Redact => Action::Overwrite,
         };
         Mask { action, ..Mask::default() }
+    }
+
+    /// The mask for a conversion, which is lossless unless the user asks for masks.
+    pub(crate) fn for_conversion(secrets: Secrets) -> Self {
+        match secrets {
+            Secrets::Auto => Mask { action: Action::Warn, ..Mask::default() },
+            Secrets::Show | Secrets::Redact => Mask::new(secrets),
+        }
     }
 
     /// Masks one request or response, which may be damaged or truncated.

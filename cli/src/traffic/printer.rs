@@ -57,13 +57,13 @@ impl Traffic {
             summary: Summary::default(),
             faults: Faults::default(),
             lines: Lines::new(),
-            mask: Mask::new(secrets, detail.json),
+            mask: Mask::new(secrets),
             unnamed: None,
             selection: selection.clone(),
         })
     }
 
-    /// Says once that credentials were masked, or printed as JSON.
+    /// Says once that credentials were masked.
     pub(crate) fn report_secrets(&self, notes: &mut dyn io::Write) -> io::Result<()> {
         self.mask.report(notes)
     }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// The records of a file as the command shows them, by offset, without control records.
 fn by_command(topic: &str, file: &str) -> BTreeMap<i64, Value> {
-    let command = Command::parse(["records", "--json", "--as", topic, file]).unwrap();
+    let command = Command::parse(["records", "--json", "--show-secrets", "--as", topic, file]).unwrap();
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
     command.execute(&mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();

@@ -29,8 +29,9 @@ pub fn assert_masked(is_in_json: bool, run: impl Fn(&[&str]) -> Output) {
     let (masked, shown, json) = (run(&["-vv"]), run(&["-vv", "--show-secrets"]), run(&["--json"]));
     assert!(!leaks(&masked) && leaks(&shown), "{}", masked.text());
     assert_eq!((masked.stderr.matches("--show-secrets").count(), masked.status), (1, shown.status));
-    assert_eq!(leaks(&json), is_in_json);
-    assert!(!is_in_json || json.stderr.matches("--redact").count() == 1, "{}", json.stderr);
+    assert!(!leaks(&json), "{}", json.text());
+    assert!(!is_in_json || json.stderr.matches("--show-secrets").count() == 1, "{}", json.stderr);
+    assert_eq!(leaks(&run(&["--json", "--show-secrets"])), is_in_json);
     assert!(!leaks(&run(&["--json", "--redact"])));
 }
 
@@ -86,7 +87,7 @@ fn tokens_of_other_mechanisms_are_masked_without_their_handshake() {
                 kafka_view(&["explain", "-"], &token),
                 kafka_view(&["conversation", "-vv", "-", from_broker.path()], &stream),
                 show(&["-vv"], &capture),
-                show(&["--json", "--redact"], &capture),
+                show(&["--json"], &capture),
             ];
             assert_eq!(outputs[2].text().matches("without a Kafka header").count(), 2, "{}", outputs[2].text());
             outputs.map(|output| output.text().to_owned() + &output.stderr)

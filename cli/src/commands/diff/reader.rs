@@ -25,7 +25,7 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn new(args: &'a Diff) -> Self {
         let secrets = if args.show_secrets { Secrets::Show } else { Secrets::Auto };
-        Reader { args, mask: Mask::new(secrets, false), secrets: HashMap::new() }
+        Reader { args, mask: Mask::new(secrets), secrets: HashMap::new() }
     }
 
     /// Reads the message in a file.
