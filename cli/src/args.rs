@@ -41,7 +41,7 @@ const AFTER_HELP: &str = "\
 MESSAGE is Kafka's name of a message, such as ShareFetchResponse. Commands that show both messages of an API also take
 the name of the API, such as ShareFetch.
 INPUT is a file, or - for standard input.
-Exit status: 0 success, 1 invalid input, 2 wrong command line.";
+Exit status: 0 success, 1 invalid input, 2 wrong command line, 141 stopped by a closed pipe.";
 
 /// A subcommand.
 #[derive(Debug, Subcommand)]

@@ -32,15 +32,20 @@ use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::ExitCode;
 
-/// Runs a command line. The exit status is 0 for success, 1 for invalid input, and 2 for a wrong command line.
+/// The exit status if the reader of an output has left, as `head` does. A shell reports the same for a program that SIGPIPE ends.
+const BROKEN_PIPE: u8 = 141;
+
+/// Runs a command line. The exit status is 0 for success, 1 for invalid input, 2 for a wrong command line, and 141 if a closed
+/// pipe has stopped the work.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let command = match CommandLine::try_parse_from(args) {
         Ok(parsed) => parsed.command,
         Err(error) => {
             let error = args::without_credentials(error);
-            // If printing fails, there is nowhere to report it.
-            let _ = error.print();
-            return u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from);
+            return match error.print() {
+                Err(cause) if !error.use_stderr() => fail(&Error::Output(cause)),
+                _ => u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from),
+            };
         }
     };
     let stdout = io::stdout();
@@ -49,19 +54,26 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let mut out = BufWriter::new(stdout.lock());
     let mut text = Text { out: &mut out, colour, width };
     let done = dispatch(&command, Process::Own, &mut BufReader::new(io::stdin()), &mut text, &mut io::stderr());
-    match done.and_then(|()| Ok(out.flush()?)) {
+    // The output comes before the errors.
+    let flushed = out.flush();
+    match done.and_then(|()| Ok(flushed?)) {
         Ok(()) => ExitCode::SUCCESS,
-        // The reader may stop early, as `head` does.
-        Err(Error::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
-        Err(error) => {
-            // Write the output before the errors.
-            let _ = out.flush();
-            for line in error.to_string().lines() {
-                let _ = writeln!(io::stderr(), "kafka-view: {}", value::safe(line));
-            }
-            ExitCode::from(if matches!(error, Error::Usage(_)) { 2 } else { 1 })
-        }
+        Err(error) => fail(&error),
     }
+}
+
+/// Reports an error, and returns its exit status.
+fn fail(error: &Error) -> ExitCode {
+    let status = match error {
+        Error::Output(cause) if cause.kind() == io::ErrorKind::BrokenPipe => return ExitCode::from(BROKEN_PIPE),
+        Error::Output(_) | Error::Input(_) => 1,
+        Error::Usage(_) => 2,
+    };
+    for line in error.to_string().lines() {
+        // If this fails, only the status can report the error.
+        let _ = writeln!(io::stderr(), "kafka-view: {}", value::safe(line));
+    }
+    ExitCode::from(status)
 }
 
 /// Executes a command. Notes that are not part of the output go to `notes`.

@@ -3,7 +3,6 @@
 use crate::common::{Output, golden, kafka_view, project, share_fetch_response};
 use kafka_view_cli::testing::Text;
 use serde_json::Value;
-use std::io::Read;
 use std::process::{Command, Stdio};
 
 fn both(output: &Output) -> String {
@@ -384,18 +383,32 @@ fn json_and_back() {
     assert_eq!((hex.status, hex.text()), (0, "0000000700\n"));
 }
 
+/// A pipe whose reader has left.
+fn closed_pipe() -> Stdio {
+    let (_, writer) = std::io::pipe().unwrap();
+    writer.into()
+}
+
 #[test]
-fn a_reader_may_leave() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_kafka-view"))
-        .args(["sample", "Metadata"])
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    drop(child.stdout.take());
-    let mut stderr = String::new();
-    child.stderr.take().unwrap().read_to_string(&mut stderr).unwrap();
-    assert_eq!((child.wait().unwrap().code(), stderr.as_str()), (Some(0), ""));
+fn a_closed_pipe_is_no_success() {
+    let mut damaged = crate::common::span("m2-none-create-1").repeat(1000);
+    damaged[70] ^= 1;
+    let damaged = crate::common::Temporary::new(&damaged);
+    for (args, status) in [
+        (&["sample", "Metadata"][..], 141),
+        (&["--help"], 141),
+        (&["records", "--verify", damaged.path()], 141),
+        // The comparison ends before its few lines are written.
+        (&["diff", "Heartbeat:3", "Heartbeat:4"], 1),
+    ] {
+        let output = Command::new(env!("CARGO_BIN_EXE_kafka-view")).args(args).stdout(closed_pipe()).output().unwrap();
+        assert_eq!((output.status.code(), output.stderr.as_slice()), (Some(status), &b""[..]), "{args:?}");
+    }
+    // A note about the pasted text comes before the output.
+    let list = crate::common::Temporary::new(b"[0, 27]");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kafka-view"));
+    command.args(["json", "HeartbeatResponse", "--version", "0", "--hex", list.path()]);
+    assert_eq!(command.stderr(closed_pipe()).output().unwrap().status.code(), Some(141));
 }
 
 fn output_of(args: &[&str], stdin: &[u8]) -> (i32, String, String) {
