@@ -100,3 +100,48 @@ fn a_live_capture_shows_messages_and_ends_on_ctrl_c() {
         assert!(child.wait().unwrap().success());
     }
 }
+
+/// The packets of a heartbeat, each with its time.
+fn heartbeat_packets() -> Vec<(u64, Vec<u8>)> {
+    let [request, response] = test_support::capture::heartbeat(7);
+    let segments = test_support::capture::Recording::of(&[(0, &request), (1, &response)]).segments(40_000, 1, 1448);
+    segments.iter().map(|segment| (segment.time, segment.packet(Link::Ethernet, false))).collect()
+}
+
+#[test]
+fn a_link_type_may_declare_a_frame_check_sequence() {
+    let mut file = test_support::capture::pcap_header(Link::Ethernet);
+    // Each packet ends with two words of 16 bits.
+    file[20..].copy_from_slice(&0x2400_0001_u32.to_le_bytes());
+    for (time, packet) in heartbeat_packets() {
+        file.extend(pcap_packet(time, &[&packet[..], b"\xde\xad\xbe\xef"].concat(), usize::MAX));
+    }
+    let expected = lines(&show(&["--json"], &pcapng(Link::Ethernet, &heartbeat_packets())));
+    assert_eq!((expected.len(), lines(&show(&["--json"], &file))), (2, expected));
+}
+
+#[test]
+fn a_time_offset_has_the_byte_order_of_its_file() {
+    const OFFSET: u64 = 1_700_000_000;
+    for is_big_endian in [false, true] {
+        let number = |value: u64, size: usize| match is_big_endian {
+            true => value.to_be_bytes()[8 - size..].to_vec(),
+            false => value.to_le_bytes()[..size].to_vec(),
+        };
+        let block = |kind, fields: &[(u64, usize)], data: &[u8]| {
+            let mut content: Vec<_> = fields.iter().flat_map(|&(value, size)| number(value, size)).collect();
+            content.extend(data);
+            content.resize(content.len().next_multiple_of(4), 0);
+            let size = number(12 + content.len() as u64, 4);
+            [number(kind, 4), size.clone(), content, size].concat()
+        };
+        let mut file = block(0x0a0d_0d0a, &[(0x1a2b_3c4d, 4), (1, 2), (0, 2), (u64::MAX, 8)], &[]);
+        // Ethernet, and the option 14, `if_tsoffset`.
+        file.extend(block(1, &[(1, 2), (0, 6), (14, 2), (8, 2), (OFFSET, 8), (0, 4)], &[]));
+        for (_, packet) in heartbeat_packets() {
+            let len = packet.len() as u64;
+            file.extend(block(6, &[(0, 4), (0, 4), (5, 4), (len, 4), (len, 4)], &packet));
+        }
+        assert_eq!(lines(&show(&["--json"], &file))[0]["t_us"], OFFSET * 1_000_000 + 5, "{is_big_endian}");
+    }
+}

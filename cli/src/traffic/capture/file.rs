@@ -161,7 +161,10 @@ impl Parser {
                 self.format = Some(Format::Pcapng { is_big_endian: header.big_endian() });
                 self.interfaces.clear();
             }
-            Block::InterfaceDescription(block) => self.interfaces.push(Interface::of_block(block)),
+            Block::InterfaceDescription(block) => {
+                let is_big_endian = matches!(self.format, Some(Format::Pcapng { is_big_endian: true }));
+                self.interfaces.push(Interface::of_block(block, is_big_endian));
+            }
             Block::EnhancedPacket(block) => {
                 let timestamp = (u64::from(block.ts_high) << 32) | u64::from(block.ts_low);
                 return self.packet(block.if_id as usize, timestamp, block.packet_data(), block.origlen);
@@ -197,14 +200,18 @@ struct Interface {
 impl Interface {
     fn of_file(header: &PcapHeader) -> Self {
         let per_second = if header.is_nanosecond_precision() { 1_000_000_000 } else { 1_000_000 };
-        Interface { link: header.network, per_second, offset: 0 }
+        // The upper bits say whether packets end with a frame check sequence. The length in the IP header excludes it.
+        let link = Linktype(header.network.0 & 0xffff);
+        Interface { link, per_second, offset: 0 }
     }
 
-    fn of_block(block: &InterfaceDescriptionBlock<'_>) -> Self {
+    fn of_block(block: &InterfaceDescriptionBlock<'_>, is_big_endian: bool) -> Self {
         let (base, exponent) =
             if block.if_tsresol & 0x80 == 0 { (10_u64, block.if_tsresol) } else { (2, block.if_tsresol & 0x7f) };
         let per_second = base.checked_pow(exponent.into()).unwrap_or(u64::MAX);
-        Interface { link: block.linktype, per_second, offset: block.if_tsoffset }
+        // pcap-parser reads this option as little-endian in every file.
+        let offset = if is_big_endian { block.if_tsoffset.swap_bytes() } else { block.if_tsoffset };
+        Interface { link: block.linktype, per_second, offset }
     }
 
     /// Converts a timestamp to microseconds since the Unix epoch.
