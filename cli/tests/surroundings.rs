@@ -171,3 +171,18 @@ fn each_direction_of_a_connection_is_read() {
         }
     }
 }
+
+#[test]
+fn the_value_of_a_field_is_not_the_first_byte() {
+    let json = "json HeartbeatResponse --version 1";
+    for field in ["fd=12", "fd=7", "fd: 12", "pid=5 fd=12", "fd=0x1c", "len=0006", "conn=1234"] {
+        for bytes in ["00000000001b", "00 00 00 00 00 1b", "0x00, 0x00, 0x00, 0x00, 0x00, 0x1b"] {
+            assert_reads(json, &format!("recv {field} {bytes}"), "00000000001b");
+        }
+    }
+    // The field does not complete a truncated message.
+    assert_eq!(assert_reads(json, "recv fd=12 000000001b", "000000001b").status, 1);
+    // A field may also hold the bytes themselves.
+    assert_reads(json, "recv out=12 00 00 00 00 1b", "12000000001b");
+    assert_reads("explain", &format!("size={} {}", &METADATA[..8], &METADATA[8..]), METADATA);
+}

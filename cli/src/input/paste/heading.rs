@@ -1,6 +1,7 @@
 //! Decides whether the number that ends a heading is the first byte. In `len=53` it is not, but in `data: 53` it is.
 
-use super::runs::{self, HeadingNumber, Run};
+use super::candidate::LONG;
+use super::runs::{self, HeadingNumber, Place, Run};
 use super::{labels, whole};
 use crate::input::reading::Reading;
 use kafka_view::frame;
@@ -12,21 +13,53 @@ pub(super) fn resolve<'a>(run: Run<'a>, reading: Reading<'_>) -> (Run<'a>, Optio
     let Ok(extended) = whole::read(number.with_run, reading) else { return (run, None) };
     let rest = whole::read(run.text, reading).map(|found| found.bytes).unwrap_or_default();
     let extended_run = Run { before: number.before, text: number.with_run, ..run };
+    if number.place == Place::Field {
+        return match is_value_of_field(number, run, &rest, &extended.bytes, reading) {
+            true => (run, Some(ignored(number))),
+            false => (extended_run, Some(included(number)).filter(|_| !extended_run.begins_with_zero())),
+        };
+    }
     let is_field = is_length_field(number, &rest, &extended.bytes, reading);
     let counts_rest = runs::is_length(number.before, number.text) && runs::quantity(number.text) == Some(rest.len());
     let is_ambiguous = is_field && (reading.fits)(&rest);
     if counts_rest && !is_ambiguous {
         return (if is_field { extended_run } else { run }, None);
     }
-    let subject = match labels::label(number.before).as_str() {
+    if is_field || begins_list(number) || is_data(number, run, &rest, &extended.bytes, reading) {
+        (extended_run, Some(included(number)))
+    } else {
+        (run, Some(ignored(number)))
+    }
+}
+
+fn included(number: HeadingNumber<'_>) -> String {
+    format!("included {} in the bytes; delete it if it belongs to the heading", subject(number))
+}
+
+fn ignored(number: HeadingNumber<'_>) -> String {
+    format!("ignored {}: if it is data, delete the words before it", subject(number))
+}
+
+fn subject(number: HeadingNumber<'_>) -> String {
+    match labels::label(number.before).as_str() {
         "" => "the number at the end of a heading".to_owned(),
         label => format!("the number after \"{label}\""),
-    };
-    if is_field || begins_list(number) || is_data(number, run, &rest, &extended.bytes, reading) {
-        (extended_run, Some(format!("included {subject} in the bytes; delete it if it belongs to the heading")))
-    } else {
-        (run, Some(format!("ignored {subject}: if it is data, delete the words before it")))
     }
+}
+
+/// Whether the number after a field's name is that field's value: only the bytes without it are a message, or it is a short
+/// number before a long group of digits.
+fn is_value_of_field(
+    number: HeadingNumber<'_>,
+    run: Run<'_>,
+    rest: &[u8],
+    extended: &[u8],
+    reading: Reading<'_>,
+) -> bool {
+    let next_number = run.text.split_whitespace().next().unwrap_or_default();
+    let is_short = !number.text.starts_with('0') && number.text.len() < LONG;
+    let precedes_group = next_number.len() >= LONG && next_number.bytes().all(|byte| byte.is_ascii_hexdigit());
+    (is_short && precedes_group) || ((reading.fits)(rest) && !(reading.fits)(extended))
 }
 
 /// Whether a length with leading zeros is the first field of the message. If neither reading is valid, the number has

@@ -1,6 +1,5 @@
 //! Finds the label before a value, such as `payload:`.
 
-use super::runs;
 use super::sides::Side;
 
 /// How far from a value its label is sought, in bytes.
@@ -30,7 +29,7 @@ pub(super) fn near(before: &str) -> &str {
 /// in a source location the line number.
 pub(super) fn label(before: &str) -> String {
     let line = near(before).rsplit('\n').next().unwrap_or_default();
-    if let Some(location) = line.split_whitespace().next_back().filter(|word| runs::ends_with_source_location(word)) {
+    if let Some(location) = line.split_whitespace().next_back().filter(|word| ends_with_source_location(word)) {
         // The file's name is left out, because a name such as `request.go` says nothing about the value.
         return location.rsplit('.').next().unwrap_or(location).to_owned();
     }
@@ -39,4 +38,13 @@ pub(super) fn label(before: &str) -> String {
     let call = line.strip_suffix(", ").and_then(|line| line.rsplit_once('('));
     let descriptor = call.map_or("", |(_, it)| it.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default());
     [word, descriptor].concat()
+}
+
+/// Whether a text ends with a source file and a line number, such as `main.go:42`.
+pub(super) fn ends_with_source_location(text: &str) -> bool {
+    const EXTENSIONS: &str = "c cc cpp cs erl ex go h java js kt php py rb rs scala swift ts zig";
+    let (before, line) = text.split_at(text.trim_end_matches(|c: char| c.is_ascii_digit()).len());
+    let Some(file) = before.strip_suffix(':') else { return false };
+    let has_extension = |extension| file.strip_suffix(extension).is_some_and(|stem: &str| stem.ends_with('.'));
+    !line.starts_with('0') && line.parse::<u16>().is_ok() && EXTENSIONS.split(' ').any(has_extension)
 }

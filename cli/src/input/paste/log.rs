@@ -1,7 +1,7 @@
 //! Collects the bytes in a log, a shell command or prose. Each entry contributes its likeliest value.
 
 use super::candidate::{Candidate, LONG, TRUNCATED};
-use super::labels::{NEAR, announces_bytes, begins_line, label, near};
+use super::labels::{NEAR, announces_bytes, begins_line, ends_with_source_location, label, near};
 use super::pieces::{self, Piece};
 use super::runs::{self, Run};
 use super::{heading, unquoted, whole};
@@ -159,7 +159,7 @@ fn without_comments(entry: &str) -> String {
 fn read_run(run: Run<'_>, reading: Reading<'_>) -> Option<Value> {
     let before = near(run.before).trim_end();
     let precedes_word = run.after.trim_start_matches(' ').starts_with(char::is_alphabetic);
-    let is_log_text = runs::ends_with_source_location(before) && !precedes_word;
+    let is_log_text = ends_with_source_location(before) && !precedes_word;
     let is_marked = before.ends_with([':', '=', '"', '\'', '`']) || is_log_text || run.heading.is_some();
     // In prose, a short number is a count, a port or a version.
     if !is_marked && !begins_line(run.before) && !run.begins_with_zero() && run.text.len() < 2 * LONG {

@@ -2,6 +2,7 @@
 
 use super::candidate::LONG;
 use super::digits::is_hex;
+use super::labels;
 use std::iter::Peekable;
 
 /// Consecutive words that may be bytes.
@@ -21,6 +22,16 @@ pub(super) struct HeadingNumber<'a> {
     pub(super) text: &'a str,
     /// The text from the number to the end of the run.
     pub(super) with_run: &'a str,
+    pub(super) place: Place,
+}
+
+/// What sets a number apart from the run after it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    /// It ends its line, or it is a length.
+    Heading,
+    /// It follows the name of a field that does not announce bytes, as in `fd=12`.
+    Field,
 }
 
 impl Run<'_> {
@@ -44,16 +55,17 @@ pub(super) fn has_bytes(text: &str) -> bool {
 pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
     let mut tokens = tokens(text).peekable();
     std::iter::from_fn(move || {
-        let mut heading: Option<Token<'_>> = None;
+        let mut heading: Option<(Token<'_>, Place)> = None;
         loop {
             let first = tokens.next()?;
             let before = text.get(..first.start)?;
             let previous = heading.take();
-            if ends_with_source_location(text.get(..first.end())?) {
+            if labels::ends_with_source_location(text.get(..first.end())?) {
                 continue;
             }
-            if previous.is_none() && tokens.peek().is_some_and(|next| first.may_end_heading(before, next)) {
-                heading = Some(first);
+            let place = tokens.peek().and_then(|next| first.place_before(before, next));
+            if let (None, Some(place)) = (previous, place) {
+                heading = Some((first, place));
                 continue;
             }
             let end = if first.is_number() || tokens.peek().is_some_and(|next| first.is_typo_beside(next)) {
@@ -63,9 +75,9 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
             };
             if let Some(end) = end {
                 let (head, after) = text.split_at(end);
-                let heading = previous.map(|number| {
+                let heading = previous.map(|(number, place)| {
                     let (before, with_run) = head.split_at(number.start);
-                    HeadingNumber { before, text: number.text, with_run }
+                    HeadingNumber { before, text: number.text, with_run, place }
                 });
                 return Some(Run { before, text: head.get(first.start..)?, after, heading });
             }
@@ -97,15 +109,6 @@ fn ends_with_length_label(text: &str) -> bool {
     let label = text.trim_end_matches([' ', '\t', '=', ':']).trim_end_matches(['"', '\'']).as_bytes();
     let ends_with = |name: &[u8]| label.rchunks(name.len()).next().is_some_and(|end| end.eq_ignore_ascii_case(name));
     ends_with(b"len") || ends_with(b"length") || ends_with(b"size")
-}
-
-/// Whether a text ends with a source file and a line number, such as `main.go:42`.
-pub(super) fn ends_with_source_location(text: &str) -> bool {
-    const EXTENSIONS: &str = "c cc cpp cs erl ex go h java js kt php py rb rs scala swift ts zig";
-    let (before, line) = text.split_at(text.trim_end_matches(|c: char| c.is_ascii_digit()).len());
-    let Some(file) = before.strip_suffix(':') else { return false };
-    let has_extension = |extension| file.strip_suffix(extension).is_some_and(|stem: &str| stem.ends_with('.'));
-    !line.starts_with('0') && line.parse::<u16>().is_ok() && EXTENSIONS.split(' ').any(has_extension)
 }
 
 /// Returns the end of the numbers that begin with `first`, or `None` if it is a word or a count before the bytes.
@@ -185,14 +188,23 @@ impl<'a> Token<'a> {
         self.after.trim_start_matches(' ').starts_with("bytes")
     }
 
-    /// Whether it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
-    fn may_end_heading(&self, before: &str, next: &Token<'_>) -> bool {
+    /// Returns its place if it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
+    fn place_before(&self, before: &str, next: &Token<'_>) -> Option<Place> {
+        let is_plain_number = self.is_number() && self.text.len() < 2 * LONG;
+        if !is_plain_number || self.begins_line || !next.continues(self) || next.precedes_unit() {
+            return None;
+        }
         let digits = self.text.strip_prefix("0x").unwrap_or(self.text);
-        // Other numbers with a leading zero are data even after `size:`, because a length prefix looks like that.
+        // Other numbers with a leading zero may be data even after `size:`, because a length prefix looks like that.
         let may_be_quantity = !digits.starts_with('0') || is_padded_length(before, self.text);
-        let is_plain_number = self.is_number() && may_be_quantity && self.text.len() < 2 * LONG;
-        let is_set_apart = !self.begins_line && (next.begins_line || is_length(before, self.text));
-        is_plain_number && is_set_apart && next.continues(self) && !next.precedes_unit()
+        if may_be_quantity && (next.begins_line || is_length(before, self.text)) {
+            return Some(Place::Heading);
+        }
+        let follows_name = before.trim_end_matches(' ').ends_with(['=', ':']) && !labels::is_label(before);
+        let can_be_value = !ends_with_length_label(before) || quantity(self.text).is_some();
+        let stands_out =
+            may_be_quantity || (digits.len() < LONG && digits.len() != next.text.trim_start_matches("0x").len());
+        (follows_name && can_be_value && stands_out).then_some(Place::Field)
     }
 
     /// Whether a value follows it, as in `a=1`. The padding of base64 has none.
