@@ -11,6 +11,7 @@ use crate::commands::pcap::Pcap;
 use crate::commands::records::Records;
 use crate::commands::tap::Tap;
 use crate::inspect::secrets::has_credential;
+use crate::value::safe;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
@@ -25,11 +26,13 @@ pub(crate) struct CommandLine {
     pub command: Command,
 }
 
-/// Masks the argument that an error quotes if it has a credential, such as `user:password@host`.
-pub(crate) fn without_credentials(mut error: clap::Error) -> clap::Error {
+/// Escapes the argument that an error quotes, or masks it if it has a credential, such as `user:password@host`.
+pub(crate) fn with_safe_argument(mut error: clap::Error) -> clap::Error {
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
-        if matches!(error.get(kind), Some(ContextValue::String(arg)) if has_credential(arg.as_bytes())) {
-            error.insert(kind, ContextValue::String("***".to_owned()));
+        let Some(ContextValue::String(arg)) = error.get(kind) else { continue };
+        let shown = if has_credential(arg.as_bytes()) { "***".to_owned() } else { safe(arg).into_owned() };
+        if shown != *arg {
+            error.insert(kind, ContextValue::String(shown));
             // A tip quotes it again.
             error.remove(ContextKind::Suggested);
         }

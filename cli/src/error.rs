@@ -1,6 +1,7 @@
 //! Errors of commands, and errors in their input.
 
 use crate::value::{around, count};
+use kafka_view::escape::Escaped;
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeErrorKind};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -25,7 +26,7 @@ impl Error {
 
     /// The error for a file or folder that cannot be written.
     pub(crate) fn cannot_write(path: &Path, error: &io::Error) -> Self {
-        Error::input(format_args!("cannot write {}: {error}", path.display()))
+        Error::input(format_args!("cannot write {}: {error}", Escaped(path.display())))
     }
 
     /// The result of a command whose input has these errors.
@@ -43,7 +44,7 @@ impl From<io::Error> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::Usage(text) => f.write_str(text),
+            Error::Usage(text) => Escaped(text).fmt(f),
             Error::Input(errors) => f.write_str(&errors.join("\n")),
             Error::Output(error) => write!(f, "cannot write the output: {error}"),
         }
@@ -193,17 +194,19 @@ fn join_path<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = self.what();
+        // Both may quote the keys and values of the user's JSON.
+        let what = Escaped(self.what());
+        let path = Escaped(&self.path);
         match self.offset {
-            None if self.path.is_empty() => f.write_str(&what)?,
-            None => write!(f, "{}: {what}", self.path)?,
+            None if self.path.is_empty() => what.fmt(f)?,
+            None => write!(f, "{path}: {what}")?,
             Some(offset) => {
-                f.write_str(&what)?;
+                what.fmt(f)?;
                 if self.inner.is_none() {
                     write!(f, " at byte {offset}")?;
                 }
                 if !self.path.is_empty() {
-                    write!(f, ", in {}", self.path)?;
+                    write!(f, ", in {path}")?;
                 }
             }
         }

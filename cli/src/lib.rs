@@ -41,7 +41,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let command = match CommandLine::try_parse_from(args) {
         Ok(parsed) => parsed.command,
         Err(error) => {
-            let error = args::without_credentials(error);
+            let error = args::with_safe_argument(error);
             return match error.print() {
                 Err(cause) if !error.use_stderr() => fail(&Error::Output(cause)),
                 _ => u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from),

@@ -1,5 +1,6 @@
 //! Formats values as short text on one line, safe to print on a terminal, and reads UUIDs back.
 
+use kafka_view::escape::{Escaped, is_unprintable};
 use kafka_view::{ApiKey, ErrorCode, Uuid, schema::FieldType};
 use std::borrow::Cow;
 use std::fmt::{self, Display, Write};
@@ -7,14 +8,14 @@ use std::fmt::{self, Display, Write};
 /// Maximum number of characters to show of a string. In hex, half as many bytes are shown.
 const SHOWN: usize = 40;
 
-/// Escapes control characters and characters that change the direction of text, as JSON does. JSON keeps its meaning,
-/// because such characters occur only inside its strings.
+/// Escapes a text by the library's rule, so that it stays on one line and cannot steer a terminal.
 #[must_use]
-pub fn safe(text: &str) -> String {
-    safe_cow(text).into_owned()
+pub fn safe(text: &str) -> Cow<'_, str> {
+    if text.contains(is_unprintable) { Escaped(text).to_string().into() } else { text.into() }
 }
 
-/// Displays a value like [`safe`], without holding its whole text in memory.
+/// Displays JSON in which the characters that [`safe`] escapes have JSON's escapes. It keeps its meaning, because such
+/// characters occur only inside its strings. A raw line break is always outside of them.
 pub(crate) struct Safe<T>(pub(crate) T);
 
 impl<T: Display> Display for Safe<T> {
@@ -26,27 +27,19 @@ impl<T: Display> Display for Safe<T> {
 struct SafeWriter<W>(W);
 
 impl<W: Write> Write for SafeWriter<W> {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.0.write_str(&safe_cow(text))
-    }
-}
-
-/// Like [`safe`], without copying printable ASCII.
-pub(crate) fn safe_cow(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n')) {
-        return text.into();
-    }
-    let mut safe = String::with_capacity(text.len());
-    for c in text.chars() {
-        let changes_direction =
-            matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        if (c.is_control() && c != '\n') || changes_direction {
-            safe += &format!("\\u{:04x}", u32::from(c));
-        } else {
-            safe.push(c);
+    fn write_str(&mut self, json: &str) -> fmt::Result {
+        if json.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n')) {
+            return self.0.write_str(json);
         }
+        for c in json.chars() {
+            if is_unprintable(c) && c != '\n' {
+                write!(self.0, "\\u{:04x}", u32::from(c))?;
+            } else {
+                self.0.write_char(c)?;
+            }
+        }
+        Ok(())
     }
-    safe.into()
 }
 
 /// A string in quotes. Control characters and invalid UTF-8 are escaped, and long strings are truncated.
@@ -194,8 +187,8 @@ mod tests {
 
     #[test]
     fn json_is_escaped_while_it_is_written() {
-        let json = serde_json::json!(["é\n\u{7f}\u{9b}\u{202e}"]);
-        assert_eq!(Safe(format_args!("{json:#}")).to_string(), "[\n  \"é\\n\\u007f\\u009b\\u202e\"\n]");
+        let json = serde_json::json!(["é\n\u{7f}\u{9b}\u{202e}\u{2028}"]);
+        assert_eq!(Safe(format_args!("{json:#}")).to_string(), "[\n  \"é\\n\\u007f\\u009b\\u202e\\u2028\"\n]");
     }
 
     #[test]

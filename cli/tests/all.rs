@@ -11,6 +11,7 @@ mod diff;
 mod difficult_inputs;
 mod encode;
 mod encodings;
+mod escapes;
 mod folders;
 mod html;
 mod interface;

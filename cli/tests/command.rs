@@ -431,7 +431,7 @@ fn trailing_bytes_and_odd_characters() {
     assert!(out.contains("\\u009b31m\\u007f\\u001ba"), "{out}");
     let json = "{\"\\u001b[31mx\u{9b}\": 1}";
     let (status, _, err) = output_of(&["encode", "MetadataRequest", "--version", "9"], json.as_bytes());
-    assert_eq!((status, err.as_str()), (1, "kafka-view: \\u001b[31mx\\u009b: MetadataRequest has no such field\n"));
+    assert_eq!((status, err.as_str()), (1, "kafka-view: \\u{1b}[31mx\\u{9b}: MetadataRequest has no such field\n"));
     // Unknown tagged fields are never dropped silently. An error about an unknown version has no path.
     let lines = b"{\"message\":\"ApiVersionsResponse\",\"version\":0,\"json\":{},\"unknown\":[{\"path\":\"\",\"tag\":9,\"hex\":\"00\"}]}\n\
                   {\"message\":\"MetadataRequest\",\"version\":99,\"json\":{}}";

@@ -10,6 +10,7 @@ use crate::inspect::{Explained, StartsWith, What, explain_stored, explain_within
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
+use crate::value::Safe;
 use clap::Args;
 use kafka_view::frame::FrameKind;
 use kafka_view::messages::Message;
@@ -126,8 +127,8 @@ pub(crate) fn run(
         }
     }
     if let Some(page) = page {
-        let title = Path::new(input::name(&args.input)).file_name().unwrap_or_default().to_string_lossy();
-        page.write(&title, Assets::Inside, &Markup::default(), text.out)?;
+        let file = Path::new(&args.input).file_name().unwrap_or_default().to_string_lossy();
+        page.write(&input::name(&file), Assets::Inside, &Markup::default(), text.out)?;
     }
     faults.into_result()
 }
@@ -226,7 +227,7 @@ pub(crate) fn print(text: &mut Text<'_>, input: &[u8], explained: &Explained, js
         return text.message(input, explained);
     }
     for row in &explained.rows {
-        writeln!(text.out, "{}", row.json(&explained.name))?;
+        writeln!(text.out, "{}", Safe(row.json(&explained.name)))?;
     }
     Ok(())
 }

@@ -96,7 +96,7 @@ pub(crate) fn run(
         traffic.report_unnamed(notes)?;
     }
     if census.kafka == 0 && errors.is_empty() {
-        let name = if paths.len() > 1 { "the capture" } else { input::name(&args.input) };
+        let name = if paths.len() > 1 { "the capture".into() } else { input::name(&args.input) };
         errors.push(format!("no Kafka messages in {name}: {}", census.why_no_messages()));
     }
     errors.extend(traffic.into_errors());

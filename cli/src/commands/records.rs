@@ -132,12 +132,12 @@ impl Files<'_> {
         for path in paths {
             let name = input::name(path);
             if !self.options.json {
-                text.title(&safe(name))?;
+                text.title(&name)?;
             }
             match self.print(path, true, stdin, text, notes) {
                 Err(Error::Input(found)) => {
                     errors.extend(
-                        found.into_iter().map(|it| if it.contains(name) { it } else { format!("{name}: {it}") }),
+                        found.into_iter().map(|it| if it.contains(&*name) { it } else { format!("{name}: {it}") }),
                     );
                 }
                 other => other?,
@@ -227,7 +227,11 @@ impl Files<'_> {
         if file.take(MAX_WHOLE + 1).read_to_end(&mut bytes).map_err(|error| input::cannot_read(path, &error))? as u64
             > MAX_WHOLE
         {
-            return Err(Error::input(format_args!("{path} exceeds the limit of {} MiB for an index", MAX_WHOLE >> 20)));
+            return Err(Error::input(format_args!(
+                "{} exceeds the limit of {} MiB for an index",
+                safe(path),
+                MAX_WHOLE >> 20
+            )));
         }
         let base = folder::base_offset(path);
         let mut index = Index::read(kind, base.unwrap_or(0), &bytes);

@@ -1,7 +1,9 @@
 //! Reads files and standard input, and shows progress.
 
 use crate::error::Error;
+use crate::value::safe;
 use indicatif::{ProgressBar, ProgressStyle};
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -43,9 +45,9 @@ pub(crate) fn check_standard_input<'i>(inputs: impl IntoIterator<Item = Option<&
     Ok(())
 }
 
-/// The name of an input in texts.
-pub(crate) fn name(input: &str) -> &str {
-    if input == "-" { "standard input" } else { input }
+/// The name of an input in texts, escaped.
+pub(crate) fn name(input: &str) -> Cow<'_, str> {
+    if input == "-" { "standard input".into() } else { safe(input) }
 }
 
 /// The error for a file that cannot be read.

@@ -1,6 +1,6 @@
 //! Lists and classifies the files in the folder of a partition.
 
-use super::files::cannot_read;
+use super::files::{cannot_read, name};
 use crate::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -78,7 +78,8 @@ pub(crate) fn list(folder: &str) -> Result<Vec<String>, Error> {
     files.sort_by_cached_key(|file| (base_offset(file), kind(file), file.clone()));
     if files.is_empty() {
         return Err(Error::input(format_args!(
-            "{folder} has no log segments: name the folder of a partition, such as orders-0"
+            "{} has no log segments: name the folder of a partition, such as orders-0",
+            name(folder)
         )));
     }
     Ok(files)

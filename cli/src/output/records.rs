@@ -326,7 +326,7 @@ impl Row<'_> {
         // The JSON of the batch stays open for its records.
         let json = Value::from(batch_json(self.batch, first.map(|record| record.offset), Shape::Log)).to_string();
         let open = json.strip_suffix('}').unwrap_or(&json);
-        write!(text.out, "{{\"batches\":[{},\"records\":[", safe(open))
+        write!(text.out, "{{\"batches\":[{},\"records\":[", Safe(open))
     }
 
     fn record(&mut self, record: &Record<'_>, stored: Option<Stored<'_>>, text: &mut Text<'_>) -> io::Result<()> {
@@ -343,7 +343,9 @@ impl Row<'_> {
         }
         if self.options.records {
             let is_verified = self.batch.crc() == self.crc;
-            writeln!(text.out, "{}", safe(&table::record(record, self.batch, is_verified, stored.as_ref())))?;
+            for line in table::record(record, self.batch, is_verified, stored.as_ref()).split('\n') {
+                writeln!(text.out, "{}", safe(line))?;
+            }
         }
         Ok(())
     }
@@ -355,7 +357,7 @@ impl Row<'_> {
         if self.options.json {
             let error = fault.map_or_else(String::new, |fault| format!(",\"error\":{}", Value::from(fault)));
             let file = self.file.map_or_else(String::new, |file| format!(",\"file\":{}", Value::from(file)));
-            writeln!(text.out, "]{}}}],\"trailing_bytes\":0{}}}", safe(&error), safe(&file))?;
+            writeln!(text.out, "]{}}}],\"trailing_bytes\":0{}}}", Safe(&error), Safe(&file))?;
         }
         Ok(())
     }

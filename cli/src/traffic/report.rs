@@ -13,7 +13,7 @@ use crate::inspect::{self, Explained, StartsWith, explain_within};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode};
 use crate::output::text::Text;
-use crate::value::{Safe, count, error_name, quoted, safe_cow};
+use crate::value::{Safe, count, error_name, quoted, safe};
 use anstyle::{AnsiColor, Style};
 use kafka_view::Str;
 use kafka_view::messages::header::RequestPreamble;
@@ -248,7 +248,7 @@ pub(super) fn print_notes(text: &mut Text<'_>, notes: &[(Style, String)]) -> io:
         if i > 0 {
             text.styled(DIM, " · ")?;
         }
-        text.styled(*style, &safe_cow(note))?;
+        text.styled(*style, &safe(note))?;
     }
     writeln!(text.out)
 }

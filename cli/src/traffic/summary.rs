@@ -116,7 +116,7 @@ impl Counts {
         let latencies = self.latencies().map(|all| all.map(|latency| (latency, latency_text(latency))));
         let [median, p90, p99, longest] = latencies.unwrap_or_default();
         let (requests, errors) = ((self.requests, self.requests.to_string()), (self.errors(), errors_text(self)));
-        Row { name: safe(name), cells: [requests, sent, received, median, p90, p99, longest, errors] }
+        Row { name: safe(name).into_owned(), cells: [requests, sent, received, median, p90, p99, longest, errors] }
     }
 
     fn json(&self) -> Value {

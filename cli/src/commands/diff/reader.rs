@@ -49,7 +49,7 @@ impl<'a> Reader<'a> {
             ..Explain::default()
         };
         let input = input::name(input);
-        let bytes = explain::read(&how, input, stdin, notes)?;
+        let bytes = explain::read(&how, &input, stdin, notes)?;
         let (what, starts_with) = (explain::what(&how)?, explain::starts_with(&how));
         let masked = self.mask.stream(&bytes, what, starts_with);
         self.mask.report(notes)?;

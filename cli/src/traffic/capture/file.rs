@@ -1,8 +1,10 @@
 //! Reads the packets of one pcap or pcapng file.
 
 use super::compressed;
+use crate::input;
 use pcap_parser::traits::PcapNGPacketBlock;
 use pcap_parser::{Block, InterfaceDescriptionBlock, Linktype, PcapError, PcapHeader, nom};
+use std::borrow::Cow;
 use std::io::{self, Read};
 use std::ops::Range;
 
@@ -37,7 +39,7 @@ pub enum Next {
 
 /// A capture file that is being read.
 pub struct CaptureFile<'r> {
-    name: &'r str,
+    name: Cow<'r, str>,
     content: Box<dyn Read + 'r>,
     buffer: Vec<u8>,
     /// The part of the buffer that was read but not parsed yet.
@@ -49,15 +51,23 @@ pub struct CaptureFile<'r> {
 }
 
 impl<'r> CaptureFile<'r> {
-    /// `name` is for errors, and `number` tells the files of a capture apart.
-    pub fn new(name: &'r str, number: usize, content: Box<dyn Read + 'r>) -> Self {
+    /// `path` is for errors, and `number` tells the files of a capture apart.
+    pub fn new(path: &'r str, number: usize, content: Box<dyn Read + 'r>) -> Self {
         let parser = Parser { file: number, format: None, interfaces: Vec::new() };
-        CaptureFile { name, content, buffer: Vec::new(), unparsed: 0..0, parser, position: 0, count: 0 }
+        CaptureFile {
+            name: input::name(path),
+            content,
+            buffer: Vec::new(),
+            unparsed: 0..0,
+            parser,
+            position: 0,
+            count: 0,
+        }
     }
 
     /// Reads the next packet. Fails if the file is unreadable, damaged or truncated.
     pub fn next(&mut self) -> Result<Next, String> {
-        let (name, count) = (self.name, self.count);
+        let count = self.count;
         loop {
             let bytes = self.buffer.get(self.unparsed.clone()).unwrap_or_default();
             match self.parser.parse(bytes) {
@@ -75,7 +85,9 @@ impl<'r> CaptureFile<'r> {
                 Err(nom::Err::Incomplete(_)) if bytes.len() < MAX_PACKET => {}
                 Err(_) => return Err(self.damage()),
             }
-            match self.refill() {
+            let refilled = self.refill();
+            let name = &self.name;
+            match refilled {
                 Ok(0) => {
                     return match (self.position, self.unparsed.len()) {
                         (0, 0) => Err(format!("{name} is empty")),
@@ -105,7 +117,7 @@ impl<'r> CaptureFile<'r> {
 
     /// The error for bytes that cannot be parsed.
     fn damage(&self) -> String {
-        let name = self.name;
+        let name = &self.name;
         match (self.position, compressed::unsupported(&self.buffer)) {
             (0, Some(how)) => format!("{name} is compressed {how}: decompress it first"),
             (0, None) => format!("{name} is not a pcap or pcapng file"),

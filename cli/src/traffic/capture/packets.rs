@@ -66,7 +66,7 @@ impl<'r> Packets<'r> {
             _ => {
                 self.size = None;
                 let content = Counted { inner: open_pipe(path, stdin)?, count: Rc::clone(&self.position) };
-                (0, Some(CaptureFile::new(input::name(path), index, Box::new(content))))
+                (0, Some(CaptureFile::new(path, index, Box::new(content))))
             }
         };
         self.inputs.push(Input { path, file });

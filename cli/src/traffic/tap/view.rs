@@ -113,7 +113,7 @@ impl View {
 
     /// Adds a note.
     pub fn note(&mut self, note: &str) {
-        self.add(Line::styled(safe(note), Color::Yellow));
+        self.add(Line::styled(safe(note).into_owned(), Color::Yellow));
     }
 
     fn add(&mut self, line: Line<'static>) {
