@@ -1,6 +1,5 @@
-//! Reads and writes any message as a tree of values, through its table. The tree is the command's.
+//! Reads and writes any message as a tree of values, through its table.
 
-#[path = "../../../cli/src/input/tree.rs"]
 mod node;
 
 use kafka_view::messages::Message;
