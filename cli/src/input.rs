@@ -1,5 +1,6 @@
 //! Turns files and pasted text into bytes.
 
+mod document;
 pub(crate) mod dropped;
 pub(crate) mod files;
 pub(crate) mod folder;
@@ -11,7 +12,8 @@ mod source;
 mod tree;
 mod unicode;
 
-pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar};
+pub(crate) use document::{Document, ParseError};
+pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar, read_to_end};
 pub(crate) use reading::{Form, Reading};
-pub(crate) use source::{read_as, read_json, to_bytes};
+pub(crate) use source::{parse_json, read_as, read_json, to_bytes};
 pub(crate) use unicode::{first_undecodable, is_text, to_utf8};

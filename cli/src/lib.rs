@@ -13,6 +13,7 @@ mod commands;
 mod error;
 mod input;
 mod inspect;
+mod limits;
 mod names;
 mod output;
 #[doc(hidden)]

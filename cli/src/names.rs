@@ -84,8 +84,16 @@ pub(crate) fn fields(message: Message, node: u8) -> impl Iterator<Item = (&'stat
 /// A field's name in JSON: Kafka's name with a lower-case first letter.
 #[must_use]
 pub fn camel_case(name: &str) -> String {
-    let mut chars = name.chars();
-    chars.next().map_or_else(String::new, |first| first.to_ascii_lowercase().to_string() + chars.as_str())
+    let mut name = name.to_owned();
+    if let Some(first) = name.get_mut(..1) {
+        first.make_ascii_lowercase();
+    }
+    name
+}
+
+/// Whether `key` is the [`camel_case`] of a field's name.
+pub(crate) fn is_camel_case_of(key: &str, name: &str) -> bool {
+    key.get(1..) == name.get(1..) && key.bytes().next() == name.bytes().next().map(|first| first.to_ascii_lowercase())
 }
 
 /// Kafka's name for a field's type. A string that has a 16-bit length even in flexible versions is a `nullable_string`.

@@ -63,8 +63,23 @@ pub mod explain {
 }
 
 pub mod json {
-    pub use crate::input::json::{Unknown, encode};
+    pub use crate::input::json::Unknown;
     pub use crate::output::json::{Decoded, decode};
+
+    use crate::error::Fault;
+    use crate::input::{self, parse_json};
+    use kafka_view::messages::Message;
+    use serde_json::Value;
+
+    /// Encodes JSON as a message body, as `encode` does.
+    ///
+    /// # Errors
+    /// Fails if the JSON does not match the schema or the version.
+    pub fn encode(message: Message, version: i16, json: &Value, unknown: &[Unknown]) -> Result<Vec<u8>, Fault> {
+        let text = json.to_string();
+        let json = parse_json("JSON", text.as_bytes()).map_err(|error| Fault::new(error.to_string()))?;
+        input::json::encode(message, version, &json, unknown).map(|(bytes, _)| bytes)
+    }
 }
 
 pub mod lines {

@@ -111,3 +111,19 @@ fn a_topic_is_selected_by_either_form_of_its_id() {
     assert!(!by_id.is_empty());
     assert_eq!(select(&format!("{:#}", id.parse::<kafka_view::Uuid>().unwrap())), by_id);
 }
+
+#[test]
+fn a_duplicate_key_is_refused() {
+    for (json, key) in [
+        (r#"{"errorCode":27,"throttleTimeMs":0,"errorCode":0}"#, "errorCode"),
+        (r#"{"errorCode":27,"error\u0043ode":27}"#, "errorCode"),
+        (r#"{"topics":[{"name":"a"},{"name":"a","name":"b"}]}"#, "name"),
+    ] {
+        let error = format!("the key \"{key}\" occurs twice");
+        let output = kafka_view(&["encode", "MetadataResponse", "--version", "13"], json.as_bytes());
+        assert!(output.status == 1 && output.stdout.is_empty() && output.stderr.contains(&error), "{}", output.stderr);
+        let line = format!(r#"{{"message":"MetadataResponse","version":13,"json":{json}}}"#);
+        let answer = lines(&kafka_view(&["encode", "--lines"], line.as_bytes())).remove(0);
+        assert!(answer["ok"] == false && answer["kind"].as_str().unwrap().contains(&error), "{answer}");
+    }
+}

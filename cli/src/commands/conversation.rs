@@ -48,9 +48,7 @@ pub(crate) fn run(
     let reading = Reading { reads_both: args.c2s == args.s2c, ..Reading::frames(Form::chosen(args.from, args.hex)) };
     let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
     let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
-    let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin)).transpose();
-    let timing = timing.map_err(|error| Error::input(error.to_string().replace("invalid JSON", "invalid timing")))?;
-    let timing = timing.map(|json| Timing::from_json(&json)).transpose()?;
+    let timing = args.timing.as_ref().map(|path| read_timing(path, stdin)).transpose()?;
     // Show the bar first, because finding all requests takes a while.
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
@@ -65,4 +63,9 @@ pub(crate) fn run(
     text.out.flush()?;
     mask.report(notes)?;
     Error::result_of(errors)
+}
+
+fn read_timing(path: &str, stdin: &mut dyn BufRead) -> Result<Timing, Error> {
+    let text = input::read_json(path, stdin)?;
+    Timing::from_json(&input::parse_json("timing", &text)?)
 }

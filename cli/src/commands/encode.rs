@@ -2,7 +2,7 @@
 
 use super::coding::Coding;
 use crate::error::Error;
-use crate::input::{self, json::encode_with_dropped};
+use crate::input::{self, json::encode};
 use crate::output::text::Text;
 use std::io::{BufRead, Write};
 
@@ -18,8 +18,9 @@ pub(crate) fn run(
 ) -> Result<(), Error> {
     let message = args.message()?;
     let version = args.required_version(message)?;
-    let json = input::read_json(&args.input, stdin)?;
-    let (bytes, dropped) = encode_with_dropped(message, version, &json, &[]).map_err(Error::input)?;
+    let source = input::read_json(&args.input, stdin)?;
+    let json = input::parse_json("JSON", &source)?;
+    let (bytes, dropped) = encode(message, version, &json, &[]).map_err(Error::input)?;
     for field in dropped {
         writeln!(notes, "kafka-view: note: {field}")?;
     }

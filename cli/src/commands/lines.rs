@@ -1,17 +1,17 @@
 //! `json --lines` and `encode --lines`: answers each line of JSON with one line, even if the input is invalid.
 
 mod limits;
+mod line;
 
 use crate::error::Fault;
 use crate::input::dropped::Dropped;
-use crate::input::json::encode_with_dropped;
-use crate::input::{first_undecodable, to_utf8};
+use crate::input::json::encode as encode_body;
+use crate::input::{Document, to_utf8};
 use crate::inspect::budget::{self, Budget};
 use crate::inspect::embedded::is_embedded;
 use crate::inspect::payload::each_record;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::inspect::{StartsWith, What};
-use crate::names;
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::json::{Decoded, Unknown, decode_with_path};
 use crate::value::Safe;
@@ -22,6 +22,7 @@ use kafka_view::records::{Batches, Record};
 use kafka_view::schema::MessageKind;
 use kafka_view::{ApiKey, DecodeError, DecodeErrorKind, varint};
 use limits::{MAX_LINE, Values};
+use line::{Line, check_version, text, unhex};
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -137,84 +138,8 @@ fn object(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
     fields.into_iter().collect()
 }
 
-/// The fields of a line.
-struct Line(Map<String, Value>);
-
-impl Line {
-    fn parse(line: &[u8]) -> Result<Self, Fault> {
-        limits::check_line(line)?;
-        match serde_json::from_slice(line) {
-            Ok(Value::Object(fields)) => Ok(Line(fields)),
-            Ok(_) => Err(Fault::new("a line must be a JSON object")),
-            Err(_) if first_undecodable(line).is_some() => {
-                Err(Fault::new("invalid JSON: the line is not UTF-8 text: save the file as UTF-8"))
-            }
-            Err(error) => Err(Fault::new(format!("invalid JSON: {error}"))),
-        }
-    }
-
-    fn get(&self, name: &str) -> Result<&Value, Fault> {
-        self.0.get(name).ok_or_else(|| Fault::new(format!("the line has no \"{name}\"")))
-    }
-
-    fn text(&self, name: &str) -> Result<&str, Fault> {
-        text(self.get(name)?, name)
-    }
-
-    fn message(&self) -> Result<Message, Fault> {
-        let name = self.text("message")?;
-        Message::from_name(name).ok_or_else(|| Fault::new(format!("unknown message {name}")))
-    }
-
-    /// The message, which must be of this kind.
-    fn message_of(&self, kind: MessageKind) -> Result<Message, Fault> {
-        let message = self.message()?;
-        if message.schema().kind == kind {
-            return Ok(message);
-        }
-        let what = match kind {
-            MessageKind::Request => "request",
-            MessageKind::Response => "response",
-            MessageKind::Header => "header",
-            _ => "message in a bytes field or a record",
-        };
-        Err(Fault::new(format!("{} is not a {what}", message.name())))
-    }
-
-    fn frame_kind(&self) -> Result<FrameKind, Fault> {
-        match self.text("context")? {
-            "request" => Ok(FrameKind::Request),
-            "response" => Ok(FrameKind::Response),
-            "raw" => Ok(FrameKind::Raw),
-            other => Err(Fault::new(format!("\"context\" must be request, response or raw, not {other}"))),
-        }
-    }
-
-    /// The maximum size of a frame, or the maximum decompressed size of a batch.
-    fn limit(&self, default: usize) -> Result<usize, Fault> {
-        let limit = match self.0.get("limit") {
-            None | Some(Value::Null) => return Ok(default),
-            Some(limit) => limit.as_u64().and_then(|limit| usize::try_from(limit).ok()),
-        };
-        limit.ok_or_else(|| Fault::new("\"limit\" must be a number of bytes"))
-    }
-
-    fn version(&self) -> Result<i16, Fault> {
-        let version = self.get("version")?.as_i64().and_then(|version| i16::try_from(version).ok());
-        version.ok_or_else(|| Fault::new("\"version\" must be a 16-bit number"))
-    }
-}
-
-fn text<'v>(value: &'v Value, name: &str) -> Result<&'v str, Fault> {
-    value.as_str().ok_or_else(|| Fault::new(format!("\"{name}\" must be a string")))
-}
-
-fn unhex(text: &str) -> Result<Vec<u8>, Fault> {
-    hex::decode(text).map_err(|error| Fault::new(format!("invalid hex: {error}")))
-}
-
 /// Masks the secrets in the bytes of a line. Returns `None` if the entry has none, or the line is invalid.
-fn masked<'a>(line: &Line, entry: &str, bytes: &'a [u8], mask: &Mask) -> Option<Cow<'a, [u8]>> {
+fn masked<'a>(line: &Line<'_>, entry: &str, bytes: &'a [u8], mask: &Mask) -> Option<Cow<'a, [u8]>> {
     Some(match entry {
         "message" => mask.body(bytes, 0, line.message().ok()?, line.version().ok()?),
         "versioned" => mask.body(bytes, 2, line.message().ok()?, i16::from_be_bytes(*bytes.first_chunk()?)),
@@ -231,7 +156,7 @@ fn masked<'a>(line: &Line, entry: &str, bytes: &'a [u8], mask: &Mask) -> Option<
 
 fn try_decode(line: &[u8], mask: &Mask) -> Result<Value, Fault> {
     let line = Line::parse(line)?;
-    let entry = line.0.get("entry").map_or(Ok("message"), |entry| text(entry, "entry"))?;
+    let entry = line.entry()?;
     let bytes = unhex(line.text("hex")?)?;
     let bytes = masked(&line, entry, &bytes, mask).unwrap_or(Cow::Borrowed(&bytes));
     Ok(answer(match entry {
@@ -253,10 +178,6 @@ fn try_decode(line: &[u8], mask: &Mask) -> Result<Value, Fault> {
     }))
 }
 
-fn check_version(message: Message, version: i16) -> Result<(), Fault> {
-    names::check_version(message, version).map_err(|error| Fault::new(error.to_string()))
-}
-
 /// Decodes a message that begins at offset `from`.
 fn body(message: Message, version: i16, bytes: &[u8], from: usize) -> Result<Decoded, Fault> {
     check_version(message, version)?;
@@ -274,10 +195,10 @@ fn peek(bytes: &[u8]) -> Result<Decoded, Fault> {
     Ok(Decoded { json, unknown: Vec::new(), rest: bytes.len().saturating_sub(8) })
 }
 
-fn request(line: &Line, bytes: &[u8]) -> Result<Decoded, Fault> {
+fn request(line: &Line<'_>, bytes: &[u8]) -> Result<Decoded, Fault> {
     let preamble = RequestHeaderView::preamble(bytes).map_err(|error| Fault::from(error).in_field("header"))?;
     // The header identifies the request. If the line names a message too, both must agree.
-    if line.0.get("message").is_some_and(|name| !name.is_null()) {
+    if line.optional("message").is_some() {
         let expected = line.message_of(MessageKind::Request)?;
         if Message::of(preamble.api_key, MessageKind::Request).is_some_and(|message| message != expected) {
             return Err(Fault::new(format!("the header is for API {}", preamble.api_key)));
@@ -456,19 +377,19 @@ fn try_encode(line: &[u8]) -> Result<(Value, Vec<Dropped>), Fault> {
     let line = Line::parse(line)?;
     let (message, version, json) = (line.message()?, line.version()?, line.get("json")?);
     check_version(message, version)?;
-    let unknown = match line.0.get("unknown") {
-        Some(Value::Array(unknown)) => unknown.iter().map(parse_unknown).collect::<Result<Vec<_>, _>>()?,
-        Some(Value::Null) | None => Vec::new(),
+    let unknown = match line.optional("unknown") {
+        Some(Document::Array(unknown)) => unknown.iter().map(parse_unknown).collect::<Result<Vec<_>, _>>()?,
+        None => Vec::new(),
         Some(_) => return Err(Fault::new("\"unknown\" must be an array")),
     };
-    let (bytes, dropped) = encode_with_dropped(message, version, json, &unknown)?;
+    let (bytes, dropped) = encode_body(message, version, json, &unknown)?;
     Ok((json!({ "ok": true, "hex": hex::encode(bytes) }), dropped))
 }
 
-fn parse_unknown(value: &Value) -> Result<Unknown, Fault> {
+fn parse_unknown(value: &Document<'_>) -> Result<Unknown, Fault> {
     let field =
         |name: &str| value.get(name).ok_or_else(|| Fault::new(format!("an unknown tagged field has no \"{name}\"")));
-    let tag = field("tag")?.as_u64().and_then(|tag| u32::try_from(tag).ok());
+    let tag = field("tag")?.as_integer();
     Ok(Unknown {
         path: text(field("path")?, "path")?.to_owned(),
         tag: tag.ok_or_else(|| Fault::new("\"tag\" must be a 32-bit number"))?,

@@ -8,6 +8,7 @@ use crate::input::{self, Form, Reading};
 use crate::inspect::index::Index;
 use crate::inspect::secrets::Mask;
 use crate::inspect::shape::begins_with_batch;
+use crate::limits;
 use crate::output;
 use crate::output::records::{self, Options, Source};
 use crate::output::text::Text;
@@ -15,11 +16,8 @@ use crate::value::safe;
 use clap::{Args, ValueEnum};
 use kafka_view::storage::Topic;
 use std::fs::File;
-use std::io::{BufRead, Cursor, Read, Write};
+use std::io::{BufRead, Cursor, Write};
 use std::path::Path;
-
-/// The largest binary file that is read into memory. By default, a broker's indexes have at most 10 MiB.
-const MAX_WHOLE: u64 = 256 << 20;
 
 /// Arguments of `records`.
 #[derive(Debug, Args)]
@@ -171,12 +169,11 @@ impl Files<'_> {
             }
         }
         let is_text = match self.reading.form {
-            None => size <= MAX_WHOLE && input::is_text(file.fill_buf().map_err(cannot_read)?),
+            None => size <= limits::INPUT.most as u64 && input::is_text(file.fill_buf().map_err(cannot_read)?),
             Some(form) => form != Form::Binary,
         };
         if is_text {
-            let mut content = Vec::new();
-            file.read_to_end(&mut content).map_err(cannot_read)?;
+            let content = input::read_to_end(path, &mut file, size, limits::INPUT)?;
             file = Box::new(Cursor::new(input::to_bytes(path, content, self.reading, notes)?));
             if let Some(image) = Image::of_pipe(&mut file).map_err(cannot_read)? {
                 return self.print_outboxes(path, is_one_of_many, &image, text);
@@ -185,7 +182,8 @@ impl Files<'_> {
         if let Some(Kind::Index(kind)) = kind {
             // People also call a copy of the metadata log a snapshot.
             if !begins_with_batch(file.fill_buf().map_err(cannot_read)?) {
-                return self.print_index(path, kind, &mut file, text, notes);
+                let bytes = input::read_to_end(path, &mut file, size, limits::INPUT)?;
+                return self.print_index(path, kind, &bytes, text, notes);
             }
         }
         // Snapshots and the leftovers of compaction overlap the segments.
@@ -219,22 +217,12 @@ impl Files<'_> {
         &self,
         path: &str,
         kind: IndexKind,
-        file: &mut dyn Read,
+        bytes: &[u8],
         text: &mut Text<'_>,
         notes: &mut dyn Write,
     ) -> Result<(), Error> {
-        let mut bytes = Vec::new();
-        if file.take(MAX_WHOLE + 1).read_to_end(&mut bytes).map_err(|error| input::cannot_read(path, &error))? as u64
-            > MAX_WHOLE
-        {
-            return Err(Error::input(format_args!(
-                "{} exceeds the limit of {} MiB for an index",
-                safe(path),
-                MAX_WHOLE >> 20
-            )));
-        }
         let base = folder::base_offset(path);
-        let mut index = Index::read(kind, base.unwrap_or(0), &bytes);
+        let mut index = Index::read(kind, base.unwrap_or(0), bytes);
         if matches!(kind, IndexKind::Offsets | IndexKind::Times) {
             let segment = folder::segment_of(path);
             if base.is_none() {

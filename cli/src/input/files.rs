@@ -1,23 +1,27 @@
 //! Reads files and standard input, and shows progress.
 
 use crate::error::Error;
+use crate::limits::Limit;
 use crate::value::safe;
 use indicatif::{ProgressBar, ProgressStyle};
 use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 
-/// Reads a file, or standard input for `-`.
+/// Reads the rest of an input that [`open`] has returned. `size` is the number of bytes to expect.
 ///
 /// # Errors
-/// Fails if the file cannot be read.
-pub fn read(input: &str, stdin: &mut dyn Read) -> Result<Vec<u8>, Error> {
-    let mut bytes = Vec::new();
-    let read = match input {
-        "-" => stdin.read_to_end(&mut bytes).map(|_| bytes),
-        path => std::fs::read(path),
-    };
-    read.map_err(|error| cannot_read(input, &error))
+/// Fails if the input cannot be read, or exceeds the limit.
+pub(crate) fn read_to_end(input: &str, file: &mut dyn Read, size: u64, limit: Limit) -> Result<Vec<u8>, Error> {
+    let too_large = || Error::input(format_args!("{} exceeds {limit}", name(input)));
+    let size = usize::try_from(size).ok().filter(|&size| size <= limit.most).ok_or_else(too_large)?;
+    let mut bytes = Vec::with_capacity(size);
+    file.take(limit.most as u64 + 1).read_to_end(&mut bytes).map_err(|error| cannot_read(input, &error))?;
+    if bytes.len() > limit.most {
+        return Err(too_large());
+    }
+    bytes.shrink_to_fit();
+    Ok(bytes)
 }
 
 /// Opens a file, or standard input for `-`, to read it piece by piece. Also returns its size, which is 0 if unknown.

@@ -1,15 +1,16 @@
 //! Converts JSON to a message body. [`crate::output::json`] describes the format and does the reverse.
 
+use super::document::Document;
 use super::dropped::Dropped;
 use super::tree::Node;
 use crate::error::{Fault, FaultKind};
-use crate::names::{self, camel_case};
-use crate::value::parse_uuid;
+use crate::names::{self, is_camel_case_of};
+use crate::value::{parse_uuid, quoted};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
-use kafka_view::schema::{DefaultValue, Field, FieldInfo, FieldType};
+use kafka_view::schema::{DefaultValue, Field, FieldInfo, FieldType, Tree};
 use kafka_view::{NamedEncodeError, TaggedField, Uuid};
-use serde_json::{Value, json};
+use serde_json::Number;
 use std::collections::BTreeMap;
 
 /// A tagged field that is not in the schema.
@@ -25,24 +26,17 @@ pub struct Unknown {
 
 impl Unknown {
     /// `{"path","tag","hex"}`
-    pub(crate) fn json(&self) -> Value {
-        json!({ "path": self.path, "tag": self.tag, "hex": hex::encode(&self.bytes) })
+    pub(crate) fn json(&self) -> serde_json::Value {
+        serde_json::json!({ "path": self.path, "tag": self.tag, "hex": hex::encode(&self.bytes) })
     }
 }
 
-/// Encodes JSON as a message body. Missing fields get their defaults.
-///
-/// # Errors
-/// Fails if the JSON does not match the schema or the version.
-pub fn encode(message: Message, version: i16, json: &Value, unknown: &[Unknown]) -> Result<Vec<u8>, Fault> {
-    encode_with_dropped(message, version, json, unknown).map(|(bytes, _)| bytes)
-}
-
-/// Like [`encode`], but also returns the fields whose values the version has no place for.
-pub(crate) fn encode_with_dropped(
+/// Encodes JSON as a message body. Missing fields get their defaults. Also returns the fields whose values the version has no
+/// place for.
+pub(crate) fn encode(
     message: Message,
     version: i16,
-    json: &Value,
+    json: &Document<'_>,
     unknown: &[Unknown],
 ) -> Result<(Vec<u8>, Vec<Dropped>), Fault> {
     let mut by_path: BTreeMap<&str, Vec<TaggedField<'_>>> = BTreeMap::new();
@@ -76,16 +70,16 @@ struct Parser<'u> {
 }
 
 impl<'u> Parser<'u> {
-    fn parse_struct(&mut self, node: u8, json: &Value, path: String) -> Result<Node<'u>, Fault> {
-        let Value::Object(object) = json else {
+    fn parse_struct(&mut self, node: u8, json: &'u Document<'_>, path: String) -> Result<Node<'u>, Fault> {
+        let Document::Object(object) = json else {
             return Err(mismatch(path, format!("expected an object, found {}", masked(json))));
         };
         let message = self.message;
-        let known = |name: &str| names::fields(message, node).find(|(_, info)| camel_case(info.name) == name);
+        let known = |name: &str| names::fields(message, node).find(|(_, info)| is_camel_case_of(name, info.name));
         let of = message.names().struct_info(node).map_or("the message", |of| of.name);
-        let mut parsed = BTreeMap::new();
+        let mut parsed = Vec::with_capacity(object.len());
         for (name, value) in object {
-            let inner = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+            let inner = if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
             let Some((field, info)) = known(name) else {
                 return Err(mismatch(inner, format!("{of} has no such field")));
             };
@@ -94,10 +88,10 @@ impl<'u> Parser<'u> {
             } else {
                 self.parse_absent_field(of, field, info, value, inner)?
             };
-            parsed.insert(info.name, value);
+            parsed.push((info.name, value));
         }
         let unknown = self.unknown.remove(path.as_str()).unwrap_or_default();
-        Ok(Node::Struct { fields: parsed, unknown })
+        Ok(Node::Struct { fields: parsed.into(), unknown: unknown.into() })
     }
 
     /// Parses a field of the struct `of` that the version lacks, and records the loss of its value.
@@ -106,7 +100,7 @@ impl<'u> Parser<'u> {
         of: &'static str,
         field: &Field,
         info: &FieldInfo,
-        json: &Value,
+        json: &'u Document<'_>,
         path: String,
     ) -> Result<Node<'u>, Fault> {
         // The fields within it are not reported on their own.
@@ -132,33 +126,37 @@ impl<'u> Parser<'u> {
             Node::Int(value) => *value == number,
             Node::Float(value) => *value == 0.0,
             Node::Uuid(value) => *value == Uuid::ZERO,
-            Node::String(bytes) | Node::Bytes(bytes) => bytes.is_empty(),
+            Node::String(text) => text.is_empty(),
+            Node::Bytes(bytes) => bytes.is_empty(),
             Node::Array(items) => items.is_empty(),
-            Node::Struct { fields, unknown } => {
+            Node::Struct { unknown, .. } => {
                 let mut declared = field.struct_id().into_iter().flat_map(|id| names::fields(self.message, id));
-                let has_default = |(field, info): (&Field, &FieldInfo)| {
-                    fields.get(info.name).is_none_or(|node| self.is_default(field, info, node))
+                let has_default = |(field, info): (&Field, &'static FieldInfo)| {
+                    node.field(info).is_none_or(|node| self.is_default(field, info, node))
                 };
                 unknown.is_empty() && declared.all(has_default)
             }
         }
     }
 
-    fn parse_field(&mut self, field: &Field, json: &Value, path: String) -> Result<Node<'u>, Fault> {
+    fn parse_field(&mut self, field: &Field, json: &'u Document<'_>, path: String) -> Result<Node<'u>, Fault> {
         if json.is_null() {
             return Ok(Node::Null);
         }
         if !field.is_array() {
             return self.parse_value(field, json, path);
         }
-        let Value::Array(items) = json else {
+        let Document::Array(items) = json else {
             return Err(mismatch(path, format!("expected an array, found {}", masked(json))));
         };
-        let items = items.iter().enumerate().map(|(i, item)| self.parse_value(field, item, format!("{path}[{i}]")));
-        Ok(Node::Array(items.collect::<Result<_, _>>()?))
+        let mut parsed = Vec::with_capacity(items.len());
+        for (index, item) in items.iter().enumerate() {
+            parsed.push(self.parse_value(field, item, format!("{path}[{index}]"))?);
+        }
+        Ok(Node::Array(parsed.into()))
     }
 
-    fn parse_value(&mut self, field: &Field, json: &Value, path: String) -> Result<Node<'u>, Fault> {
+    fn parse_value(&mut self, field: &Field, json: &'u Document<'_>, path: String) -> Result<Node<'u>, Fault> {
         if let Some(node) = field.struct_id() {
             return self.parse_struct(node, json, path);
         }
@@ -170,22 +168,22 @@ impl<'u> Parser<'u> {
                 Some("NaN") => Some(Node::Float(f64::NAN)),
                 Some("Infinity") => Some(Node::Float(f64::INFINITY)),
                 Some("-Infinity") => Some(Node::Float(f64::NEG_INFINITY)),
-                _ => json.as_f64().map(Node::Float),
+                _ => json.as_number().and_then(Number::as_f64).map(Node::Float),
             },
             FieldType::Uuid => text.and_then(parse_uuid).map(Node::Uuid),
-            FieldType::String | FieldType::ClassicString => text.map(|text| Node::String(text.into())),
+            FieldType::String | FieldType::ClassicString => text.map(Node::String),
             FieldType::Bytes | FieldType::Records => {
                 text.and_then(|text| BASE64_STANDARD.decode(text).ok()).map(Node::Bytes)
             }
-            _ => json.as_i64().filter(|number| fits(*number, of)).map(Node::Int),
-        };
-        let expected = match of {
-            FieldType::Bytes | FieldType::Records => "a base64 string".to_owned(),
-            FieldType::Uuid => "a UUID of 22 characters, or in hex with hyphens".to_owned(),
-            _ if of.name().starts_with('i') => format!("an {}", of.name()),
-            _ => format!("a {}", of.name()),
+            _ => json.as_integer().filter(|number| fits(*number, of)).map(Node::Int),
         };
         node.ok_or_else(|| {
+            let expected = match of {
+                FieldType::Bytes | FieldType::Records => "a base64 string".to_owned(),
+                FieldType::Uuid => "a UUID of 22 characters, or in hex with hyphens".to_owned(),
+                _ if of.name().starts_with('i') => format!("an {}", of.name()),
+                _ => format!("a {}", of.name()),
+            };
             // Secrets are bytes, or the values of configs.
             let may_be_secret = matches!(of, FieldType::Bytes | FieldType::Records) || path.ends_with("value");
             let found = if may_be_secret { masked(json) } else { kind(json) };
@@ -207,20 +205,23 @@ fn fits(number: i64, field_type: FieldType) -> bool {
 }
 
 /// Describes a JSON value in an error message. Of long values, only the type is named.
-fn kind(json: &Value) -> String {
+fn kind(json: &Document<'_>) -> String {
     match json {
-        Value::Array(_) => "an array".to_owned(),
-        Value::Object(_) => "an object".to_owned(),
-        Value::String(text) if text.len() > 40 => "a long string".to_owned(),
-        other => other.to_string(),
+        Document::Array(_) => "an array".to_owned(),
+        Document::Object(_) => "an object".to_owned(),
+        Document::String(text) if text.len() > 40 => "a long string".to_owned(),
+        Document::String(text) => quoted(text.as_bytes()),
+        Document::Number(number) => number.to_string(),
+        Document::Bool(value) => value.to_string(),
+        Document::Null => "null".to_owned(),
     }
 }
 
 /// Like [`kind`], for a value that may be or contain a credential.
-fn masked(json: &Value) -> String {
+fn masked(json: &Document<'_>) -> String {
     match json {
-        Value::String(_) => "the string \"***\"".to_owned(),
-        Value::Number(_) => "the number ***".to_owned(),
+        Document::String(_) => "the string \"***\"".to_owned(),
+        Document::Number(_) => "the number ***".to_owned(),
         other => kind(other),
     }
 }

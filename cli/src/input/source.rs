@@ -1,21 +1,23 @@
 //! Reads the bytes or the JSON of an input. Every subcommand that takes text comes through here.
 
-use super::files::{name, read};
+use super::document::{Document, ParseError};
+use super::files::{name, open, read_to_end};
 use super::reading::{Form, Reading};
 use super::{paste, unicode};
 use crate::error::Error;
+use crate::limits;
 use crate::value::safe;
-use serde_json::Value;
-use std::io::{Read, Write};
+use std::io::{BufRead, Write};
 
 /// Reads a file, or standard input for `-`, as binary or as text. `notes` gets the form that was recognized.
 pub(crate) fn read_as(
     input: &str,
     reading: Reading<'_>,
-    stdin: &mut dyn Read,
+    stdin: &mut dyn BufRead,
     notes: &mut dyn Write,
 ) -> Result<Vec<u8>, Error> {
-    to_bytes(input, read(input, stdin)?, reading, notes)
+    let (mut file, size) = open(input, stdin)?;
+    to_bytes(input, read_to_end(input, &mut file, size, limits::INPUT)?, reading, notes)
 }
 
 /// Like [`read_as`], for content that has been read.
@@ -49,11 +51,19 @@ pub(crate) fn to_bytes(
     }
 }
 
-/// Reads a file, or standard input for `-`, as JSON.
-pub(crate) fn read_json(input: &str, stdin: &mut dyn Read) -> Result<Value, Error> {
-    let text = unicode::utf8(&read(input, stdin)?);
-    serde_json::from_slice(&text).map_err(|error| {
-        let reason = unicode::encoding_error(&text).unwrap_or_else(|| error.to_string());
-        Error::input(format_args!("invalid JSON: {reason}"))
+/// Reads a file, or standard input for `-`, as the text for [`parse_json`].
+pub(crate) fn read_json(input: &str, stdin: &mut dyn BufRead) -> Result<Vec<u8>, Error> {
+    let (file, size) = open(input, stdin)?;
+    read_to_end(input, &mut unicode::to_utf8(file), size, limits::JSON)
+}
+
+/// Parses the text of an input. `subject` says in an error what is invalid.
+pub(crate) fn parse_json<'t>(subject: &str, text: &'t [u8]) -> Result<Document<'t>, Error> {
+    Document::parse(text).map_err(|error| match error {
+        ParseError::TooManyValues => Error::input(format_args!("the {subject} exceeds {}", limits::JSON_VALUES)),
+        ParseError::Invalid(error) => {
+            let reason = unicode::encoding_error(text).unwrap_or_else(|| error.to_string());
+            Error::input(format_args!("invalid {subject}: {reason}"))
+        }
     })
 }

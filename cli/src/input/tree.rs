@@ -1,28 +1,24 @@
-//! A message as a tree of values, which [`Message::encode`](kafka_view::messages::Message::encode) writes. Tests of the
-//! library use it too.
+//! A message as a tree of values, which [`Message::encode`](kafka_view::messages::Message::encode) writes.
 
 use kafka_view::schema::{FieldInfo, Tree, Value};
 use kafka_view::{Str, TaggedField, TaggedFields, Uuid};
-use std::collections::BTreeMap;
 
-/// A message, or a part of one.
-#[derive(Clone, Debug)]
-pub enum Node<'u> {
+/// A message, or a part of one. There can be millions, so it has no spare capacity.
+pub(super) enum Node<'u> {
     Null,
     Bool(bool),
     Int(i64),
     Float(f64),
     Uuid(Uuid),
-    /// Should be UTF-8.
-    String(Vec<u8>),
+    String(&'u str),
     /// Bytes or records.
     Bytes(Vec<u8>),
-    Array(Vec<Node<'u>>),
+    Array(Box<[Node<'u>]>),
     Struct {
-        /// The fields by Kafka's names. The others have their defaults.
-        fields: BTreeMap<&'static str, Node<'u>>,
+        /// The fields with Kafka's names. The others have their defaults.
+        fields: Box<[(&'static str, Node<'u>)]>,
         /// Tagged fields that are not in the schema.
-        unknown: Vec<TaggedField<'u>>,
+        unknown: Box<[TaggedField<'u>]>,
     },
 }
 
@@ -34,7 +30,7 @@ impl<'t> Tree<'t> for &'t Node<'_> {
             Node::Int(value) => Value::Int(*value),
             Node::Float(value) => Value::Float(*value),
             Node::Uuid(value) => Value::Uuid(*value),
-            Node::String(value) => Value::String(Str::from(value.as_slice())),
+            Node::String(value) => Value::String(Str::from(*value)),
             Node::Bytes(value) => Value::Bytes(value),
             Node::Array(_) | Node::Struct { .. } => return None,
         })
@@ -49,10 +45,11 @@ impl<'t> Tree<'t> for &'t Node<'_> {
     }
 
     fn field(self, info: &'static FieldInfo) -> Option<Self> {
-        if let Node::Struct { fields, .. } = self { fields.get(info.name) } else { None }
+        let Node::Struct { fields, .. } = self else { return None };
+        fields.iter().find(|(name, _)| *name == info.name).map(|(_, node)| node)
     }
 
     fn unknown_tagged_fields(self) -> TaggedFields<'t> {
-        if let Node::Struct { unknown, .. } = self { unknown.as_slice().into() } else { TaggedFields::default() }
+        if let Node::Struct { unknown, .. } = self { unknown.as_ref().into() } else { TaggedFields::default() }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::stream::Dir;
 use crate::error::Error;
-use serde_json::Value;
+use crate::input::Document;
 
 /// The chunks in which the two streams arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -16,13 +16,13 @@ impl Timing {
     ///
     /// # Errors
     /// Fails if the JSON has another shape or the chunks have gaps.
-    pub(crate) fn from_json(json: &Value) -> Result<Self, Error> {
+    pub(crate) fn from_json(json: &Document<'_>) -> Result<Self, Error> {
         let bad = |what: &str| Error::input(format_args!("invalid timing: {what}"));
         let chunks =
-            json.get("chunks").and_then(Value::as_array).ok_or_else(|| bad("the array \"chunks\" is missing"))?;
+            json.get("chunks").and_then(Document::as_array).ok_or_else(|| bad("the array \"chunks\" is missing"))?;
         let mut timing = Timing::default();
         for (place, chunk) in chunks.iter().enumerate() {
-            let number = |i: usize| chunk.get(i).and_then(Value::as_u64);
+            let number = |i: usize| chunk.as_array()?.get(i)?.as_integer::<u64>();
             let (Some(dir), Some(offset), Some(length), Some(time)) = (number(0), number(1), number(2), number(3))
             else {
                 return Err(bad(&format!("chunk {place} is not [direction, offset, length, microseconds]")));

@@ -15,27 +15,6 @@ pub(super) fn line_too_long() -> Fault {
     Fault::new(format!("the line exceeds the limit of {} MiB", MAX_LINE >> 20))
 }
 
-/// Checks a line before it is parsed.
-pub(super) fn check_line(line: &[u8]) -> Result<(), Fault> {
-    if line.len() > MAX_LINE {
-        return Err(line_too_long());
-    }
-    // Each value has at least one byte.
-    if line.len() <= MAX_VALUES {
-        return Ok(());
-    }
-    let (mut is_quoted, mut is_escaped) = (false, false);
-    let mut precedes_value = |byte: &&u8| {
-        is_quoted ^= **byte == b'"' && !is_escaped;
-        is_escaped = **byte == b'\\' && !is_escaped;
-        !is_quoted && matches!(byte, b',' | b'[' | b'{')
-    };
-    match line.iter().filter(&mut precedes_value).nth(MAX_VALUES) {
-        Some(_) => Err(Fault::new(format!("the line exceeds the limit of {MAX_VALUES} values"))),
-        None => Ok(()),
-    }
-}
-
 /// Counts the values of an answer.
 #[derive(Default)]
 pub(super) struct Values(usize);
