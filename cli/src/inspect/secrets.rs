@@ -5,6 +5,7 @@
 
 mod rules;
 mod scan;
+mod spans;
 
 pub(crate) use rules::{has_credential, is_sasl_token};
 

@@ -1,6 +1,7 @@
 //! Finds the bytes of secrets in messages and records.
 
 use super::rules;
+use super::spans::Spans;
 use crate::inspect::cut::CutBatch;
 use crate::inspect::message::{StartsWith, What};
 use crate::inspect::record::Cursor;
@@ -37,7 +38,7 @@ struct Walked {
     /// The offset at which decoding ended.
     end: usize,
     /// The values of fields. After a wrong length, they may hold the bytes of another field.
-    values: Vec<Range<usize>>,
+    values: Spans,
     has_unknown_tags: bool,
     has_records: bool,
     failure: Option<Failure>,
