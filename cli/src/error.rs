@@ -3,7 +3,7 @@
 use crate::value::{around, count};
 use kafka_view::escape::Escaped;
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeErrorKind};
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use std::path::Path;
 use std::{fmt, io};
 
@@ -150,12 +150,16 @@ impl Fault {
     /// `{"kind","incomplete","missing","offset","path"}`
     ///
     /// Programs rely on `path` being a field of the message, so it ends before a record.
-    pub(crate) fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Map<String, Value> {
         let path = join_path(self.path.split(", ").take_while(|part| !part.starts_with(RECORD)));
-        json!({
-            "kind": self.what(), "incomplete": self.missing.is_some(), "missing": self.missing.unwrap_or(0),
-            "offset": self.offset.unwrap_or(0), "path": path,
-        })
+        let members: [(&str, Value); 5] = [
+            ("kind", self.what().into()),
+            ("incomplete", self.missing.is_some().into()),
+            ("missing", self.missing.unwrap_or(0).into()),
+            ("offset", self.offset.unwrap_or(0).into()),
+            ("path", path.into()),
+        ];
+        members.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
     }
 
     /// Returns up to three lines: the error, the bytes around it, and what was expected. `input` must end where the

@@ -1,5 +1,6 @@
 //! Turns files and pasted text into bytes.
 
+pub(crate) mod compressed;
 mod document;
 pub(crate) mod dropped;
 pub(crate) mod files;
@@ -8,6 +9,8 @@ pub(crate) mod json;
 pub(crate) mod outbox;
 pub(crate) mod paste;
 mod reading;
+mod segment;
+mod signature;
 mod source;
 mod tree;
 mod unicode;
@@ -15,5 +18,6 @@ mod unicode;
 pub(crate) use document::{Document, ParseError};
 pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar, read_to_end};
 pub(crate) use reading::{Form, Reading};
-pub(crate) use source::{parse_json, read_as, read_json, to_bytes};
+pub(crate) use signature::Signature;
+pub(crate) use source::{parse_json, read_as, read_json, recognize, to_bytes};
 pub(crate) use unicode::{first_undecodable, is_text, to_utf8};

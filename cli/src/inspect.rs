@@ -1,6 +1,7 @@
 //! Turns a message into a tree of fields.
 
 mod batches;
+pub(crate) mod body;
 pub(crate) mod budget;
 pub(crate) mod changes;
 pub(crate) mod control;
@@ -21,5 +22,5 @@ pub(crate) mod secrets;
 pub(crate) mod shape;
 pub(crate) mod strict;
 
-pub(crate) use message::{Decoded, explain_stored};
+pub(crate) use message::{Decoded, explain_intact, explain_stored};
 pub use message::{Explained, StartsWith, What, explain, explain_within};

@@ -1,4 +1,4 @@
-//! The limits on what the command holds in memory. Within them, 1 GiB is enough. The manual has a table of them.
+//! The limits on what the command holds in memory. They are chosen for 1 GiB. The manual has a table of them.
 
 use std::fmt;
 
@@ -10,6 +10,21 @@ pub(crate) const JSON: Limit = Limit::mebibytes(128);
 
 /// The values in a file or a line of JSON. Each takes about 100 bytes, however short its text is.
 pub(crate) const JSON_VALUES: Limit = Limit::count(4_000_000, "values");
+
+/// The messages on a web page. A page has about seven times their size.
+pub(crate) const PAGE: Limit = Limit::mebibytes(16);
+
+/// The rows of all trees on a web page.
+pub(crate) const PAGE_ROWS: Limit = Limit::count(500_000, "fields");
+
+/// A batch in a log segment. It arrived in one request, which has at most 100 MiB by default.
+pub(crate) const BATCH: Limit = Limit::mebibytes(128);
+
+/// The requests of a conversation, all of which are indexed first.
+pub(crate) const REQUESTS: Limit = Limit::count(2_000_000, "requests");
+
+/// The elements of an array that `diff` matches by key, from the first place where the keys of both sides differ.
+pub(crate) const REORDERED: Limit = Limit::count(8_000_000, "elements");
 
 /// The most that the command accepts of something. It displays as `the limit of 256 MiB`.
 #[derive(Clone, Copy, Debug)]

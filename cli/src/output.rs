@@ -1,6 +1,7 @@
 //! Writes text, JSON and HTML.
 
 pub(crate) mod batch_json;
+pub(crate) mod body_json;
 pub(crate) mod change;
 pub(crate) mod html;
 pub(crate) mod index;

@@ -32,6 +32,13 @@ impl Command {
     }
 }
 
+/// Parses the JSON that a function writes.
+fn read_back(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> serde_json::Value {
+    let mut json = Vec::new();
+    write(&mut json).expect("a vector accepts all bytes");
+    serde_json::from_slice(&json).expect("the command writes valid JSON")
+}
+
 pub mod conversation {
     pub use crate::traffic::{Conversation, Dir, What};
 
@@ -64,12 +71,38 @@ pub mod explain {
 
 pub mod json {
     pub use crate::input::json::Unknown;
-    pub use crate::output::json::{Decoded, decode};
 
     use crate::error::Fault;
     use crate::input::{self, parse_json};
+    use crate::inspect::body::Body;
+    use crate::output::body_json::struct_json;
+    use kafka_view::DecodeError;
     use kafka_view::messages::Message;
     use serde_json::Value;
+
+    /// A decoded message.
+    #[derive(Clone, Debug, PartialEq)]
+    pub struct Decoded {
+        /// Its fields.
+        pub json: Value,
+        /// Tagged fields that are not in the schema.
+        pub unknown: Vec<Unknown>,
+        /// The number of bytes after it.
+        pub rest: usize,
+    }
+
+    /// Decodes the message at the start of `bytes`, as `json` does.
+    ///
+    /// # Errors
+    /// Fails if the message is invalid.
+    pub fn decode(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, DecodeError> {
+        let Body { fields, rest } = Body::read(message, version, bytes, 0)?;
+        let mut unknown = Vec::new();
+        fields.each_unknown("", &mut |path, field| {
+            unknown.push(Unknown { path: path.to_owned(), tag: field.tag, bytes: field.bytes.to_vec() });
+        });
+        Ok(Decoded { json: super::read_back(|out| struct_json(fields).write(out)), unknown, rest })
+    }
 
     /// Encodes JSON as a message body, as `encode` does.
     ///
@@ -83,7 +116,21 @@ pub mod json {
 }
 
 pub mod lines {
-    pub use crate::commands::lines::{decode, encode};
+    use crate::commands::lines;
+    use crate::inspect::secrets::{Mask, Secrets};
+    use serde_json::Value;
+
+    /// The answer of `json --lines` to a line.
+    #[must_use]
+    pub fn decode(line: &[u8]) -> Value {
+        super::read_back(|out| lines::decode::answer(line, &Mask::new(Secrets::Show), out))
+    }
+
+    /// The answer of `encode --lines` to a line.
+    #[must_use]
+    pub fn encode(line: &[u8]) -> Value {
+        super::read_back(|out| lines::encode::answer(line, out).map(drop))
+    }
 }
 
 pub mod records {

@@ -8,6 +8,7 @@ mod connection;
 mod contents;
 mod entries;
 mod entry;
+mod entry_json;
 mod exchange;
 mod failure;
 pub(crate) mod interrupt;

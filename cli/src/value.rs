@@ -67,6 +67,16 @@ pub fn quoted(bytes: &[u8]) -> String {
     text + "\""
 }
 
+/// Displays any number of bytes in hex, without holding the whole text in memory.
+pub(crate) struct Hex<'a>(pub(crate) &'a [u8]);
+
+impl Display for Hex<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const CHUNK_LEN: usize = 4096;
+        self.0.chunks(CHUNK_LEN).try_for_each(|chunk| f.write_str(&hex::encode(chunk)))
+    }
+}
+
 /// Bytes in hex, truncated if there are many.
 #[must_use]
 pub fn hexed(bytes: &[u8]) -> String {

@@ -16,6 +16,7 @@ mod folders;
 mod html;
 mod interface;
 mod kafka;
+mod limits;
 mod lines;
 mod outbox;
 mod pastes;

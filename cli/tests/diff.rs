@@ -154,3 +154,33 @@ fn many_elements_and_equal_keys() {
     let lines = compare(same(&[0, 3]), same(&[0, 3, 5]));
     assert!(matches!(&lines[..], [added] if added.starts_with('+')), "{lines:?}");
 }
+
+/// A Fetch response of version 4 with these records.
+fn fetch(records: &[u8]) -> Temporary {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    let json = serde_json::json!({ "responses": [{ "partitions": [{ "records": BASE64_STANDARD.encode(records) }] }] });
+    encode("FetchResponse", "4", &json.to_string())
+}
+
+#[test]
+fn records_and_their_headers_are_compared() {
+    use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader};
+    let batch = |values: &[&[u8]], unit: &[u8]| {
+        let mut buffer = [0; 256];
+        let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+        let headers = [RecordHeader::new("unit", Some(unit))];
+        for value in values {
+            builder
+                .push(&NewRecord { value: Some(value), headers: headers[..].into(), ..NewRecord::default() })
+                .unwrap();
+        }
+        builder.finish().unwrap().as_bytes().to_vec()
+    };
+    let compare = |a: &[u8], b: &[u8]| {
+        diff(&["--body", "--response", "Fetch", "--version", "4", fetch(a).path(), fetch(b).path()])
+    };
+    let (a, b) = (batch(&[b"21.5"], b"C"), batch(&[b"\xff", b"new"], b"F"));
+    golden("diff-records.txt", compare(&a, &b).text());
+    // A fetch may end inside a batch.
+    assert_eq!([compare(&a[..40], &a[..40]).status, compare(&a[..40], &b[..40]).status], [0, 1]);
+}

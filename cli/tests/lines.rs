@@ -1,6 +1,5 @@
 //! `json --lines` and `encode --lines`: round trips, entries, and answers to invalid lines.
 
-use crate::common::cases::one_of;
 use crate::common::{VECTORS, kafka_view};
 use serde_json::{Value, json};
 
@@ -225,20 +224,11 @@ fn invalid_lines_have_answers() {
 }
 
 #[test]
-fn a_line_beyond_a_limit_is_refused_and_the_next_is_answered() {
+fn a_line_with_too_many_values_is_refused_and_the_next_is_answered() {
     let next = r#"{"entry":"uvarint","hex":"07"}"#.to_owned();
-    let many = 4_000_001;
-    let nodes = format!("{many:08x}{}", "0000".repeat(many));
-    let cases = [
-        (" ".repeat((128 << 20) + 1), "the line exceeds the limit of 128 MiB"),
-        (format!("[{}0]", "0,".repeat(many)), "the line exceeds the limit of 4000000 values"),
-        (format!(r#"{{"message":"MetadataRequest","version":1,"hex":"{nodes}"}}"#), "the answer exceeds the limit"),
-    ];
-    for (line, limit) in cases.into_iter().step_by(one_of(3)) {
-        let answers = answers("json", &[line, next.clone()]);
-        assert!(answers[0]["ok"] == false && answers[0]["kind"].as_str().unwrap().contains(limit), "{}", answers[0]);
-        assert_eq!((answers.len(), answers[1]["json"].as_u64()), (2, Some(7)));
-    }
+    let answers = answers("json", &[format!("[{}0]", "0,".repeat(4_000_000)), next]);
+    assert_eq!(answers[0]["kind"], "the line exceeds the limit of 4000000 values");
+    assert_eq!(answers[1]["json"], 7);
 }
 
 /// A long line in UTF-16 is converted in parts.

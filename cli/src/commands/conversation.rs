@@ -2,8 +2,9 @@
 
 use super::secrets::SecretOptions;
 use crate::error::Error;
-use crate::input::{self, Form, Reading};
+use crate::input::{self, Form, Reading, Signature};
 use crate::inspect::secrets::Mask;
+use crate::inspect::shape::begins_with_batch;
 use crate::output::text::Text;
 use crate::traffic::{self, Conversation, Timing};
 use clap::{ArgAction, Args};
@@ -48,6 +49,11 @@ pub(crate) fn run(
     let reading = Reading { reads_both: args.c2s == args.s2c, ..Reading::frames(Form::chosen(args.from, args.hex)) };
     let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
     let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
+    for (path, bytes) in [(&args.c2s, &c2s), (&args.s2c, &s2c)] {
+        if begins_with_batch(bytes) {
+            return Err(Error::input(Signature::Segment.advice(&input::name(path))));
+        }
+    }
     let timing = args.timing.as_ref().map(|path| read_timing(path, stdin)).transpose()?;
     // Show the bar first, because finding all requests takes a while.
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());

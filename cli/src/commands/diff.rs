@@ -1,7 +1,10 @@
 //! `diff`: shows the differences between two messages, or between two versions of an API.
 
 pub(crate) mod args;
+mod excerpts;
+mod item;
 mod messages;
+mod partners;
 mod reader;
 
 use crate::error::Error;
@@ -11,6 +14,7 @@ use crate::output::change::line;
 use crate::output::text::{Line, Text};
 use crate::value::first_sentence;
 use args::Diff;
+use messages::AddLine;
 use std::io::{BufRead, Write};
 use std::path::Path;
 
@@ -21,21 +25,38 @@ pub(crate) fn run(
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let lines = match (api_and_version(&args.a), api_and_version(&args.b)) {
-        (Some(a), Some(b)) => versions(a, b)?,
-        (None, None) => messages::compare_files(args, stdin, notes)?,
+    match (api_and_version(&args.a), api_and_version(&args.b)) {
+        (Some(a), Some(b)) => {
+            let lines = versions(a, b)?;
+            print(text, |add| lines.iter().try_for_each(|line| Ok(add(line)?)))
+        }
+        (None, None) => {
+            let files = reader::read_both(args, stdin, notes)?;
+            print(text, |add| messages::compare(&files, add))
+        }
         (a, _) => {
             let (version, other) = if a.is_some() { (&args.a, &args.b) } else { (&args.b, &args.a) };
-            return Err(Error::Usage(format!(
+            Err(Error::Usage(format!(
                 "{version} is a version of an API, but {other} is not: compare two versions, such as Fetch:12 and \
                  Fetch:17, or two files"
-            )));
+            )))
         }
-    };
-    if lines.is_empty() {
+    }
+}
+
+/// Prints the differences, and fails if there are any. There can be millions, so `find` runs twice: first to measure the
+/// columns, and then to print.
+fn print(text: &mut Text<'_>, find: impl Fn(&mut AddLine<'_>) -> Result<(), Error>) -> Result<(), Error> {
+    let mut outline = text.outline();
+    find(&mut |line| {
+        outline.add(line);
+        Ok(())
+    })?;
+    if outline.is_empty() {
         return Ok(());
     }
-    text.tree(["  ", "field", "A", "B", "meaning"], &lines)?;
+    let mut tree = text.begin_tree(["  ", "field", "A", "B", "meaning"], outline)?;
+    find(&mut |line| tree.write(line))?;
     Err(Error::Input(Vec::new()))
 }
 

@@ -4,10 +4,8 @@ use super::coding::Coding;
 use crate::error::Error;
 use crate::input::{self, json::encode};
 use crate::output::text::Text;
+use crate::value::Hex;
 use std::io::{BufRead, Write};
-
-/// The bytes to convert to hex at once, so that the whole text is never in memory.
-const HEX_CHUNK_LEN: usize = 4096;
 
 /// Runs the command.
 pub(crate) fn run(
@@ -25,10 +23,7 @@ pub(crate) fn run(
         writeln!(notes, "kafka-view: note: {field}")?;
     }
     if args.hex {
-        for chunk in bytes.chunks(HEX_CHUNK_LEN) {
-            write!(text.out, "{}", hex::encode(chunk))?;
-        }
-        writeln!(text.out)?;
+        writeln!(text.out, "{}", Hex(&bytes))?;
     } else {
         text.out.write_all(&bytes)?;
     }

@@ -7,6 +7,7 @@ use crate::inspect::budget::Budget;
 use crate::inspect::prefix::Layout;
 use crate::inspect::shape::{self, Advice};
 use crate::inspect::{Explained, StartsWith, What, explain_stored, explain_within, secrets::Mask, strict};
+use crate::limits::{self, Limit};
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
@@ -81,6 +82,9 @@ pub(crate) fn run(
             (bytes, layout)
         }
     };
+    if args.html && bytes.len() > limits::PAGE.most {
+        return Err(too_large_for_a_page(limits::PAGE));
+    }
     let mask = Mask::new(args.secrets.into());
     let bytes = match layout {
         Some(layout) => mask.body(&bytes, layout.start(), layout.message, layout.version),
@@ -91,6 +95,8 @@ pub(crate) fn run(
     if bytes.is_empty() && starts_with != StartsWith::Body {
         return Err(Error::input("the input is empty"));
     }
+    // The number of rows on the page.
+    let mut rows = 0;
     // The strict check decompresses records a second time, so it has its own budget.
     let (budget, strict_budget) = (Budget::of(bytes.len()), Budget::of(bytes.len()));
     let (mut at, mut faults) = (0, Faults::default());
@@ -119,6 +125,10 @@ pub(crate) fn run(
             strict::check(&strict_budget, known, &explained, &mut found);
         }
         if let Some(page) = &mut page {
+            rows += explained.rows.len();
+            if rows > limits::PAGE_ROWS.most {
+                return Err(too_large_for_a_page(limits::PAGE_ROWS));
+            }
             page.add(None, &bytes, &explained, found.texts(), &Markup::default())?;
         }
         faults.append(found);
@@ -131,6 +141,10 @@ pub(crate) fn run(
         page.write(&input::name(&file), Assets::Inside, &Markup::default(), text.out)?;
     }
     faults.into_result()
+}
+
+fn too_large_for_a_page(limit: Limit) -> Error {
+    Error::input(format_args!("the input exceeds {limit} for a web page: omit --html"))
 }
 
 /// Reads the input, and gives advice if it does not start with what the command line says. `subject` names the input in a

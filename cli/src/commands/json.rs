@@ -4,13 +4,14 @@ use super::coding::Coding;
 use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::input::{self, Form, Reading};
+use crate::inspect::body::{Body, Struct};
 use crate::inspect::{prefix::Layout, prefix::Prefix, secrets::Mask, shape};
-use crate::output::json::{Unknown, decode_start, decode_with_path};
+use crate::output::body_json::struct_json;
 use crate::output::text::Text;
-use crate::value::{Safe, count};
+use crate::value::{Hex, count};
 use clap::Args;
 use kafka_view::schema::MessageKind;
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufRead, BufWriter, Write};
 
 /// Arguments of `json`.
 #[derive(Debug, Args)]
@@ -55,18 +56,15 @@ pub(crate) fn run(
     }
     let mask = Mask::for_conversion(secrets);
     let masked = mask.body(&bytes, start, message, version);
-    let decoded = decode_with_path(message, version, masked.get(start..).unwrap_or_default());
+    let decoded = Body::decode(message, version, &masked, start);
     // Some clients state a version, but omit its last fields.
     if decoded.as_ref().is_err_and(|fault| fault.missing.is_some()) && layout.prefix != Prefix::None {
         note_start(&bytes, layout, args.version.is_some(), &Mask::new(secrets), notes)?;
     }
-    let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
-    writeln!(text.out, "{}", Safe(format_args!("{:#}", decoded.json)))?;
+    let decoded = decoded.map_err(Error::input)?;
+    struct_json(decoded.fields.clone()).write_indented(text.out)?;
     mask.report(notes)?;
-    for Unknown { path, tag, bytes } in &decoded.unknown {
-        let path = if path.is_empty() { message.name() } else { path };
-        writeln!(notes, "kafka-view: note: unknown tagged field {tag} in {path}: {}", hex::encode(bytes))?;
-    }
+    note_unknown(&decoded.fields, message.name(), notes)?;
     if decoded.rest > 0 {
         let at = bytes.len().saturating_sub(decoded.rest);
         let rest = count(decoded.rest, "byte", "bytes");
@@ -75,18 +73,33 @@ pub(crate) fn run(
     Ok(())
 }
 
+/// Shows the tagged fields that the JSON has no place for.
+fn note_unknown(fields: &Struct<'_>, message: &str, notes: &mut dyn Write) -> io::Result<()> {
+    // Standard error has no buffer of its own.
+    let mut notes = BufWriter::new(notes);
+    let mut written = Ok(());
+    fields.each_unknown("", &mut |path, field| {
+        let path = if path.is_empty() { message } else { path };
+        if written.is_ok() {
+            written =
+                writeln!(notes, "kafka-view: note: unknown tagged field {} in {path}: {}", field.tag, Hex(field.bytes));
+        }
+    });
+    written.and_then(|()| notes.flush())
+}
+
 /// Shows the fields of a cut message. They are only a note, because a program would take them for the whole message.
 fn note_start(bytes: &[u8], layout: Layout, has_version: bool, mask: &Mask, notes: &mut dyn Write) -> io::Result<()> {
     let Layout { message, version, .. } = layout;
     let bytes = mask.body(bytes, layout.start(), message, version);
-    let fields = decode_start(message, version, bytes.get(layout.start()..).unwrap_or_default());
-    if fields.as_object().is_some_and(|fields| !fields.is_empty()) {
-        // Standard error has no buffer, so it gets the text in one piece.
-        let fields = Safe(fields).to_string();
-        writeln!(notes, "kafka-view: note: the fields before the cut: {fields}")?;
-        mask.report(notes)?;
+    let fields = Struct::salvage(message, version, &bytes, layout.start());
+    let mut notes = BufWriter::new(notes);
+    if !fields.members.is_empty() {
+        write!(notes, "kafka-view: note: the fields before the cut: ")?;
+        struct_json(fields).write_line(&mut notes)?;
+        mask.report(&mut notes)?;
     } else if !has_version {
         writeln!(notes, "kafka-view: hint: if the input does not begin with a version or type, add --version")?;
     }
-    Ok(())
+    notes.flush()
 }

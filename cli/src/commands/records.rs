@@ -161,6 +161,7 @@ impl Files<'_> {
         if kind == Some(Kind::Text) {
             return Ok(writeln!(notes, "kafka-view: note: {} is a text file without records", safe(path))?);
         }
+        input::recognize(path, &mut file, self.reading)?;
         if matches!(self.reading.form, None | Some(Form::Binary)) {
             // Only a regular file has a size.
             let image = if size > 0 { Image::of_file(path) } else { Image::of_pipe(&mut file) };

@@ -29,7 +29,8 @@ pub(crate) fn read_to_end(input: &str, file: &mut dyn Read, size: u64, limit: Li
 /// # Errors
 /// Fails if the file cannot be read.
 pub(crate) fn open<'i>(input: &str, stdin: &'i mut dyn BufRead) -> Result<(Box<dyn BufRead + 'i>, u64), Error> {
-    const BUFFER: usize = 1 << 16;
+    /// Enough for the first block of a compressed file, which shows what the file is.
+    const BUFFER: usize = 256 << 10;
     if input == "-" {
         return Ok((Box::new(stdin), 0));
     }

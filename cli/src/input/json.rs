@@ -1,4 +1,4 @@
-//! Converts JSON to a message body. [`crate::output::json`] describes the format and does the reverse.
+//! Converts JSON to a message body. [`crate::output::body_json`] describes the format and does the reverse.
 
 use super::document::Document;
 use super::dropped::Dropped;
@@ -22,13 +22,6 @@ pub struct Unknown {
     pub tag: u32,
     /// Its content.
     pub bytes: Vec<u8>,
-}
-
-impl Unknown {
-    /// `{"path","tag","hex"}`
-    pub(crate) fn json(&self) -> serde_json::Value {
-        serde_json::json!({ "path": self.path, "tag": self.tag, "hex": hex::encode(&self.bytes) })
-    }
 }
 
 /// Encodes JSON as a message body. Missing fields get their defaults. Also returns the fields whose values the version has no

@@ -1,8 +1,8 @@
 //! Recognizes the outboxes in a file or a flash dump, and reads their sectors.
 
 mod header;
-mod segment;
 
+use super::segment;
 use header::{HEADER_LEN, Header, MAGIC};
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Geometry, Storage};

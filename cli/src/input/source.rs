@@ -1,8 +1,9 @@
 //! Reads the bytes or the JSON of an input. Every subcommand that takes text comes through here.
 
 use super::document::{Document, ParseError};
-use super::files::{name, open, read_to_end};
+use super::files::{cannot_read, name, open, read_to_end};
 use super::reading::{Form, Reading};
+use super::signature::Signature;
 use super::{paste, unicode};
 use crate::error::Error;
 use crate::limits;
@@ -17,7 +18,22 @@ pub(crate) fn read_as(
     notes: &mut dyn Write,
 ) -> Result<Vec<u8>, Error> {
     let (mut file, size) = open(input, stdin)?;
-    to_bytes(input, read_to_end(input, &mut file, size, limits::INPUT)?, reading, notes)
+    let signature = recognize(input, &mut file, reading)?;
+    let content = read_to_end(input, &mut file, size, limits::INPUT).map_err(|error| match signature {
+        Some(signature) => Error::Input(vec![error.to_string(), signature.advice(&name(input))]),
+        None => error,
+    })?;
+    to_bytes(input, content, reading, notes)
+}
+
+/// Looks at the first bytes of an input, and refuses a capture unless the command line says that the bytes are meant as they are.
+pub(crate) fn recognize(input: &str, file: &mut dyn BufRead, reading: Reading<'_>) -> Result<Option<Signature>, Error> {
+    match Signature::of(file.fill_buf().map_err(|error| cannot_read(input, &error))?) {
+        Some(Signature::Capture) if reading.form != Some(Form::Binary) => {
+            Err(Error::input(Signature::Capture.advice(&name(input))))
+        }
+        signature => Ok(signature),
+    }
 }
 
 /// Like [`read_as`], for content that has been read.

@@ -1,6 +1,7 @@
 //! Decodes text files, and undoes what web pages, chats and terminals do to text.
 
 use encoding_rs::{Decoder, DecoderResult, UTF_8};
+use std::borrow::Cow;
 use std::io::{self, BufRead, Read};
 use std::ops::Range;
 
@@ -65,11 +66,14 @@ impl<R: BufRead> Read for Utf8<R> {
 }
 
 /// Like [`to_utf8`], for a whole input.
-pub(super) fn utf8(bytes: &[u8]) -> Vec<u8> {
+pub(super) fn utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
+    if std::str::from_utf8(bytes).is_ok_and(|text| !text.starts_with('\u{feff}')) {
+        return bytes.into();
+    }
     let mut text = Vec::with_capacity(bytes.len());
     // Reading a slice cannot fail.
     let _ = to_utf8(bytes).read_to_end(&mut text);
-    text
+    text.into()
 }
 
 /// The position of the first byte from [`to_utf8`] that is not text. UTF-16 without a BOM shows as zero bytes.

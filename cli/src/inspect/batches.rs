@@ -1,7 +1,7 @@
 //! Turns a records field into rows: batches, their headers and their records.
 
 use super::cut::CutBatch;
-use super::payload::{decompress, in_payload, in_records};
+use super::payload::{decompress, each_record, in_payload, in_records};
 use super::record::{self, Cursor};
 use super::record_field;
 use super::rows::{Region, Role, Row, Rows};
@@ -17,8 +17,14 @@ use std::ops::Range;
 pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, path: &dyn Fn() -> String) -> usize {
     let mut batches = records.batches();
     let mut found = Vec::new();
+    let mut hidden = 0;
     loop {
         let start = at.saturating_add(batches.consumed());
+        if !batches.rest().is_empty() && !rows.admit_batch() {
+            hidden = check_hidden(rows, batches, found.len(), may_be_cut, FaultLocation { at, path, wrapper: None });
+            rows.add_hidden(hidden.max(1), "batches", start..at.saturating_add(records.len()), Region::Batch);
+            break;
+        }
         let Some(entry) = batches.next() else { break };
         let end = at.saturating_add(batches.consumed());
         let depth = rows.depth();
@@ -57,7 +63,43 @@ pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, p
             }
         }
     }
-    found.len()
+    found.len() + hidden
+}
+
+/// Checks the batches that get no rows, and returns their number. `first` is the index of the first one. Of their errors, only
+/// the first is described.
+fn check_hidden(
+    rows: &mut Rows,
+    batches: Batches<'_>,
+    first: usize,
+    may_be_cut: bool,
+    place: FaultLocation<'_>,
+) -> usize {
+    let mut index = first;
+    let mut damaged = 0_usize;
+    for entry in batches {
+        let fault = match entry {
+            Ok(batch) => {
+                let verified = batch.verify_crc_with(|_| rows.checksum(&batch)).map_err(Fault::from);
+                let fault = verified.and_then(|()| each_record(&batch, &rows.budget, |_| {})).err();
+                let fault =
+                    fault.map(|it| it.shifted(place.at as u64).within(&format!("{}, batch {index}", (place.path)())));
+                index += 1;
+                fault
+            }
+            Err(error) if error.is_incomplete() && may_be_cut => None,
+            Err(error) => Some(place.fault(error)),
+        };
+        if let Some(fault) = fault {
+            rows.faults.extend((damaged == 0).then_some(fault));
+            damaged += 1;
+        }
+    }
+    if damaged > 1 {
+        let more = count(damaged - 1, "more batch is", "more batches are");
+        rows.faults.push(Fault::new(format!("{more} damaged")).in_field((place.path)()));
+    }
+    index - first
 }
 
 /// Locates errors: adds the offset and path of a records field, or of a batch in it, to those of the error.
@@ -170,7 +212,7 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
     };
     let row = Row::new("RecordBatch", format!("v{}", batch.magic()), span.clone(), Region::Batch);
     rows.open(row.value(value).about(about).role(Role::Batch));
-    let crc = batch.compute_crc();
+    let crc = rows.checksum(batch);
     add_header(rows, batch, span.start, batch.batch_length(), &about_crc("crc32c", batch, crc));
     if let Err(error) = batch.verify_crc_with(|_| crc) {
         rows.faults.push(place.wrong_crc(error, crc));
@@ -344,7 +386,7 @@ fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, length: i32, 
 
 /// Adds the message of magic 0 or 1 that occupies `span` of the input. If it is compressed, it contains other messages.
 fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, role: Role, span: Range<usize>, place: FaultLocation<'_>) {
-    let (magic, codec, crc) = (batch.magic(), batch.codec(), batch.compute_crc());
+    let (magic, codec, crc) = (batch.magic(), batch.codec(), rows.checksum(batch));
     let (about, about_offset) = match codec {
         Codec::None => ("A record in the format before Kafka 0.11.", "Offset of the record; a producer counts from 0."),
         _ => (

@@ -133,7 +133,7 @@ impl Hidden {
             Event::EndStruct { .. } | Event::EndArray => self.depth = self.depth.saturating_sub(1),
             // Hidden records are still checked.
             Event::Value(Value::Records(records)) => {
-                let mut others = Rows::within(rows.budget.clone());
+                let mut others = rows.for_hidden();
                 let end = part.at.saturating_add(step.end as usize);
                 batches::add(&mut others, records, end.saturating_sub(records.len()), part.may_cut_batches(), path);
                 rows.faults.append(&mut others.faults);

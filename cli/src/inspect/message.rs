@@ -114,6 +114,20 @@ pub fn explain_within(budget: &Budget, input: &[u8], start: usize, what: What, s
     it.finish(start, is_complete)
 }
 
+/// Like [`explain_within`], for a message whose batches have been verified.
+pub(crate) fn explain_intact(
+    budget: &Budget,
+    input: &[u8],
+    start: usize,
+    what: What,
+    starts_with: StartsWith,
+) -> Explained {
+    let mut it = Explaining::new(budget, input, start);
+    it.rows.assume_intact();
+    let is_complete = it.message(what, starts_with).is_ok();
+    it.finish(start, is_complete)
+}
+
 /// Explains an input that is one stored or embedded message.
 pub(crate) fn explain_stored(budget: &Budget, input: &[u8], layout: Layout) -> Explained {
     let mut it = Explaining::new(budget, input, 0);

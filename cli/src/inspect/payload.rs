@@ -24,7 +24,7 @@ pub(crate) fn each_record(
             }
             return Ok(0);
         }
-        Err(DecodeError { kind: DecodeErrorKind::Compressed(codec), .. }) if !matches!(codec, Codec::Unknown(_)) => {}
+        Err(error) if needs_decompression(error) => {}
         Err(error) => return Err(in_record(batch, None, 0, error)),
     }
     let (payload, codec_fault) = decompress(batch, budget);
@@ -43,6 +43,34 @@ pub(crate) fn each_record(
     }
     let rest = if batch.magic() < 2 { messages.rest().len() } else { 0 };
     codec_fault.map_or(Ok(rest), Err)
+}
+
+/// The records of a batch that has been checked already, to read them again.
+pub(crate) struct Payload<'a> {
+    batch: RecordBatch<'a>,
+    decompressed: Option<Vec<u8>>,
+}
+
+impl<'a> Payload<'a> {
+    /// Takes as much from the budget as [`each_record`] does.
+    pub(crate) fn of(batch: &RecordBatch<'a>, budget: &Budget) -> Self {
+        let batch = batch.assume_intact();
+        let decompressed = batch.records().is_err_and(needs_decompression).then(|| decompress(&batch, budget).0);
+        Payload { batch, decompressed }
+    }
+
+    /// The records before the first invalid one. No checksum is verified.
+    pub(crate) fn records(&self) -> impl Iterator<Item = Record<'_>> {
+        let records = match &self.decompressed {
+            Some(payload) => self.batch.records_in(payload),
+            None => self.batch.records(),
+        };
+        records.into_iter().flatten().map_while(Result::ok)
+    }
+}
+
+fn needs_decompression(error: DecodeError) -> bool {
+    matches!(error.kind, DecodeErrorKind::Compressed(codec) if !matches!(codec, Codec::Unknown(_)))
 }
 
 /// An error that reading record `index` returned, with the record's field if it concerns one.

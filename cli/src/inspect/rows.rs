@@ -4,6 +4,7 @@ use super::budget::Budget;
 use crate::error::Fault;
 use crate::value::count;
 use kafka_view::messages::Message;
+use kafka_view::records::RecordBatch;
 use serde_json::{Value, json};
 use std::ops::Range;
 
@@ -136,6 +137,9 @@ impl Row {
 const MAX_IN_LIST: usize = 1000;
 const MAX_IN_MESSAGE: usize = 20_000;
 
+/// Maximum number of batches to show per message. A fetch may have a batch for each record.
+const MAX_BATCHES: usize = 10_000;
+
 /// Collects the rows, errors and notes of a message.
 #[derive(Debug, Default)]
 pub struct Rows {
@@ -151,6 +155,10 @@ pub struct Rows {
     pub budget: Budget,
     /// The number of array elements and records that have rows.
     elements: usize,
+    /// The number of batches so far.
+    batches: usize,
+    /// Whether the checksums of all batches are known to be correct.
+    are_batches_intact: bool,
     /// The indices of the open rows, outermost first.
     open: Vec<usize>,
 }
@@ -160,6 +168,27 @@ impl Rows {
     #[must_use]
     pub fn within(budget: Budget) -> Self {
         Rows { budget, ..Rows::default() }
+    }
+
+    /// Trusts the checksums of the batches that follow, because they have been verified.
+    pub(super) fn assume_intact(&mut self) {
+        self.are_batches_intact = true;
+    }
+
+    /// Creates a list for the parts of the same message that are checked, but not shown.
+    pub(super) fn for_hidden(&self) -> Self {
+        Rows { are_batches_intact: self.are_batches_intact, ..Rows::within(self.budget.clone()) }
+    }
+
+    /// The correct checksum of a batch.
+    pub(super) fn checksum(&self, batch: &RecordBatch<'_>) -> u32 {
+        if self.are_batches_intact { batch.crc() } else { batch.compute_crc() }
+    }
+
+    /// Counts a batch, and returns whether it may have rows.
+    pub(super) fn admit_batch(&mut self) -> bool {
+        self.batches += 1;
+        self.batches <= MAX_BATCHES
     }
 
     /// Adds a row below the innermost open one.

@@ -9,7 +9,7 @@ use kafka_view::messages::Message;
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::records::Batches;
-use kafka_view::schema::{MessageKind, Walk};
+use kafka_view::schema::{MessageKind, Walk, skip};
 use std::iter::successors;
 
 const BATCH_ADVICE: &str = "a record batch, not a message: use `kafka-view records`";
@@ -83,7 +83,9 @@ pub(crate) fn advice(bytes: &[u8], what: What, starts_with: StartsWith) -> Optio
         {
             Some(Advice::Hint("the input seems to begin with a frame length: omit --unframed".to_owned()))
         }
-        (_, StartsWith::Frame) if has_faults(bytes, what, starts_with) => frame_advice(bytes, what),
+        (_, StartsWith::Frame) if !begins_with_frame(bytes, what) && has_faults(bytes, what, starts_with) => {
+            frame_advice(bytes, what)
+        }
         _ => None,
     }
 }
@@ -152,6 +154,21 @@ fn is_response(bytes: &[u8], api: ApiKey, version: i16, starts_with: StartsWith)
 
 fn has_faults(bytes: &[u8], what: What, starts_with: StartsWith) -> bool {
     !explain(bytes, 0, what, starts_with).faults.is_empty()
+}
+
+/// Whether the bytes begin with a frame whose header and body can be decoded. It does not look into records.
+fn begins_with_frame(bytes: &[u8], what: What) -> bool {
+    let Ok((content, _)) = frame::split(bytes, what.frame_kind(), usize::MAX) else { return false };
+    let (kind, api, version) = match (what, RequestHeaderView::preamble(content)) {
+        (What::Known { kind, api, version }, _) => (kind, api, version),
+        (What::Requests, Ok(request)) => (MessageKind::Request, request.api_key, request.api_version),
+        (What::Requests, Err(_)) => return false,
+    };
+    let body = match kind {
+        MessageKind::Response => ResponseHeaderView::split(content, api, version).map(|(_, body)| body),
+        _ => RequestHeaderView::split(content).map(|(_, body)| body),
+    };
+    Message::of(api, kind).zip(body.ok()).is_some_and(|(message, body)| skip(message.schema(), body, version).is_ok())
 }
 
 /// Returns advice for bytes that do not begin with a valid frame.

@@ -1,9 +1,9 @@
-//! Converts batches and records to JSON: in the two formats that programs rely on, `records --json` and `json --lines`, and in
-//! the one that `diff` compares.
+//! Converts batches and records to JSON, in the two formats that programs rely on: `records --json` and `json --lines`.
 
+use super::json::{Json, Object};
 use crate::value::snake_case;
 use kafka_view::compression::Codec;
-use kafka_view::records::{ControlRecordView, ControlType, Record, RecordBatch, TimestampType};
+use kafka_view::records::{ControlRecordView, ControlType, Record, RecordBatch, RecordHeaders, TimestampType};
 use serde_json::{Map, Value, json};
 
 /// A format of the JSON.
@@ -13,8 +13,6 @@ pub(crate) enum Shape {
     Log,
     /// `json --lines`: names in camelCase, and only the fields that the record format has on the wire.
     Wire,
-    /// `diff`: like `Wire`, but with text instead of hex where the bytes are text.
-    Compared,
 }
 
 impl Shape {
@@ -37,9 +35,21 @@ impl Shape {
     }
 }
 
-/// A batch without its records. `first_offset` is the offset of its first record, if known: the header of an old
-/// compressed message has only the last one.
-pub(crate) fn batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>, shape: Shape) -> Map<String, Value> {
+/// A batch without its records, for `records --json`. `first_offset` is the offset of its first record, if known: the header
+/// of an old compressed message has only the last one.
+pub(crate) fn log_batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>) -> Map<String, Value> {
+    header_json(batch, first_offset, Shape::Log)
+}
+
+/// A batch without its records, for `json --lines`. `is_intact` is the result of verifying its checksum.
+pub(crate) fn wire_batch_json(batch: &RecordBatch<'_>, is_intact: bool) -> Map<String, Value> {
+    let mut json = header_json(batch, None, Shape::Wire);
+    // The key keeps its place.
+    json.insert("crcOk".to_owned(), is_intact.into());
+    json
+}
+
+fn header_json(batch: &RecordBatch<'_>, first_offset: Option<i64>, shape: Shape) -> Map<String, Value> {
     let is_old = batch.magic() < 2;
     let base_offset = first_offset.filter(|_| is_old).unwrap_or(batch.base_offset());
     let value = |field| match field {
@@ -53,7 +63,6 @@ pub(crate) fn batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>, sha
         "lastOffsetDelta" => batch.last_offset_delta().into(),
         "partitionLeaderEpoch" => batch.partition_leader_epoch().into(),
         "crc" => batch.crc().into(),
-        "crcOk" => batch.verify_crc().is_ok().into(),
         "attributes" => batch.attributes().into(),
         "codec" => match batch.codec() {
             Codec::Unknown(id) => id.into(),
@@ -82,30 +91,35 @@ pub(crate) fn batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>, sha
 }
 
 /// A record. `is_control` means that its batch holds control records.
-pub(crate) fn record_json(record: &Record<'_>, is_control: bool, shape: Shape) -> Value {
-    let text = |bytes: &[u8]| match shape {
-        Shape::Compared => {
-            std::str::from_utf8(bytes).map_or_else(|_| format!("0x{}", hex::encode(bytes)), str::to_owned)
-        }
-        _ => hex::encode(bytes),
-    };
-    let headers = record.headers.iter().map(|header| json!([text(header.key.as_bytes()), header.value.map(text)]));
-    let mut json = json!({
-        "offset": record.offset, "timestamp": record.timestamp, "key": record.key.map(text),
-        "value": record.value.map(text), "headers": headers.collect::<Vec<_>>(),
-    });
-    if let Value::Object(fields) = &mut json {
-        // It follows from the base sequence of the batch, so a comparison would repeat the difference for each record.
-        if let Some(sequence) = record.sequence.filter(|_| shape != Shape::Compared) {
-            fields.insert("sequence".to_owned(), sequence.into());
-        }
-        match (is_control, shape) {
-            (false, _) => {}
-            (true, Shape::Log) => drop(fields.insert("control_type".to_owned(), control_type(record).into())),
-            (true, _) => drop(fields.insert("controlRecord".to_owned(), control_json(record))),
-        }
+pub(crate) fn record_json<'a>(record: &Record<'a>, is_control: bool, shape: Shape) -> Object<'a> {
+    let mut json = Object::from_iter([
+        ("offset", Json::of(record.offset)),
+        ("timestamp", Json::of(record.timestamp)),
+        ("key", Json::hex(record.key)),
+        ("value", Json::hex(record.value)),
+        ("headers", headers_json(record.headers)),
+    ]);
+    if let Some(sequence) = record.sequence {
+        json.put("sequence", Json::of(sequence));
+    }
+    match (is_control, shape) {
+        (false, _) => {}
+        (true, Shape::Log) => json.put("control_type", Json::of(control_type(record))),
+        (true, Shape::Wire) => json.put("controlRecord", Json::of(control_json(record))),
     }
     json
+}
+
+/// `[[key, value], ..]`
+fn headers_json(headers: RecordHeaders<'_>) -> Json<'_> {
+    Json::list(move |add| {
+        for header in headers.iter() {
+            add(Json::list(|add| {
+                add(Json::Hex(header.key.as_bytes()));
+                add(Json::hex(header.value));
+            }));
+        }
+    })
 }
 
 /// Kafka's name for the type of a control record.
@@ -117,7 +131,7 @@ pub(super) fn control_type(record: &Record<'_>) -> &'static str {
 }
 
 /// The content of a control record.
-fn control_json(record: &Record<'_>) -> Value {
+pub(crate) fn control_json(record: &Record<'_>) -> Value {
     let Ok((control_type, version)) = ControlType::of_key(record.key) else {
         return json!({ "error": "control-key-too-short" });
     };

@@ -1,221 +1,178 @@
-//! Converts a message body to JSON, in the format of Kafka's own converters. [`crate::input::json`] does the reverse.
-//!
-//! Field names are in camelCase. UUIDs are 22 characters of base64url; bytes and records are standard base64. int64
-//! values are exact. NaN and the infinities are strings, as Java prints them. Tagged fields with their default value
-//! are omitted.
+//! Writes JSON whose large parts are converted while they are written, so that it is never in memory as a whole.
 
-pub(crate) use crate::input::json::Unknown;
+use crate::value::{Hex, Safe};
+use base64::display::Base64Display;
+use base64::prelude::BASE64_STANDARD;
+use kafka_view::Str;
+use serde::ser::{Serialize, SerializeSeq, Serializer};
+use serde_json::{Map, Value};
+use std::borrow::Cow;
+use std::fmt;
+use std::io::{self, Write};
 
-use crate::error::Fault;
-use crate::names::{self, camel_case};
-use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view::messages::Message;
-use kafka_view::schema::{DefaultValue, Event, Field, FieldInfo, FieldType, Step, Value as Plain, Walk, locate, skip};
-use kafka_view::{DecodeError, TaggedField, Uuid};
-use serde_json::{Map, Number, Value};
-
-/// A decoded message.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Decoded {
-    /// Its fields.
-    pub json: Value,
-    /// Tagged fields that are not in the schema.
-    pub unknown: Vec<Unknown>,
-    /// The number of bytes after it.
-    pub rest: usize,
+/// A value to write.
+pub(crate) enum Json<'a> {
+    /// A value that is small enough to build in advance.
+    Small(Value),
+    /// A string in which invalid UTF-8 becomes U+FFFD.
+    Text(Str<'a>),
+    Hex(&'a [u8]),
+    Base64(&'a [u8]),
+    Object(Object<'a>),
+    /// An array, as a function that passes its elements on.
+    List(Box<dyn Fn(&mut AddElement<'_>) + 'a>),
 }
 
-/// Decodes the message at the start of `bytes`.
-///
-/// # Errors
-/// Fails if [`Walk`] fails.
-pub fn decode(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, DecodeError> {
-    let mut walk = Walk::new(message.schema(), bytes, version)?;
-    let mut builder = Builder::new(message, version);
-    for step in &mut walk {
-        // The walk stops at the first missing byte. `skip` knows the minimum number of missing bytes.
-        let step = step.map_err(|error| skip(message.schema(), bytes, version).err().unwrap_or(error))?;
-        builder.add(&step);
+/// Receives the elements of an array.
+pub(crate) type AddElement<'s> = dyn FnMut(Json<'_>) + 's;
+
+impl<'a> Json<'a> {
+    pub(crate) const NULL: Self = Json::Small(Value::Null);
+
+    /// A small value.
+    pub(crate) fn of(value: impl Into<Value>) -> Self {
+        Json::Small(value.into())
     }
-    Ok(Decoded { json: builder.json, unknown: builder.unknown, rest: walk.rest().len() })
+
+    /// Bytes in hex, or null.
+    pub(crate) fn hex(bytes: Option<&'a [u8]>) -> Self {
+        bytes.map_or(Json::NULL, Json::Hex)
+    }
+
+    pub(crate) fn list(elements: impl Fn(&mut AddElement<'_>) + 'a) -> Self {
+        Json::List(Box::new(elements))
+    }
+
+    /// Writes it without white space.
+    pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        Ok(serde_json::to_writer(SafeOutput(out), self)?)
+    }
+
+    /// Returns what [`Json::write`] writes.
+    ///
+    /// # Errors
+    /// Returns only the beginning if the text has more than `limit` bytes.
+    pub(crate) fn text_within(&self, limit: usize) -> Result<String, String> {
+        let mut buffer = Bounded { bytes: Vec::new(), limit };
+        let written = self.write(&mut buffer);
+        let text = String::from_utf8_lossy(&buffer.bytes).into_owned();
+        if written.is_ok() { Ok(text) } else { Err(text) }
+    }
+
+    /// Writes it as one line.
+    pub(crate) fn write_line(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.write(out)?;
+        writeln!(out)
+    }
+
+    /// Writes it with a line for each value.
+    pub(crate) fn write_indented(&self, out: &mut dyn Write) -> io::Result<()> {
+        serde_json::to_writer_pretty(SafeOutput(out), self)?;
+        writeln!(out)
+    }
 }
 
-/// Like [`decode`], but errors include the path of the field.
-pub(crate) fn decode_with_path(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, Fault> {
-    decode(message, version, bytes).map_err(|error| {
-        let path = locate(message.schema(), bytes, version, error.offset);
-        Fault::from(error).in_field(path.with(message.names()).to_string())
-    })
+/// Like [`Json::write`], but with the whole text in memory.
+impl fmt::Display for Json<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Safe(serde_json::to_string(self).map_err(|_| fmt::Error)?).fmt(f)
+    }
 }
 
-/// Decodes the fields before the first error.
-pub(crate) fn decode_start(message: Message, version: i16, bytes: &[u8]) -> Value {
-    let mut builder = Builder::new(message, version);
-    let steps = Walk::new(message.schema(), bytes, version).into_iter().flatten();
-    steps.map_while(Result::ok).for_each(|step| builder.add(&step));
-    while !builder.open.is_empty() {
-        builder.end();
-    }
-    builder.json
-}
-
-/// Builds JSON from the steps of a walk.
-struct Builder<'a> {
-    message: Message,
-    version: i16,
-    /// The arrays and objects that contain the next value, outermost first.
-    open: Vec<Open<'a>>,
-    /// The name of the next value in the object that contains it.
-    name: String,
-    /// The whole message, once it is complete.
-    json: Value,
-    unknown: Vec<Unknown>,
-}
-
-/// An array or object under construction.
-struct Open<'a> {
-    /// Its own name in the object that contains it.
-    name: String,
-    value: Value,
-    unknown: Vec<TaggedField<'a>>,
-}
-
-impl<'a> Builder<'a> {
-    fn new(message: Message, version: i16) -> Self {
-        Builder { message, version, open: Vec::new(), name: String::new(), json: Value::Null, unknown: Vec::new() }
-    }
-
-    fn add(&mut self, step: &Step<'a>) {
-        if let (Some(field), None) = (step.field, step.index) {
-            self.name = self.message.names().field(field).map_or_else(String::new, |(_, name)| camel_case(name));
-        }
-        match step.event {
-            Event::BeginStruct { .. } => self.begin(Value::Object(Map::new())),
-            Event::EndStruct { struct_id: node } => self.end_struct(node),
-            Event::BeginArray { .. } => self.begin(Value::Array(Vec::new())),
-            Event::EndArray => self.end(),
-            Event::Value(value) => self.put(plain_json(value)),
-            Event::KnownTag { .. } => self.forget_earlier(),
-            Event::UnknownTag(field) => {
-                if let Some(open) = self.open.last_mut() {
-                    open.unknown.push(field);
-                }
-            }
-            _ => {}
-        }
-    }
-
-    fn put(&mut self, value: Value) {
-        let name = std::mem::take(&mut self.name);
-        match self.open.last_mut().map(|open| &mut open.value) {
-            Some(Value::Array(items)) => items.push(value),
-            Some(Value::Object(fields)) => {
-                fields.insert(name, value);
-            }
-            _ => self.json = value,
-        }
-    }
-
-    fn begin(&mut self, value: Value) {
-        let name = std::mem::take(&mut self.name);
-        self.open.push(Open { name, value, unknown: Vec::new() });
-    }
-
-    fn end(&mut self) {
-        if let Some(open) = self.open.pop() {
-            self.name = open.name;
-            self.put(open.value);
-        }
-    }
-
-    fn end_struct(&mut self, node: u8) {
-        let path = self.path();
-        if let Some(Open { value: Value::Object(fields), unknown, .. }) = self.open.last_mut() {
-            self.unknown.extend(unknown.drain(..).map(|field| Unknown {
-                path: path.clone(),
-                tag: field.tag,
-                bytes: field.bytes.to_vec(),
-            }));
-            for (field, info) in names::fields(self.message, node).filter(|(field, _)| field.tag().is_some()) {
-                let name = camel_case(info.name);
-                let Some(value) = fields.shift_remove(&name) else { continue };
-                // An unknown field inside makes the value different from the default.
-                let is_default = value == default_json(self.message, self.version, field, info)
-                    && !self.unknown.iter().any(|unknown| is_within(&unknown.path, &path, &name));
-                // Inserting them again puts tagged fields into the order of the schema.
-                if !is_default {
-                    fields.insert(name, value);
-                }
+impl Serialize for Json<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Json::Small(value) => value.serialize(serializer),
+            Json::Text(text) => serializer.collect_str(text),
+            Json::Hex(bytes) => serializer.collect_str(&Hex(bytes)),
+            Json::Base64(bytes) => serializer.collect_str(&Base64Display::new(bytes, &BASE64_STANDARD)),
+            Json::Object(Object(members)) => serializer.collect_map(members.iter().map(|(key, value)| (key, value))),
+            Json::List(elements) => {
+                let mut array = serializer.serialize_seq(None)?;
+                let mut written = Ok(());
+                elements(&mut |element| {
+                    if written.is_ok() {
+                        written = array.serialize_element(&element);
+                    }
+                });
+                written?;
+                array.end()
             }
         }
-        self.end();
     }
+}
 
-    /// Removes any earlier value of the tagged field that begins now, because the last duplicate wins.
-    fn forget_earlier(&mut self) {
-        let Some(Open { value: Value::Object(fields), .. }) = self.open.last_mut() else { return };
-        if fields.shift_remove(&self.name).is_some() {
-            let path = self.path();
-            self.unknown.retain(|unknown| !is_within(&unknown.path, &path, &self.name));
+/// An object with a few keys, in order.
+#[derive(Default)]
+pub(crate) struct Object<'a>(Vec<(Cow<'static, str>, Json<'a>)>);
+
+impl<'a> Object<'a> {
+    /// Replaces the value of a key, or adds the key at the end.
+    pub(crate) fn put(&mut self, key: &'static str, value: Json<'a>) {
+        match self.0.iter_mut().find(|(name, _)| name == key) {
+            Some((_, old)) => *old = value,
+            None => self.0.push((key.into(), value)),
         }
     }
 
-    /// The path of the innermost open value.
-    fn path(&self) -> String {
-        let mut path = String::new();
-        for (around, open) in self.open.iter().zip(self.open.iter().skip(1)) {
-            match &around.value {
-                Value::Array(items) => path += &format!("[{}]", items.len()),
-                _ if path.is_empty() => path += &open.name,
-                _ => path += &format!(".{}", open.name),
-            }
+    /// Adds the keys of another object, which must be new.
+    pub(crate) fn append(&mut self, other: Object<'a>) {
+        self.0.extend(other.0);
+    }
+}
+
+impl<'a, K: Into<Cow<'static, str>>> FromIterator<(K, Json<'a>)> for Object<'a> {
+    fn from_iter<I: IntoIterator<Item = (K, Json<'a>)>>(members: I) -> Self {
+        Object(members.into_iter().map(|(key, value)| (key.into(), value)).collect())
+    }
+}
+
+impl From<Map<String, Value>> for Object<'_> {
+    fn from(members: Map<String, Value>) -> Self {
+        members.into_iter().map(|(key, value)| (key, Json::Small(value))).collect()
+    }
+}
+
+impl<'a> From<Object<'a>> for Json<'a> {
+    fn from(object: Object<'a>) -> Self {
+        Json::Object(object)
+    }
+}
+
+/// A buffer that accepts no more than `limit` bytes.
+struct Bounded {
+    bytes: Vec<u8>,
+    limit: usize,
+}
+
+impl Write for Bounded {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.bytes.write(bytes.get(..self.limit - self.bytes.len()).unwrap_or(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Applies [`Safe`] to what serde_json writes, which is always whole characters.
+struct SafeOutput<'o>(&'o mut dyn Write);
+
+impl Write for SafeOutput<'_> {
+    fn write(&mut self, json: &[u8]) -> io::Result<usize> {
+        self.write_all(json).map(|()| json.len())
+    }
+
+    fn write_all(&mut self, json: &[u8]) -> io::Result<()> {
+        /// The only control character in ASCII that serde_json does not escape.
+        const DELETE: u8 = 0x7f;
+        if json.is_ascii() && !json.contains(&DELETE) {
+            return self.0.write_all(json);
         }
-        path
+        write!(self.0, "{}", Safe(Str::from(json)))
     }
-}
 
-/// Whether `path` leads to, or into, the field `field` of the struct at the path `around`.
-fn is_within(path: &str, around: &str, field: &str) -> bool {
-    let inner = path.strip_prefix(around);
-    let inner = if around.is_empty() { inner } else { inner.and_then(|inner| inner.strip_prefix('.')) };
-    inner
-        .and_then(|inner| inner.strip_prefix(field))
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
-}
-
-fn plain_json(value: Plain<'_>) -> Value {
-    match value {
-        Plain::Bool(value) => value.into(),
-        Plain::Int(value) => value.into(),
-        Plain::Float(value) if value.is_nan() => "NaN".into(),
-        Plain::Float(f64::INFINITY) => "Infinity".into(),
-        Plain::Float(f64::NEG_INFINITY) => "-Infinity".into(),
-        Plain::Float(value) => Number::from_f64(value).into(),
-        Plain::Uuid(value) => value.to_string().into(),
-        Plain::String(value) => value.to_string().into(),
-        Plain::Bytes(value) => BASE64_STANDARD.encode(value).into(),
-        Plain::Records(value) => BASE64_STANDARD.encode(value.as_bytes()).into(),
-        _ => Value::Null,
-    }
-}
-
-/// The default value of a field.
-fn default_json(message: Message, version: i16, field: &Field, info: &FieldInfo) -> Value {
-    match (info.default, field.field_type(), field.struct_id()) {
-        (DefaultValue::Null, ..) => Value::Null,
-        _ if field.is_array() => Value::Array(Vec::new()),
-        (_, _, Some(node)) => Value::Object(
-            names::fields(message, node)
-                .filter(|(field, _)| field.tag().is_none() && field.is_in(version))
-                .map(|(field, info)| (camel_case(info.name), default_json(message, version, field, info)))
-                .collect(),
-        ),
-        (DefaultValue::Int(value), FieldType::Bool, _) => Value::Bool(value != 0),
-        (DefaultValue::Int(value), ..) => value.into(),
-        (_, FieldType::Bool, _) => false.into(),
-        (_, FieldType::Float64, _) => 0.0.into(),
-        (_, FieldType::Uuid, _) => Uuid::ZERO.to_string().into(),
-        (_, FieldType::String | FieldType::ClassicString | FieldType::Bytes | FieldType::Records, _) => "".into(),
-        _ => 0.into(),
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
     }
 }

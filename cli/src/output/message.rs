@@ -46,8 +46,11 @@ impl Text<'_> {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn rows(&mut self, message: &Explained) -> io::Result<()> {
-        let lines = message.rows.iter().map(|row| line(row, message.version));
-        self.tree(["at     size  ", "name", "type", "value", "meaning"], &lines.collect::<Vec<_>>())
+        let lines = || message.rows.iter().map(|row| line(row, message.version));
+        let mut outline = self.outline();
+        lines().for_each(|line| outline.add(&line));
+        let mut tree = self.begin_tree(["at     size  ", "name", "type", "value", "meaning"], outline)?;
+        lines().try_for_each(|line| tree.write(&line))
     }
 
     /// Writes the bytes of a message as a grid, coloured by the part they belong to.

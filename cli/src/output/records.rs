@@ -5,13 +5,15 @@ mod stored;
 pub(super) mod table;
 mod tail;
 
-use super::batch_json::{Shape, batch_json, record_json};
+use super::batch_json::{Shape, log_batch_json, record_json};
+use super::json::Json;
 use super::text::Text;
 use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::control;
 use crate::inspect::payload::each_record;
 use crate::inspect::secrets::Mask;
+use crate::limits;
 use crate::value::{Safe, count, safe};
 use entries::{Entries, Entry};
 use kafka_view::records::{Record, RecordBatch};
@@ -68,7 +70,7 @@ pub(crate) fn print(
         text.title(&table::headings())?;
     }
     // A segment may be larger than memory.
-    let mut entries = Entries::new(input);
+    let mut entries = Entries::new(input, limits::BATCH.most);
     let tail = loop {
         let size = match entries.next().map_err(Error::input)? {
             Entry::Batch { batch, crc, wrong_size } => {
@@ -85,6 +87,12 @@ pub(crate) fn print(
                 let skipped = format!("skipped {} at byte {}", count(size, "byte", "bytes"), printer.position);
                 let fault = format!("damaged length and content: {skipped}, up to the next intact batch");
                 printer.unreadable(size, "damaged length and content", fault, text)?;
+                size
+            }
+            Entry::TooLarge { size } => {
+                let at = printer.position;
+                let fault = format!("the batch at byte {at} declares {size} bytes, which exceeds {}", limits::BATCH);
+                printer.unreadable(size, "too large", fault, text)?;
                 size
             }
             Entry::End { error, tail } => {
@@ -324,7 +332,7 @@ impl Row<'_> {
             );
         }
         // The JSON of the batch stays open for its records.
-        let json = Value::from(batch_json(self.batch, first.map(|record| record.offset), Shape::Log)).to_string();
+        let json = Value::from(log_batch_json(self.batch, first.map(|record| record.offset))).to_string();
         let open = json.strip_suffix('}').unwrap_or(&json);
         write!(text.out, "{{\"batches\":[{},\"records\":[", Safe(open))
     }
@@ -336,10 +344,11 @@ impl Row<'_> {
         }
         if self.options.json {
             let mut json = record_json(record, self.batch.is_control(), Shape::Log);
-            if let (Some(stored), Value::Object(fields)) = (stored, &mut json) {
-                stored.replace(fields);
+            if let Some(stored) = stored {
+                stored.replace(&mut json);
             }
-            return write!(text.out, "{}{}", if is_first { "" } else { "," }, Safe(&json));
+            write!(text.out, "{}", if is_first { "" } else { "," })?;
+            return Json::from(json).write(text.out);
         }
         if self.options.records {
             let is_verified = self.batch.crc() == self.crc;

@@ -1,5 +1,6 @@
 //! Writes text for people: titles, notes, and trees in columns, optionally in colour.
 
+mod branches;
 mod tree;
 mod width;
 

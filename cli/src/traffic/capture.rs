@@ -1,12 +1,11 @@
 //! Reads the TCP connections in a capture.
 //!
-//! Files become packets (`compressed`, `pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `fragments`,
+//! Files become packets (`pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `fragments`,
 //! `segment`, `export`), and segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`) or
 //! failures to connect (`attempts`, `handshake`).
 
 mod attempts;
 mod census;
-mod compressed;
 mod export;
 mod file;
 mod flow;

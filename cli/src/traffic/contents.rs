@@ -3,11 +3,11 @@
 use super::entry::{Entry, What, Why};
 use super::topics::{Topic, Topics};
 use crate::error::Fault;
+use crate::inspect::body::{Body, Struct};
 use crate::inspect::budget::Budget;
 use crate::inspect::error_message;
 use crate::inspect::payload::{each_record, in_records};
 use crate::names::api_and_version;
-use crate::output::json::{Unknown, decode_with_path};
 use crate::value::{count, quoted};
 use kafka_view::compression::Codec;
 use kafka_view::messages::Message;
@@ -27,7 +27,8 @@ pub(super) struct Contents<'a> {
     pub(super) preamble: Option<RequestPreamble>,
     pub(super) header_version: Option<i16>,
     pub(super) header: &'a [u8],
-    pub(super) header_unknown: Vec<Unknown>,
+    /// The fields of the header, if some of its tagged fields are unknown.
+    pub(super) unusual_header: Option<Struct<'a>>,
     /// The message and its version, if they are known.
     pub(super) body_of: Option<(Message, i16)>,
     /// The body, possibly cut off by the end of the stream.
@@ -157,14 +158,11 @@ impl<'a> Contents<'a> {
         let content = entry.content();
         let at = entry.span.end.saturating_sub(content.len());
         match read_header(kind, header_version, content) {
-            Ok((rest, unknown)) => {
+            Ok((rest, unusual_header)) => {
                 let size = content.len().saturating_sub(rest);
                 (self.header, self.body) = content.split_at_checked(size).unwrap_or((content, &[]));
-                self.header_unknown = unknown;
-                if let Some(unknown) = self.header_unknown.first() {
-                    let more = and_more(self.header_unknown.len());
-                    self.notes.push(format!("unknown tag {} in the header{more}", unknown.tag));
-                }
+                self.notes.extend(unusual_header.as_ref().and_then(note_on_unknown_tags));
+                self.unusual_header = unusual_header;
             }
             Err(fault) => {
                 self.faults.extend(in_entry(entry, fault, at));
@@ -344,8 +342,8 @@ impl Facts {
     }
 }
 
-/// Returns the number of bytes after a header, and its unknown tagged fields.
-fn read_header(kind: MessageKind, version: i16, content: &[u8]) -> Result<(usize, Vec<Unknown>), Fault> {
+/// Returns the number of bytes after a header, and its fields if some of them are unknown.
+fn read_header(kind: MessageKind, version: i16, content: &[u8]) -> Result<(usize, Option<Struct<'_>>), Fault> {
     let (name, view) = if kind == MessageKind::Response {
         let view = ResponseHeaderView::decode_prefix(content, version);
         ("ResponseHeader", view.map(|(header, rest)| (header.unknown_tagged_fields(), rest)))
@@ -355,10 +353,21 @@ fn read_header(kind: MessageKind, version: i16, content: &[u8]) -> Result<(usize
     };
     // Only unknown fields and errors need the slower walk that finds their paths.
     if let Some((_, rest)) = view.ok().filter(|(unknown, _)| unknown.is_empty()) {
-        return Ok((rest.len(), Vec::new()));
+        return Ok((rest.len(), None));
     }
     let header = Message::from_name(name).ok_or_else(|| Fault::new("unknown header"))?;
-    decode_with_path(header, version, content).map(|decoded| (decoded.rest, decoded.unknown))
+    Body::decode(header, version, content, 0).map(|header| (header.rest, Some(header.fields)))
+}
+
+/// Names the first of a header's unknown tagged fields.
+fn note_on_unknown_tags(header: &Struct<'_>) -> Option<String> {
+    let mut first = None;
+    let mut all = 0;
+    header.each_unknown("", &mut |_, field| {
+        first.get_or_insert(field.tag);
+        all += 1;
+    });
+    Some(format!("unknown tag {} in the header{}", first?, and_more(all)))
 }
 
 /// Returns ` and 3 more` for 4 items, the first of which is named separately.

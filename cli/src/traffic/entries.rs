@@ -7,6 +7,7 @@ use super::stream::{self, Dir, Piece, PieceKind};
 use super::timing::Timing;
 use crate::error::Error;
 use crate::inspect::budget::Budget;
+use crate::limits;
 use kafka_view::ApiKey;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::InFlight;
@@ -44,9 +45,12 @@ impl<'a> Conversation<'a> {
     /// Combines the two streams of a connection.
     ///
     /// # Errors
-    /// Fails if the streams are in the wrong order.
+    /// Fails if the streams are in the wrong order, or have too many requests.
     pub fn new(c2s: &'a [u8], s2c: &'a [u8], timing: Option<Timing>) -> Result<Self, Error> {
         let requests = requests(c2s);
+        if requests.len() > limits::REQUESTS.most {
+            return Err(Error::input(format_args!("the client's stream exceeds {}", limits::REQUESTS)));
+        }
         if are_swapped(c2s, &requests, s2c) {
             return Err(Error::Usage(
                 "the requests are in the second stream: are the streams in the wrong order?".to_owned(),
@@ -201,6 +205,9 @@ fn requests(stream: &[u8]) -> VecDeque<Piece> {
         }
         at = piece.span.end;
         pieces.push_back(piece);
+        if pieces.len() > limits::REQUESTS.most {
+            break;
+        }
     }
     pieces
 }

@@ -3,12 +3,13 @@
 use super::account::Account;
 use super::contents::Contents;
 use super::entry::{ClientId, Entry, What};
+use super::entry_json;
 use super::failure::Failure;
 use super::lines::{Line, Lines};
 use super::masking::masked;
 use super::observation::{Observation, Outcome, Peers};
 use super::options::{Detail, Selection};
-use super::report::{BAD, DIM, entry_json, fault_text, name_and_id, notes, print_details};
+use super::report::{BAD, DIM, fault_text, name_and_id, notes, print_details};
 use super::stream::Dir;
 use super::summary::Summary;
 use super::topics::Topics;
@@ -16,11 +17,12 @@ use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::names;
+use crate::output::json::{Json, Object};
 use crate::output::text::Text;
 use crate::value::{Safe, count};
 use jiff::SignedDuration;
 use kafka_view::{ApiKey, Uuid};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::io;
 
 /// Prints the messages of any number of connections, and counts them.
@@ -119,7 +121,7 @@ impl Traffic {
             return Ok(());
         }
         if self.detail.json {
-            return writeln!(text.out, "{}", Safe(&json(peers, entry, &contents, latency, &self.mask)));
+            return entry_json::write(entry, &contents, &self.mask, traffic_keys(peers, &contents, latency), text.out);
         }
         let ((name, id), notes) = (&name_and_id(entry, &contents), &notes(entry, &contents));
         let (time, size) = (entry.time.unwrap_or(0), Some(entry.size()));
@@ -250,22 +252,17 @@ fn latency(entry: &Entry<'_>) -> Option<u64> {
     Some(entry.time?.saturating_sub(context.time?))
 }
 
-/// Like the lines of `conversation --json`, with the connection, the latency, and the names of topics.
-fn json(peers: &Peers, entry: &Entry<'_>, contents: &Contents<'_>, latency: Option<u64>, mask: &Mask) -> Value {
-    let mut line = entry_json(entry, contents, mask);
-    if let Value::Object(fields) = &mut line {
-        fields.insert("client".to_owned(), peers.client.to_string().into());
-        fields.insert("broker".to_owned(), peers.broker.to_string().into());
-        if let Some(latency) = latency {
-            fields.insert("latency_us".to_owned(), latency.into());
-        }
-        if !contents.facts.topic_ids.is_empty() {
-            let topics = contents.facts.topic_ids.iter();
-            fields.insert(
-                "topics".to_owned(),
-                topics.map(|(id, name)| (id.to_string(), Value::from(name.as_str()))).collect(),
-            );
-        }
+/// The keys that a line has beyond those of `conversation --json`: the connection, the latency, and the names of topics.
+fn traffic_keys(peers: &Peers, contents: &Contents<'_>, latency: Option<u64>) -> Object<'static> {
+    let mut keys = Object::default();
+    keys.put("client", Json::of(peers.client.to_string()));
+    keys.put("broker", Json::of(peers.broker.to_string()));
+    if let Some(latency) = latency {
+        keys.put("latency_us", Json::of(latency));
     }
-    line
+    if !contents.facts.topic_ids.is_empty() {
+        let topics = contents.facts.topic_ids.iter().map(|(id, name)| (id.to_string(), Json::of(name.as_str())));
+        keys.put("topics", Object::from_iter(topics).into());
+    }
+    keys
 }

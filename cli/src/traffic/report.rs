@@ -3,22 +3,21 @@
 use super::contents::{Contents, Facts, and_more};
 use super::entries::Conversation;
 use super::entry::{Context, Entry, What};
+use super::entry_json;
 use super::masking::masked;
 use super::stream::Dir;
 use super::topics::Topics;
 use crate::error::{Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::secrets::Mask;
-use crate::inspect::{self, Explained, StartsWith, explain_within};
+use crate::inspect::{self, Explained, StartsWith, explain_intact, explain_within};
 use crate::names::api_and_version;
-use crate::output::json::{Unknown, decode};
+use crate::output::json::Object;
 use crate::output::text::Text;
-use crate::value::{Safe, count, error_name, quoted, safe};
+use crate::value::{count, error_name, quoted, safe};
 use anstyle::{AnsiColor, Style};
-use kafka_view::Str;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::schema::MessageKind;
-use serde_json::{Map, Value};
 use std::io::{self, Write};
 
 /// Prints each entry as a line of JSON and returns the errors. Calls `progress` with the number of bytes done so far.
@@ -35,68 +34,12 @@ pub(crate) fn json(
     let mut topics = Topics::default();
     for entry in conversation {
         let contents = Contents::new(&entry, &budget, &mut topics);
-        writeln!(out, "{}", Safe(&entry_json(&entry, &contents, mask)))?;
+        entry_json::write(&entry, &contents, mask, Object::default(), out)?;
         add_faults(&mut faults, &entry, &contents);
         done = done.saturating_add(entry.span.len());
         progress(done);
     }
     Ok(faults.into_texts())
-}
-
-pub(super) fn entry_json(entry: &Entry<'_>, contents: &Contents<'_>, mask: &Mask) -> Value {
-    let mut line = Map::new();
-    let mut put = |name: &str, value: Value| line.insert(name.to_owned(), value);
-    put("dir", entry.dir.to_string().into());
-    put("offset", entry.span.start.into());
-    if matches!(entry.what, What::Skipped { .. }) {
-        put("skipped", entry.span.len().into());
-    } else {
-        put("length", entry.content().len().saturating_add(entry.missing).into());
-    }
-    if let Some(preamble) = contents.preamble {
-        put("api_key", preamble.api_key.0.into());
-        put("api_version", preamble.api_version.into());
-        put("api", preamble.api_key.name().into());
-        put("correlation_id", preamble.correlation_id.into());
-        put("client_id", client_id(entry).map(|id| id.to_string()).into());
-        put("header_version", contents.header_version.into());
-        put("header_len", contents.header.len().into());
-    }
-    if let What::Unmatched { id } = entry.what {
-        put("correlation_id", id.into());
-    }
-    if let Some(time) = entry.time {
-        put("t_us", time.into());
-    }
-    let unknown_json = |unknown: &[Unknown]| unknown.iter().map(Unknown::json).collect::<Value>();
-    if !contents.header_unknown.is_empty() {
-        put("header_unknown", unknown_json(&contents.header_unknown));
-    }
-    if let Some((message, version)) = contents.body_of {
-        if contents.preamble.is_some_and(|preamble| preamble.api_version != version) {
-            put("body_version", version.into());
-        }
-        if let Ok(decoded) = decode(message, version, &mask.body(contents.body, 0, message, version)) {
-            put("json", decoded.json);
-            if !decoded.unknown.is_empty() {
-                put("unknown", unknown_json(&decoded.unknown));
-            }
-            if decoded.rest > 0 {
-                put("trailing", decoded.rest.into());
-            }
-        }
-    }
-    let note = match entry.what {
-        What::Token => "SASL token without a Kafka header".to_owned(),
-        _ => contents.notes.join("; "),
-    };
-    if !note.is_empty() {
-        put("note", note.into());
-    }
-    if !contents.faults.is_empty() {
-        put("errors", contents.faults.iter().map(Fault::json).collect());
-    }
-    line.into()
 }
 
 /// Adds the errors of an entry to the list for standard error.
@@ -276,8 +219,8 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
         notes.extend(facts.names.iter().flatten().map(|names| (Style::new(), names.note())));
         // Every request repeats the client id, so it is shown only when it changes.
         if is_new_client {
-            let name = |id: Str<'_>| format!("client {}", quoted(id.as_bytes()));
-            notes.push((Style::new(), client_id(entry).map_or_else(|| "no client ID".to_owned(), name)));
+            let name = |id| format!("client {}", quoted(id));
+            notes.push((Style::new(), entry.client_id().as_deref().map_or_else(|| "no client ID".to_owned(), name)));
         }
     }
     notes.extend(contents.notes.iter().map(|note| (UNUSUAL, note.clone())));
@@ -315,7 +258,9 @@ pub(super) fn print_details(
     let mut explained = match contents.preamble {
         Some(preamble) => {
             let what = inspect::What::Known { kind, api: preamble.api_key, version: preamble.api_version };
-            explain_within(budget, bytes, at, what, StartsWith::Frame)
+            // `contents` has verified all checksums.
+            let explain = if contents.faults.is_empty() { explain_intact } else { explain_within };
+            explain(budget, bytes, at, what, StartsWith::Frame)
         }
         None => Explained::opaque(at..bytes.len()),
     };
@@ -381,9 +326,4 @@ impl Totals {
         }
         Ok(())
     }
-}
-
-/// The id of the client that sent the request or receives the response.
-pub(super) fn client_id<'a>(entry: &'a Entry<'_>) -> Option<Str<'a>> {
-    entry.client_id().as_deref().map(Str::from)
 }

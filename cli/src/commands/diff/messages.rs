@@ -1,208 +1,157 @@
 //! Compares two messages field by field.
 
-use super::args::Diff;
-use super::reader::Reader;
+use super::excerpts::excerpts;
+use super::item::{Field, Item, List, Shape};
+use super::partners::Partners;
+use super::reader::File;
 use crate::error::Error;
-use crate::input;
-use crate::inspect::budget::Budget;
 use crate::inspect::changes::Change;
-use crate::inspect::payload::each_record;
-use crate::names::{self, camel_case};
-use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::change::line;
 use crate::output::text::Line;
-use crate::value::{Safe, count, number};
-use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view::Records;
-use kafka_view::messages::Message;
+use crate::value::{count, number};
 use kafka_view::schema::FieldType;
-use serde_json::{Map, Value};
-use std::collections::HashMap;
-use std::io::{BufRead, Write};
+use std::io;
 
-/// The differences between the messages in two files.
-pub(super) fn compare_files(args: &Diff, stdin: &mut dyn BufRead, notes: &mut dyn Write) -> Result<Vec<Line>, Error> {
-    input::check_standard_input([Some(&args.a), Some(&args.b)])?;
-    if args.version.len() > 2 {
-        return Err(Error::Usage("there are two messages, but more versions".to_owned()));
+/// Receives the lines of the differences.
+pub(super) type AddLine<'s> = dyn FnMut(&Line) -> io::Result<()> + 's;
+
+/// Finds the differences between the messages in two files.
+pub(super) fn compare([a, b]: &[File; 2], add: &mut AddLine<'_>) -> Result<(), Error> {
+    let mut comparison = Comparison { around: Vec::new(), add };
+    let a = Item::parts(a)?;
+    let b = Item::parts(b)?;
+    for (at, (message, item)) in a.iter().enumerate() {
+        let other = b.get(at).filter(|(other, _)| other == message).map(|(_, item)| item);
+        comparison.items(Place::outermost(message.name()), Some(item), other)?;
     }
-    let version = |at: usize| args.version.get(at).or(args.version.last()).copied();
-    let mut reader = Reader::new(args);
-    let a = reader.read(&args.a, version(0), stdin, notes)?;
-    let b = reader.read(&args.b, version(1), stdin, notes)?;
-    let mut lines = Vec::new();
-    let place = |message: Message| ComparedField { of: Some((message, 0)), ..ComparedField::new(0, message.name()) };
-    for (at, (message, json)) in a.iter().enumerate() {
-        let other = b.get(at).filter(|(other, _)| other == message).map(|(_, json)| json);
-        compare(place(*message), [Some(json), other], &mut lines);
-    }
-    for (at, (message, json)) in b.iter().enumerate() {
+    for (at, (message, item)) in b.iter().enumerate() {
         if a.get(at).is_none_or(|(other, _)| other != message) {
-            compare(place(*message), [None, Some(json)], &mut lines);
+            comparison.items(Place::outermost(message.name()), None, Some(item))?;
         }
     }
-    Ok(lines)
+    Ok(())
 }
 
 /// A place in both messages.
 #[derive(Clone, Copy)]
-struct ComparedField<'p> {
+struct Place<'p> {
     depth: usize,
     name: &'p str,
     /// The meaning of the field.
     about: &'p str,
     /// The type of the field, or of its elements. `None` outside of Kafka's schemas.
     field_type: Option<FieldType>,
-    /// The struct in this place, or in the array there.
-    of: Option<(Message, u8)>,
 }
 
-impl<'p> ComparedField<'p> {
-    const fn new(depth: usize, name: &'p str) -> Self {
-        ComparedField { depth, name, about: "", field_type: None, of: None }
+impl<'p> Place<'p> {
+    const fn outermost(name: &'p str) -> Self {
+        Place { depth: 0, name, about: "", field_type: None }
     }
 
-    fn line(&self, change: Change, values: [String; 2]) -> Line {
+    fn field(self, field: &'p Field<'_>) -> Self {
+        Place { depth: self.depth + 1, name: &field.name, about: field.about, field_type: field.field_type }
+    }
+
+    fn line(self, change: Change, values: [String; 2]) -> Line {
         line(change, self.depth, self.name, values, self.about)
     }
-
-    const fn inner_depth(&self) -> usize {
-        self.depth.saturating_add(1)
-    }
 }
 
-/// Adds a line for each difference between two values.
-fn compare(place: ComparedField<'_>, values: [Option<&Value>; 2], lines: &mut Vec<Line>) {
-    match values {
-        [a, b] if a == b => {}
-        [Some(Value::Object(a)), Some(Value::Object(b))] => compare_objects(place, a, b, lines),
-        [Some(Value::Array(a)), Some(Value::Array(b))] => compare_arrays(place, a, b, lines),
-        _ => {
-            let text = |value: &Value| match (value.as_i64(), place.field_type) {
-                (Some(value), Some(field_type)) => number(value, field_type),
-                _ => Safe(value).to_string(),
-            };
-            let texts = values.map(|value| value.map_or_else(String::new, text));
-            lines.push(place.line(Change::between(&values), excerpts(&texts)));
+struct Comparison<'c, 's> {
+    /// The lines of the structs and arrays around the current place, in which no difference has been found yet.
+    around: Vec<Line>,
+    add: &'c mut AddLine<'s>,
+}
+
+impl Comparison<'_, '_> {
+    /// Adds a line for each difference between two values.
+    fn items(&mut self, place: Place<'_>, a: Option<&Item<'_>>, b: Option<&Item<'_>>) -> Result<(), Error> {
+        if a.zip(b).is_some_and(|(a, b)| a.has_same_bytes(b)) {
+            return Ok(());
         }
+        match (a.map(Item::shape), b.map(Item::shape)) {
+            (Some(Shape::Object(a)), Some(Shape::Object(b))) => {
+                self.around.push(place.line(Change::Inside, Default::default()));
+                self.objects(place, &a, &b)?;
+            }
+            (Some(Shape::List(a)), Some(Shape::List(b))) => {
+                self.around
+                    .push(place.line(Change::Inside, [a.len, b.len].map(|len| count(len, "element", "elements"))));
+                self.lists(place, &a, &b)?;
+            }
+            (a, b) => return Ok(self.values(place, [a, b].map(|shape| shape.map(Shape::into_text)))?),
+        }
+        // Its line is still there if nothing in it differs.
+        self.around.pop();
+        Ok(())
     }
-}
 
-fn compare_objects(place: ComparedField<'_>, a: &Map<String, Value>, b: &Map<String, Value>, lines: &mut Vec<Line>) {
-    lines.push(place.line(Change::Inside, Default::default()));
-    let only_in_b = b.keys().filter(|key| !a.contains_key(*key));
-    for key in a.keys().chain(only_in_b) {
-        let values = [a.get(key), b.get(key)];
-        let field = place.of.and_then(|(message, node)| {
-            let (field, info) = names::fields(message, node).find(|(_, info)| camel_case(info.name) == *key)?;
-            Some((message, field, info))
-        });
-        let Some((message, field, info)) = field else {
-            compare(ComparedField::new(place.inner_depth(), key), values, lines);
-            continue;
+    fn values(&mut self, place: Place<'_>, texts: [Option<String>; 2]) -> io::Result<()> {
+        let change = Change::between(&texts);
+        if change == Change::Inside {
+            return Ok(());
+        }
+        let with_name = |text: String| match (text.parse(), place.field_type) {
+            (Ok(value), Some(field_type)) => number(value, field_type),
+            _ => text,
         };
-        let inner = ComparedField { about: info.about, ..ComparedField::new(place.inner_depth(), info.name) };
-        if field.field_type() == FieldType::Records {
-            let batches = values.map(|value| value.map(batches));
-            compare(inner, batches.each_ref().map(Option::as_ref), lines);
-        } else {
-            let of = field.struct_id().map(|node| (message, node));
-            compare(ComparedField { field_type: Some(field.field_type()), of, ..inner }, values, lines);
+        let texts = texts.map(|text| text.map_or_else(String::new, with_name));
+        self.show_place()?;
+        (self.add)(&place.line(change, excerpts(&texts)))
+    }
+
+    /// Adds the lines that lead to the current place.
+    fn show_place(&mut self) -> io::Result<()> {
+        self.around.drain(..).try_for_each(|line| (self.add)(&line))
+    }
+
+    fn objects(&mut self, place: Place<'_>, a: &[Field<'_>], b: &[Field<'_>]) -> Result<(), Error> {
+        for field in a {
+            let other = b.iter().find(|other| other.name == field.name);
+            self.items(place.field(field), Some(&field.item), other.map(|other| &other.item))?;
         }
-    }
-}
-
-fn compare_arrays(place: ComparedField<'_>, a: &[Value], b: &[Value], lines: &mut Vec<Line>) {
-    lines.push(place.line(Change::Inside, [a, b].map(|items| count(items.len(), "element", "elements"))));
-    let keys = keys(place.of);
-    // Elements with equal keys are paired in order. Without a key, that pairs all by their index.
-    let mut unpaired: HashMap<_, Vec<usize>> = HashMap::new();
-    for (at, item) in b.iter().enumerate().rev() {
-        unpaired.entry(key_of(item, &keys)).or_default().push(at);
-    }
-    let mut compare_items = |item: &Value, at: usize, values: [Option<&Value>; 2]| {
-        let name = format!("[{}]", label(item, &keys, at));
-        compare(ComparedField { depth: place.inner_depth(), name: &name, about: "", ..place }, values, lines);
-    };
-    for (at, item) in a.iter().enumerate() {
-        let other = unpaired.get_mut(&key_of(item, &keys)).and_then(Vec::pop).and_then(|at| b.get(at));
-        compare_items(item, at, [Some(item), other]);
-    }
-    let mut added: Vec<_> = unpaired.into_values().flatten().collect();
-    added.sort_unstable();
-    for (at, item) in added.into_iter().filter_map(|at| Some((at, b.get(at)?))) {
-        compare_items(item, at, [None, Some(item)]);
-    }
-}
-
-/// The names of the fields that identify an element of an array.
-fn keys(of: Option<(Message, u8)>) -> Vec<String> {
-    let fields = of.into_iter().flat_map(|(message, node)| names::fields(message, node));
-    fields.filter(|(_, info)| info.is_map_key).map(|(_, info)| camel_case(info.name)).collect()
-}
-
-fn key_of<'v>(item: &'v Value, keys: &[String]) -> Vec<Option<&'v Value>> {
-    keys.iter().map(|key| item.get(key)).collect()
-}
-
-/// The key of an element, or its index.
-fn label(item: &Value, keys: &[String], at: usize) -> String {
-    let values: Vec<_> = keys.iter().filter_map(|key| item.get(key)).map(|value| Safe(value).to_string()).collect();
-    if values.is_empty() { at.to_string() } else { values.join(", ") }
-}
-
-/// The batches and records in a records field.
-fn batches(records: &Value) -> Value {
-    let Some(bytes) = records.as_str().and_then(|text| BASE64_STANDARD.decode(text).ok()) else {
-        return records.clone();
-    };
-    let budget = Budget::of(bytes.len());
-    let batch = |batch| {
-        let Ok(batch) = batch else { return Value::from("incomplete or damaged") };
-        let mut records = Vec::new();
-        let result = each_record(&batch, &budget, |record| {
-            records.push(record_json(record, batch.is_control(), Shape::Compared))
-        });
-        let mut fields: Map<_, _> = batch_json(&batch, None, Shape::Compared);
-        fields.insert("records".to_owned(), records.into());
-        if let Err(fault) = result {
-            fields.insert("error".to_owned(), fault.to_string().into());
+        for field in b.iter().filter(|field| a.iter().all(|other| other.name != field.name)) {
+            self.items(place.field(field), None, Some(&field.item))?;
         }
-        fields.into()
-    };
-    Records::from(bytes.as_slice()).batches().map(batch).collect()
-}
+        Ok(())
+    }
 
-/// The parts of two texts that fit into their columns. Long texts begin shortly before their first difference.
-fn excerpts(texts: &[String; 2]) -> [String; 2] {
-    const SHOWN: usize = 40;
-    const BEFORE: usize = 8;
-    let [a, b] = texts;
-    let same =
-        if a.is_empty() || b.is_empty() { 0 } else { a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() };
-    texts.each_ref().map(|text| {
-        let length = text.chars().count();
-        if length <= SHOWN {
-            return text.clone();
+    /// Pairs the elements with equal keys in order. Without a key, that pairs all by their index.
+    fn lists(&mut self, place: Place<'_>, a: &List<'_>, b: &List<'_>) -> Result<(), Error> {
+        // Most lists have the same keys in the same order, which takes no memory.
+        let mut aligned = 0;
+        for (a, b) in a.items().zip(b.items()).take_while(|(a, b)| a.key() == b.key()) {
+            self.elements(place, aligned, Some(&a), Some(&b))?;
+            aligned += 1;
         }
-        let from = same.saturating_sub(BEFORE).min(length.saturating_sub(SHOWN));
-        let shown: String = text.chars().skip(from).take(SHOWN).collect();
-        let (front, back) = (from > 0, from.saturating_add(SHOWN) < length);
-        format!("{}{shown}{}", if front { "…" } else { "" }, if back { "…" } else { "" })
-    })
-}
+        if aligned == a.len && aligned == b.len {
+            return Ok(());
+        }
+        self.show_place()?;
+        let mut partners = if aligned < a.len { Partners::among(b, aligned)? } else { Partners::default() };
+        for (index, item) in a.items().enumerate().skip(aligned) {
+            let partner = partners.take(&item).and_then(|start| b.item_at(start));
+            self.elements(place, index, Some(&item), partner.as_ref())?;
+        }
+        let mut taken = partners.into_taken();
+        for (index, item) in b.items().enumerate().skip(aligned) {
+            if taken.next() != Some(true) {
+                self.elements(place, index, None, Some(&item))?;
+            }
+        }
+        Ok(())
+    }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn excerpts_show_the_difference() {
-        let long = |end: &str| format!("{}{end}", "x".repeat(100));
-        let [a, b] = excerpts(&[long("1"), long("2")]);
-        assert_eq!((a.as_str(), b.as_str()), (&*format!("…{}1", "x".repeat(39)), &*format!("…{}2", "x".repeat(39))));
-        assert_eq!(excerpts(&["1".to_owned(), String::new()]), ["1".to_owned(), String::new()]);
-        let [a, _] = excerpts(&[long(""), "y".to_owned()]);
-        assert_eq!(a, format!("{}…", "x".repeat(40)));
+    /// Compares two elements of the list at `place`. Their line shows their key, or else the `index`.
+    fn elements(
+        &mut self,
+        place: Place<'_>,
+        index: usize,
+        a: Option<&Item<'_>>,
+        b: Option<&Item<'_>>,
+    ) -> Result<(), Error> {
+        let key: Vec<_> = a.or(b).into_iter().flat_map(Item::key).map(|(_, value)| value).collect();
+        let name = if key.is_empty() { format!("[{index}]") } else { format!("[{}]", key.join(", ")) };
+        self.items(Place { depth: place.depth + 1, name: &name, about: "", ..place }, a, b)
     }
 }

@@ -5,37 +5,77 @@ use crate::commands::explain::{self, Explain};
 use crate::error::{Error, Faults};
 use crate::input;
 use crate::inspect::secrets::{Mask, Secrets};
-use crate::inspect::{Decoded, Explained, explain};
-use crate::output::json::decode;
-use kafka_view::messages::Message;
-use serde_json::Value;
+use crate::inspect::{Decoded, explain};
+use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::io::{BufRead, Write};
+use std::ops::Range;
+use std::rc::Rc;
 
-/// The header and the body of a message.
-type Parts = Vec<(Message, Value)>;
-
-pub(super) struct Reader<'a> {
-    args: &'a Diff,
-    mask: Mask,
-    /// The number of each secret in either message. Masks alone would make all secrets of one length equal.
-    secrets: HashMap<String, usize>,
+/// A file with one valid message.
+pub(super) struct File {
+    exact: Vec<u8>,
+    /// The bytes without their secrets, if there are any.
+    masked: Option<Vec<u8>>,
+    /// The header and the body.
+    pub(super) parts: Vec<Decoded>,
+    secrets: Numbers,
 }
 
-impl<'a> Reader<'a> {
-    pub(super) fn new(args: &'a Diff) -> Self {
-        let secrets = if args.show_secrets { Secrets::Show } else { Secrets::Auto };
-        Reader { args, mask: Mask::new(secrets), secrets: HashMap::new() }
+/// The number of each secret in either file. Masks alone would make all secrets of one length equal.
+type Numbers = Rc<RefCell<HashMap<Vec<u8>, usize>>>;
+
+impl File {
+    /// The bytes that may be shown.
+    pub(super) fn shown(&self) -> &[u8] {
+        self.masked.as_ref().unwrap_or(&self.exact)
     }
 
+    /// Some bytes with their secrets.
+    pub(super) fn exact(&self, span: &Range<usize>) -> &[u8] {
+        self.exact.get(span.clone()).unwrap_or_default()
+    }
+
+    /// The text to show for some bytes, if they contain a secret.
+    pub(super) fn secret(&self, span: &Range<usize>) -> Option<String> {
+        let exact = self.exact(span);
+        if self.masked.as_ref()?.get(span.clone()) == Some(exact) {
+            return None;
+        }
+        let mut numbers = self.secrets.borrow_mut();
+        let next = numbers.len() + 1;
+        Some(format!("*** secret {} ***", numbers.entry(exact.to_vec()).or_insert(next)))
+    }
+}
+
+pub(super) fn read_both(args: &Diff, stdin: &mut dyn BufRead, notes: &mut dyn Write) -> Result<[File; 2], Error> {
+    input::check_standard_input([Some(&args.a), Some(&args.b)])?;
+    if args.version.len() > 2 {
+        return Err(Error::Usage("there are two messages, but more versions".to_owned()));
+    }
+    let mask = Mask::new(if args.show_secrets { Secrets::Show } else { Secrets::Auto });
+    let reader = Reader { args, mask, secrets: Numbers::default() };
+    let a = reader.read(&args.a, args.version.first().copied(), stdin, notes)?;
+    let b = reader.read(&args.b, args.version.last().copied(), stdin, notes)?;
+    Ok([a, b])
+}
+
+struct Reader<'a> {
+    args: &'a Diff,
+    mask: Mask,
+    secrets: Numbers,
+}
+
+impl Reader<'_> {
     /// Reads the message in a file.
-    pub(super) fn read(
-        &mut self,
+    fn read(
+        &self,
         input: &str,
         version: Option<i16>,
         stdin: &mut dyn BufRead,
         notes: &mut dyn Write,
-    ) -> Result<Parts, Error> {
+    ) -> Result<File, Error> {
         let args = self.args;
         let how = Explain {
             request: args.request.clone(),
@@ -63,40 +103,10 @@ impl<'a> Reader<'a> {
                 "{input} has more than one message: the second begins at byte {end}"
             )));
         }
-        let mut shown = parts(&explained, &masked);
-        for ((_, shown), (_, exact)) in shown.iter_mut().zip(parts(&explained, &bytes)) {
-            self.number_secrets(shown, &exact);
-        }
-        Ok(shown)
+        let masked = match masked {
+            Cow::Owned(masked) => Some(masked),
+            Cow::Borrowed(_) => None,
+        };
+        Ok(File { exact: bytes, masked, parts: explained.parts, secrets: Rc::clone(&self.secrets) })
     }
-
-    /// Replaces each masked value with the number of its secret.
-    fn number_secrets(&mut self, shown: &mut Value, exact: &Value) {
-        match (shown, exact) {
-            (Value::Array(shown), Value::Array(exact)) => {
-                shown.iter_mut().zip(exact).for_each(|(shown, exact)| self.number_secrets(shown, exact));
-            }
-            (Value::Object(shown), Value::Object(exact)) => {
-                shown.values_mut().zip(exact.values()).for_each(|(shown, exact)| self.number_secrets(shown, exact));
-            }
-            (shown, exact) if shown != exact => {
-                let next = self.secrets.len() + 1;
-                *shown = format!("*** secret {} ***", self.secrets.entry(exact.to_string()).or_insert(next)).into();
-            }
-            _ => {}
-        }
-    }
-}
-
-fn parts(explained: &Explained, bytes: &[u8]) -> Parts {
-    let part = |part: &Decoded| {
-        let decoded = decode(part.message, part.version, bytes.get(part.start..part.end)?).ok()?;
-        Some((part.message, decoded.json))
-    };
-    let mut parts: Parts = explained.parts.iter().filter_map(part).collect();
-    let trailing = explained.parts.last().and_then(|part| bytes.get(part.end..explained.end)).unwrap_or_default();
-    if let (Some((_, Value::Object(fields))), false) = (parts.last_mut(), trailing.is_empty()) {
-        fields.insert("trailing bytes".to_owned(), hex::encode(trailing).into());
-    }
-    parts
 }

@@ -8,7 +8,7 @@ use super::{digits, dump, lists, packets, strings, words};
 use crate::input::reading::{Form, Reading};
 use crate::input::unicode;
 
-/// The largest text whose form is detected. Plain hex has no limit.
+/// The largest text whose form is detected. Only plain hex may be longer.
 pub(super) const MAX_TEXT: usize = 64 << 20;
 
 /// Reads a text without markup, in the form that `reading` names or in any form.

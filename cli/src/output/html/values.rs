@@ -2,13 +2,14 @@
 //! body and batch, and the decompressed records.
 
 use crate::inspect::Explained;
+use crate::inspect::body::Struct;
 use crate::inspect::budget::Budget;
 use crate::inspect::payload::decompress;
 use crate::inspect::rows::{Role, Row};
 use crate::names::camel_case;
-use crate::output::batch_json::{Shape, batch_json, record_json};
-use crate::output::json::{decode, decode_start};
-use crate::value::Safe;
+use crate::output::batch_json::{Shape, log_batch_json, record_json};
+use crate::output::body_json::struct_json;
+use crate::output::json::{Json, Object};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::compression::Codec;
 use kafka_view::messages::Message;
@@ -17,9 +18,6 @@ use serde_json::{Map, Value};
 
 /// The number of bytes that a page spends on the JSON of headers and bodies, and again on records.
 const ROOM: usize = 16 << 20;
-
-/// The memory that a header of a record takes while it is converted, however short it is.
-const HEADER_MEMORY: usize = 3 * size_of::<Value>();
 
 /// The values of one message. The keys of the maps are the indices of rows.
 #[derive(Default)]
@@ -56,7 +54,8 @@ impl Converter {
             let bytes = input.get(row.offset..message.end).unwrap_or_default();
             match row.role {
                 Role::Part { message, version } => {
-                    let json = self.for_parts.keep(row.size, || Some(part_json(message, version, bytes)));
+                    let limit = self.for_parts.left();
+                    let json = self.for_parts.keep(row.size, || part_json(message, version, bytes, limit));
                     values.documents.insert(index.to_string(), json.into());
                 }
                 Role::Batch => {
@@ -133,29 +132,22 @@ fn pointer(row: &Row, outer: Option<Role>) -> String {
 }
 
 /// What `json` prints for a header or a body, without white space. If it is invalid, these are the fields before the error.
-fn part_json(message: Message, version: i16, bytes: &[u8]) -> String {
-    let json = decode(message, version, bytes).map_or_else(|_| decode_start(message, version, bytes), |it| it.json);
-    Safe(json).to_string()
+/// Returns `None` if that takes more than `limit` bytes.
+fn part_json(message: Message, version: i16, bytes: &[u8], limit: usize) -> Option<String> {
+    struct_json(Struct::salvage(message, version, bytes, 0)).text_within(limit).ok()
 }
 
 /// What `records --json` prints for a batch, with the records before the first error. `payload` holds them if they were
-/// compressed. Returns `None` as soon as they take more than `limit` bytes.
+/// compressed. Returns `None` if that takes more than `limit` bytes.
 fn whole_batch_json(batch: &RecordBatch<'_>, payload: Option<&[u8]>, limit: usize) -> Option<String> {
     // The page shows the records of a batch with a wrong checksum too.
     let batch = &batch.assume_intact();
     let records = payload.map_or_else(|| batch.records(), |payload| batch.records_in(payload));
-    let mut first_offset = None;
-    let mut list = String::new();
-    for record in records.into_iter().flatten().map_while(Result::ok) {
-        if first_offset.is_some() {
-            list.push(',');
-        }
-        first_offset.get_or_insert(record.offset);
-        if list.len().saturating_add(record.headers.len().saturating_mul(HEADER_MEMORY)) > limit {
-            return None;
-        }
-        list += &record_json(&record, batch.is_control(), Shape::Log).to_string();
-    }
-    let header = Value::from(batch_json(batch, first_offset, Shape::Log)).to_string();
-    Some(format!(r#"{},"records":[{list}]}}"#, header.strip_suffix('}')?))
+    let records = || records.clone().into_iter().flatten().map_while(Result::ok);
+    let mut json = Object::from(log_batch_json(batch, records().next().map(|record| record.offset)));
+    json.put(
+        "records",
+        Json::list(|add| records().for_each(|record| add(record_json(&record, batch.is_control(), Shape::Log).into()))),
+    );
+    Json::from(json).text_within(limit).ok()
 }

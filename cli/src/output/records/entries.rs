@@ -29,6 +29,8 @@ pub(super) enum Entry<'a> {
     Unknown { error: DecodeError, size: usize },
     /// Bytes without a usable length or checksum, up to the next intact batch.
     Damaged { size: usize },
+    /// An entry above the limit, which is skipped without reading it whole.
+    TooLarge { size: usize },
     /// No whole entry is left. There is an error if the next one has an invalid length.
     End { error: Option<DecodeError>, tail: Tail },
 }
@@ -36,6 +38,8 @@ pub(super) enum Entry<'a> {
 pub(super) struct Entries<'i> {
     input: &'i mut dyn Read,
     has_ended: bool,
+    /// The size of the largest batch to read.
+    max_batch: usize,
     buffer: Vec<u8>,
     /// The offset of the next entry in `buffer`.
     start: usize,
@@ -50,6 +54,8 @@ pub(super) struct Entries<'i> {
 enum End {
     /// Nothing disproves its length field.
     Declared,
+    /// Its checksum matches at the declared size.
+    Confirmed,
     /// Its checksum matches at this other size.
     Proven(usize),
     /// Its checksum matches nowhere, and an intact batch begins at this size, within the declared one.
@@ -57,8 +63,16 @@ enum End {
 }
 
 impl<'i> Entries<'i> {
-    pub(super) fn new(input: &'i mut dyn Read) -> Self {
-        Entries { input, has_ended: false, buffer: Vec::new(), start: 0, previous: None, allowance: MAX_ALLOWANCE }
+    pub(super) fn new(input: &'i mut dyn Read, max_batch: usize) -> Self {
+        Entries {
+            input,
+            has_ended: false,
+            max_batch,
+            buffer: Vec::new(),
+            start: 0,
+            previous: None,
+            allowance: MAX_ALLOWANCE,
+        }
     }
 
     /// Reads beyond the entry only if it is damaged or very large.
@@ -70,17 +84,20 @@ impl<'i> Entries<'i> {
             Some(Err(error)) if matches!(error.kind, DecodeErrorKind::UnsupportedMagic(_)) => {
                 let size = head.size().unwrap_or(HEAD);
                 let size = self.next_intact(size)?.unwrap_or(size);
-                return self.skip(error, size);
+                let kind = TailKind::of_unknown(self.bytes());
+                return self.skip(size, Entry::Unknown { error, size }, kind);
             }
             Some(Err(error)) if error.is_incomplete() => head.size(),
             _ => None,
         };
         let mut crc = None;
+        let mut is_intact = false;
         if let Some(size) = declared.filter(|&size| size <= WINDOW) {
             let checksums = first_batch(self.fill(size)?).map(|batch| (batch.compute_crc(), batch.crc()));
-            crc = checksums.filter(|(computed, stored)| computed == stored).map(|(crc, _)| crc);
+            crc = checksums.map(|(computed, _)| computed);
+            is_intact = checksums.is_some_and(|(computed, stored)| computed == stored);
         }
-        let end = if crc.is_some() { End::Declared } else { self.search(head, declared)? };
+        let end = if is_intact { End::Confirmed } else { self.search(head, declared)? };
         let (proven, damaged) = match end {
             End::Proven(size) => (Some(size), None),
             End::BeforeIntact(size) => (None, Some(size)),
@@ -88,7 +105,7 @@ impl<'i> Entries<'i> {
                 self.previous.get_or_insert(head);
                 (None, self.next_intact(WINDOW)?)
             }
-            End::Declared => (None, None),
+            End::Declared | End::Confirmed => (None, None),
         };
         if let Some(size) = damaged {
             self.advance(size);
@@ -99,26 +116,33 @@ impl<'i> Entries<'i> {
                 field.copy_from_slice(&length.to_be_bytes());
             }
         }
+        if let Some(size) = declared.filter(|&size| end == End::Declared && size > self.max_batch) {
+            let kind = Tail::incomplete(self.bytes()).kind;
+            return self.skip(size, Entry::TooLarge { size }, kind);
+        }
         let Some(size) = first_batch(self.bytes()).map(|batch| batch.size()) else { return self.end() };
         let start = self.start;
         self.advance(size);
-        if crc.is_some() || proven.is_some() || self.previous.is_none() {
+        let is_intact = matches!(end, End::Confirmed | End::Proven(_));
+        if is_intact || self.previous.is_none() {
             self.previous = Some(head);
         }
         let batch = first_batch(self.buffer.get(start..).unwrap_or_default()).ok_or(io::ErrorKind::InvalidData)?;
         let wrong_size = proven.map(|_| i64::from(head.length()) + LENGTH.end as i64);
-        Ok(Entry::Batch { batch, crc: crc.unwrap_or_else(|| batch.compute_crc()), wrong_size })
+        let crc = if is_intact { batch.crc() } else { crc.unwrap_or_else(|| batch.compute_crc()) };
+        Ok(Entry::Batch { batch, crc, wrong_size })
     }
 
     /// Finds the end of a batch whose checksum does not confirm its declared size.
     fn search(&mut self, head: Head, declared: Option<usize>) -> io::Result<End> {
         let Some(layout) = Layout::of(head) else { return Ok(End::Declared) };
-        let within = declared.unwrap_or(0);
+        let within = declared.unwrap_or(0).min(self.max_batch);
         // After a length that was too small, the head is only a part of the previous batch, and has no real offset.
         let earlier = self.previous.filter(|previous| !previous.precedes(&head.0)).unwrap_or(head);
         let is_next = |rest: &[u8]| rest.is_empty() || (rest.len() >= HEAD && head.precedes(rest));
-        let is_followed =
-            (1..=WINDOW).contains(&within) && self.fill(within + HEAD)?.get(within..).is_some_and(is_next);
+        let is_followed = declared == Some(within)
+            && within <= WINDOW
+            && self.fill(within + HEAD)?.get(within..).is_some_and(is_next);
         let limit = if is_followed { within } else { within.max(WINDOW.min(self.allowance)) };
         let stored = self.fill(layout.crc.end)?.get(layout.crc.clone()).and_then(<[u8]>::first_chunk).copied();
         let successor = CutBatch::new(self.fill(HEADER_LEN)?).and_then(|it| Some(it.header()?.next_offset()));
@@ -140,7 +164,7 @@ impl<'i> Entries<'i> {
             if size >= layout.min_size && (differs_by_a_bit || head.precedes(rest)) {
                 (crc, checked) = ((layout.append)(crc, batch.get(checked..).unwrap_or_default()), size);
                 if stored == Some(crc.to_be_bytes()) {
-                    return Ok(if Some(size) == declared { End::Declared } else { End::Proven(size) });
+                    return Ok(if Some(size) == declared { End::Confirmed } else { End::Proven(size) });
                 }
             }
             if !has_intact && !is_followed && size < within && earlier.precedes(rest) {
@@ -198,15 +222,14 @@ impl<'i> Entries<'i> {
         self.allowance = self.allowance.saturating_add(size).min(MAX_ALLOWANCE);
     }
 
-    /// Skips an entry without loading it.
-    fn skip(&mut self, error: DecodeError, size: usize) -> io::Result<Entry<'static>> {
-        let kind = TailKind::of_unknown(self.bytes());
+    /// Skips an entry of this size without loading it. If the input ends inside it, it is a tail of this `kind`.
+    fn skip(&mut self, size: usize, entry: Entry<'static>, kind: TailKind) -> io::Result<Entry<'static>> {
         let buffered = self.bytes().len().min(size);
         self.start += buffered;
         let skipped = io::copy(&mut self.input.take((size - buffered) as u64), &mut io::sink())?;
         Ok(match usize::try_from(skipped).map_or(size, |skipped| buffered + skipped) {
             len if len < size => Entry::End { error: None, tail: Tail { len, kind } },
-            _ => Entry::Unknown { error, size },
+            _ => entry,
         })
     }
 
@@ -296,4 +319,36 @@ fn crc32_append(crc: u32, bytes: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new_with_initial(crc);
     hasher.update(bytes);
     hasher.finalize()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
+
+    /// A damaged batch that declares `size` bytes, and then zeros.
+    fn damaged(size: usize, zeros: usize) -> impl Read {
+        let mut buffer = [0; 128];
+        let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+        builder.push(&NewRecord::default()).unwrap();
+        let mut batch = builder.finish().unwrap().as_bytes().to_vec();
+        batch[LENGTH].copy_from_slice(&u32::try_from(size - LENGTH.end).unwrap().to_be_bytes());
+        batch[HEAD] ^= 1;
+        io::Cursor::new(batch).chain(io::repeat(0).take(zeros as u64))
+    }
+
+    #[test]
+    fn a_damaged_length_does_not_decide_how_much_is_loaded() {
+        const SIZE: usize = 2 * WINDOW;
+        for (zeros, is_whole) in [(SIZE, true), (SIZE - 1000, false)] {
+            let mut input = damaged(SIZE, zeros);
+            let mut entries = Entries { allowance: 0, ..Entries::new(&mut input, 1000) };
+            match entries.next().unwrap() {
+                Entry::TooLarge { size } => assert!(is_whole && size == SIZE),
+                Entry::End { tail: Tail { len, kind: TailKind::Cut(_) }, .. } => assert!(!is_whole && len > zeros),
+                _ => panic!("the batch was read"),
+            }
+            assert!(entries.buffer.len() < 1 << 20, "{}", entries.buffer.len());
+        }
+    }
 }

@@ -1,14 +1,15 @@
 //! `records --as`: decodes the keys and values of internal topics.
 
 use crate::error::Fault;
+use crate::inspect::body::Body;
 use crate::inspect::rows::Rows;
 use crate::inspect::{fields, part::Part};
-use crate::output::json::{Decoded, Unknown, decode_with_path};
+use crate::output::body_json::{struct_json, unknown_json};
+use crate::output::json::{Json, Object};
 use crate::value::{blob, count, hexed};
 use kafka_view::records::Record;
 use kafka_view::storage::{self, Topic};
 use kafka_view::{DecodeError, DecodeErrorKind};
-use serde_json::{Map, Value};
 
 /// A record of an internal topic: its key and value, as far as they can be decoded.
 pub(super) struct Stored<'a> {
@@ -27,7 +28,7 @@ struct Side<'a> {
     /// The type, the version and the encoded body.
     read: Result<storage::Stored<'a>, DecodeError>,
     /// The decoded body, if its type and version are known.
-    decoded: Option<Result<Decoded, Fault>>,
+    decoded: Option<Result<Body<'a>, Fault>>,
     /// What the key says about the type of this value.
     type_from_key: TypeFromKey,
 }
@@ -87,13 +88,13 @@ impl<'a> Stored<'a> {
     }
 
     /// Replaces the hex of key and value in a record's JSON with their decoded content.
-    pub(super) fn replace(self, record: &mut Map<String, Value>) {
+    pub(super) fn replace(self, record: &mut Object<'a>) {
         let is_tombstone = self.is_tombstone();
         for side in [self.key, self.value].into_iter().flatten() {
-            record.insert(side.name.to_owned(), side.json());
+            record.put(side.name, side.json().into());
         }
         if is_tombstone {
-            record.insert("tombstone".to_owned(), true.into());
+            record.put("tombstone", Json::of(true));
         }
     }
 
@@ -114,7 +115,7 @@ impl<'a> Side<'a> {
         read: Result<storage::Stored<'a>, DecodeError>,
         type_from_key: TypeFromKey,
     ) -> Self {
-        let decoded = read.ok().and_then(|stored| Some(decode_with_path(stored.message?, stored.version, stored.body)));
+        let decoded = read.ok().and_then(|stored| Some(Body::decode(stored.message?, stored.version, stored.body, 0)));
         Side { name, bytes, read, decoded, type_from_key }
     }
 
@@ -164,34 +165,34 @@ impl<'a> Side<'a> {
         text
     }
 
-    fn json(self) -> Value {
+    fn json(self) -> Object<'a> {
         let fault = self.fault();
-        let mut fields = Map::new();
-        let mut put = |name: &str, value: Value| fields.insert(name.to_owned(), value);
+        let mut json = Object::default();
         if let Ok(stored) = &self.read {
             let is_type_known = self.type_from_key != TypeFromKey::Missing;
-            put("type", if is_type_known { stored.record_type.into() } else { Value::Null });
+            json.put("type", Json::of(is_type_known.then_some(stored.record_type)));
             if self.name == "value" {
-                put("version", stored.version.into());
+                json.put("version", Json::of(stored.version));
             }
             if let Some(message) = stored.message {
-                put("name", message.name().into());
+                json.put("name", Json::of(message.name()));
             }
-            if let Some(Ok(decoded)) = self.decoded {
-                put("data", decoded.json);
-                if !decoded.unknown.is_empty() {
-                    put("unknown", decoded.unknown.iter().map(Unknown::json).collect());
+            if let Some(Ok(body)) = self.decoded {
+                let unknown = unknown_json(&[("", &body.fields)]);
+                json.put("data", struct_json(body.fields));
+                if let Some(unknown) = unknown {
+                    json.put("unknown", unknown);
                 }
-                if decoded.rest == 0 {
-                    return fields.into();
+                if body.rest == 0 {
+                    return json;
                 }
             }
         }
-        put("hex", hex::encode(self.bytes).into());
+        json.put("hex", Json::Hex(self.bytes));
         if let Some(fault) = fault {
-            put("error", fault.into());
+            json.put("error", Json::of(fault));
         }
-        fields.into()
+        json
     }
 
     /// The error in the bytes, if any. An unknown type or version is not an error.

@@ -1,5 +1,6 @@
 //! Writes a tree with columns. On a terminal, text that does not fit continues on the next line, beside the branches.
 
+use super::branches::{Branch, Branches};
 use super::width::LineWidth;
 use super::{Line, Text};
 use anstyle::Style;
@@ -22,16 +23,37 @@ const GOOD_ABOUT: usize = 40;
 /// The narrowest column for the meaning.
 const MIN_ABOUT: usize = 30;
 
-impl Text<'_> {
+impl<'o> Text<'o> {
     /// Writes a tree with branches, and its columns under their headings.
     ///
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn tree(&mut self, headings: [&str; 5], lines: &[Line]) -> io::Result<()> {
-        let lines: Vec<_> = lines.iter().zip(branches(lines)).collect();
-        let columns = Columns::choose(&lines, self.line_width());
+        let mut outline = self.outline();
+        lines.iter().for_each(|line| outline.add(line));
+        let mut tree = self.begin_tree(headings, outline)?;
+        lines.iter().try_for_each(|line| tree.write(line))
+    }
+
+    /// Begins to measure a tree that is too large to keep its lines. They are made again for [`Text::begin_tree`].
+    pub(crate) fn outline(&self) -> Outline {
+        Outline {
+            width: self.line_width(),
+            wide: Columns::EMPTY,
+            narrow: Columns::EMPTY,
+            branches: Branches::default(),
+        }
+    }
+
+    /// Writes the headings of a tree, and returns the writer for the lines that were measured.
+    pub(crate) fn begin_tree<'t>(
+        &'t mut self,
+        headings: [&str; 5],
+        outline: Outline,
+    ) -> io::Result<TreeWriter<'t, 'o>> {
+        let columns = Columns::choose(outline.wide, outline.narrow, outline.width);
         self.tree_headings(headings, columns)?;
-        lines.iter().try_for_each(|(line, branch)| self.tree_line(line, branch, columns))
+        Ok(TreeWriter { text: self, columns, branches: outline.branches })
     }
 
     fn tree_headings(&mut self, headings: [&str; 5], columns: Columns) -> io::Result<()> {
@@ -79,6 +101,47 @@ impl Text<'_> {
     }
 }
 
+/// What the layout of a tree needs to know about its lines.
+pub(crate) struct Outline {
+    width: LineWidth,
+    /// The columns with and without room for long types and values.
+    wide: Columns,
+    narrow: Columns,
+    branches: Branches,
+}
+
+impl Outline {
+    pub(crate) fn add(&mut self, line: &Line) {
+        let cells = Columns {
+            left: self.width.measure(&line.left),
+            name: Branch::width(line.depth) + self.width.measure(&line.name),
+            kind: self.width.measure(&line.kind),
+            value: self.width.measure(&line.value),
+            about: AboutPlace::Column,
+        };
+        self.wide.widen(cells, usize::MAX, MAX_WIDE_VALUE);
+        self.narrow.widen(cells, MAX_KIND, MAX_VALUE);
+        self.branches.add(line.depth);
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.branches.is_empty()
+    }
+}
+
+/// Writes the lines of an [`Outline`], in the same order.
+pub(crate) struct TreeWriter<'t, 'o> {
+    text: &'t mut Text<'o>,
+    columns: Columns,
+    branches: Branches,
+}
+
+impl TreeWriter<'_, '_> {
+    pub(crate) fn write(&mut self, line: &Line) -> io::Result<()> {
+        self.text.tree_line(line, &self.branches.take(line.depth), self.columns)
+    }
+}
+
 /// The widths of a tree's columns. A wider cell shifts the rest of its own line.
 #[derive(Clone, Copy)]
 struct Columns {
@@ -97,14 +160,14 @@ enum AboutPlace {
 }
 
 impl Columns {
+    const EMPTY: Self = Columns { left: 0, name: 0, kind: 0, value: 0, about: AboutPlace::Column };
+
     /// Chooses the widest layout that fits. A narrow terminal first gives up the room for long types and values, then
     /// the column for the meaning, and then the alignment.
-    fn choose(lines: &[(&Line, Branch)], width: LineWidth) -> Self {
-        let wide = Columns::with_limits(lines, width, usize::MAX, MAX_WIDE_VALUE);
+    fn choose(wide: Self, narrow: Self, width: LineWidth) -> Self {
         if width.holds(wide.about_start() + GOOD_ABOUT) {
             return wide;
         }
-        let narrow = Columns::with_limits(lines, width, MAX_KIND, MAX_VALUE);
         if width.holds(narrow.about_start() + MIN_ABOUT) {
             return narrow;
         }
@@ -113,17 +176,15 @@ impl Columns {
         Columns { about: AboutPlace::BelowName, ..aligned.unwrap_or(unaligned) }
     }
 
-    /// Fits the columns to their content, except for types and values above a width.
-    fn with_limits(lines: &[(&Line, Branch)], width: LineWidth, most_kind: usize, most_value: usize) -> Self {
-        let widest = |of: &dyn Fn(&Line, &Branch) -> usize, most: usize| {
-            lines.iter().map(|(line, branch)| of(line, branch)).filter(|&width| width <= most).max().unwrap_or(0)
-        };
-        Columns {
-            left: widest(&|line, _| width.measure(&line.left), usize::MAX),
-            name: widest(&|line, branch| width.measure(&branch.first) + width.measure(&line.name), usize::MAX),
-            kind: widest(&|line, _| width.measure(&line.kind), most_kind),
-            value: widest(&|line, _| width.measure(&line.value), most_value),
-            about: AboutPlace::Column,
+    /// Makes room for the cells of a line, except for a type or a value above a width.
+    fn widen(&mut self, cells: Columns, most_kind: usize, most_value: usize) {
+        self.left = self.left.max(cells.left);
+        self.name = self.name.max(cells.name);
+        if cells.kind <= most_kind {
+            self.kind = self.kind.max(cells.kind);
+        }
+        if cells.value <= most_value {
+            self.value = self.value.max(cells.value);
         }
     }
 
@@ -188,55 +249,5 @@ impl Cursor<'_, '_> {
         self.column = column;
         writeln!(self.text.out)?;
         self.text.styled(DIM, &format!("{guides:column$.column$}"))
-    }
-}
-
-/// The branches in front of a name, and in front of the wrapped lines below it.
-struct Branch {
-    first: String,
-    others: String,
-}
-
-/// The branches for the lines of a tree.
-fn branches(lines: &[Line]) -> Vec<Branch> {
-    // Goes from the last line to the first, and remembers the depths at which a later line continues the branch.
-    let mut later: Vec<bool> = Vec::new();
-    let mut branches: Vec<_> = lines
-        .iter()
-        .rev()
-        .map(|line| {
-            let has_children = later.len() > line.depth.saturating_add(1);
-            later.resize(line.depth.saturating_add(1), false);
-            let guide = |later: &bool| if *later { "│ " } else { "  " };
-            // The outermost lines have no branches.
-            let mut around = later.iter().skip(1);
-            let own = around.next_back().filter(|_| line.depth > 0);
-            let guides: String = around.map(guide).collect();
-            let first = own.map_or("", |later| if *later { "├─" } else { "└─" });
-            let others = format!("{guides}{}{}", own.map_or("", guide), if has_children { "│" } else { "" });
-            let branch = Branch { first: format!("{guides}{first}"), others };
-            if let Some(own) = later.last_mut() {
-                *own = true;
-            }
-            branch
-        })
-        .collect();
-    branches.reverse();
-    branches
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn branches_hang_together() {
-        let depths = [0, 1, 2, 2, 1, 2];
-        let lines: Vec<_> = depths.iter().map(|&depth| Line { depth, ..Line::default() }).collect();
-        let branches = branches(&lines);
-        let first: Vec<_> = branches.iter().map(|branch| branch.first.as_str()).collect();
-        assert_eq!(first, ["", "├─", "│ ├─", "│ └─", "└─", "  └─"]);
-        let others: Vec<_> = branches.iter().map(|branch| branch.others.as_str()).collect();
-        assert_eq!(others, ["│", "│ │", "│ │ ", "│   ", "  │", "    "]);
     }
 }

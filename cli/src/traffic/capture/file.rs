@@ -1,7 +1,6 @@
 //! Reads the packets of one pcap or pcapng file.
 
-use super::compressed;
-use crate::input;
+use crate::input::{self, Signature, compressed};
 use pcap_parser::traits::PcapNGPacketBlock;
 use pcap_parser::{Block, InterfaceDescriptionBlock, Linktype, PcapError, PcapHeader, nom};
 use std::borrow::Cow;
@@ -118,8 +117,10 @@ impl<'r> CaptureFile<'r> {
     /// The error for bytes that cannot be parsed.
     fn damage(&self) -> String {
         let name = &self.name;
-        match (self.position, compressed::unsupported(&self.buffer)) {
+        let bytes = self.buffer.get(self.unparsed.clone()).unwrap_or_default();
+        match (self.position, compressed::unsupported(bytes)) {
             (0, Some(how)) => format!("{name} is compressed {how}: decompress it first"),
+            (0, None) if Signature::of(bytes) == Some(Signature::Segment) => Signature::Segment.advice(name),
             (0, None) => format!("{name} is not a pcap or pcapng file"),
             (at, _) => format!("{name} is damaged at byte {at}, after packet {}", self.count),
         }

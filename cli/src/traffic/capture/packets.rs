@@ -1,10 +1,10 @@
 //! Merges the packets of all files of a capture in the order of their times.
 
-use super::compressed::{self, Counted};
 use super::file::{CaptureFile, Next, Packet};
 use super::pipe::Pipe;
 use crate::error::Error;
 use crate::input;
+use crate::input::compressed::{self, Counted};
 use std::cell::Cell;
 use std::cmp::Reverse;
 use std::collections::binary_heap::PeekMut;

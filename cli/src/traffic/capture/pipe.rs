@@ -1,6 +1,6 @@
 //! Reads a pipe on a thread, so that waiting for packets delays neither the output nor Ctrl-C.
 
-use super::compressed;
+use crate::input::compressed;
 use std::io::{self, Cursor, Read};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;

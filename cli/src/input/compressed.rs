@@ -12,16 +12,19 @@ const MAX_RATIO: u64 = 250;
 /// Limits the window of zstd to 128 MiB, as the `zstd` command does.
 const MAX_WINDOW_LOG: u32 = 27;
 
+/// The first read of an uncompressed file returns this many bytes, which are enough to tell what it is.
+const FRONT: u64 = 64;
+
 /// Returns the content of a file. gzip and zstd are recognized by their first bytes.
 pub fn open<'r>(mut file: impl Read + 'r) -> io::Result<Box<dyn Read + 'r>> {
-    let mut magic = Vec::new();
-    file.by_ref().take(4).read_to_end(&mut magic)?;
+    let mut front = Vec::new();
+    file.by_ref().take(FRONT).read_to_end(&mut front)?;
     let consumed = Rc::default();
-    let file = Counted { inner: Cursor::new(magic.clone()).chain(file), count: Rc::clone(&consumed) };
-    let (codec, decoder): (_, Box<dyn Read>) = match magic.as_slice() {
+    let file = Counted { inner: Cursor::new(front.clone()).chain(file), count: Rc::clone(&consumed) };
+    let (codec, decoder): (_, Box<dyn Read>) = match front.as_slice() {
         [0x1f, 0x8b, ..] => ("gzip", Box::new(MultiGzDecoder::new(file))),
         // pzstd begins with a skippable frame.
-        [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
             let mut decoder = zstd::Decoder::new(file)?;
             decoder.window_log_max(MAX_WINDOW_LOG)?;
             ("zstd", Box::new(decoder))
