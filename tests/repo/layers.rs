@@ -22,7 +22,8 @@ fn modules_do_not_import_each_other() {
 
 #[test]
 fn the_folders_of_the_command_import_only_lower_ones() {
-    let layers = ["value", "error", "names", "input", "inspect", "output", "traffic", "commands", "args", "testing"];
+    let layers =
+        ["limits", "value", "error", "names", "input", "inspect", "output", "traffic", "commands", "args", "testing"];
     assert_layers("cli/src", &layers);
 }
 
