@@ -256,7 +256,7 @@ impl<'a> RecordBatch<'a> {
     ///
     /// ```
     /// # #[cfg(feature = "snappy")] {
-    /// # let bytes = b"\0\0\0\0\0\0\0\x64\0\0\0\x40\0\0\0\x07\x02\xe1\xb7\x6d\x60\0\x02\0\0\0\0\0\0\0\0\0\0\x03\xe8\
+    /// # let bytes = b"\0\0\0\0\0\0\0\x64\0\0\0\x40\0\0\0\x07\x02\xb1\xc8\x91\x51\0\x02\0\0\0\0\0\0\0\0\0\0\x03\xe8\
     /// #     \0\0\0\0\0\0\x03\xe8\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\0\0\0\x01\
     /// #     \x0d\x30\x18\0\0\0\x02k\x02v\x02\x02h\x02!";
     /// use kafka_view::{DecodeErrorKind, records::Batches};

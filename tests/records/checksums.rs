@@ -113,7 +113,7 @@ fn no_damage_makes_read_committed_drop_or_admit_a_record_silently() {
 #[test]
 fn read_committed_uses_a_generated_list() {
     let other = AbortedTransaction { producer_id: 8, ..aborted() };
-    let list = kafka_view::array_from_iter([other, aborted()].into_iter());
+    let list = kafka_view::array_from_iter([other, aborted()]);
     let mut table = [0xff; 1 + 4 + 2 * 16];
     assert_eq!(ReadCommitted::new(&list, &mut table[1..]).unwrap_err().needed, table.len());
     assert_eq!(committed(&transactions().concat(), ReadCommitted::new(&list, &mut table).unwrap()), Ok(vec![2]));

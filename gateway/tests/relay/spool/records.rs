@@ -68,7 +68,8 @@ pub fn batch(records: &[Record], (producer_id, producer_epoch, base_sequence): S
     for Record { timestamp, key, value, headers, .. } in records {
         let headers: Vec<_> = headers.iter().map(|(key, value)| RecordHeader::new(&key[..], bytes(value))).collect();
         let (timestamp, key, value, headers) = (*timestamp, bytes(key), bytes(value), headers[..].into());
-        builder.push(&NewRecord { timestamp, key, value, headers, ..Default::default() }).unwrap();
+        // With an offset, which this builder replaces, a record may have any timestamp.
+        builder.push(&NewRecord { offset: Some(0), timestamp, key, value, headers }).unwrap();
     }
     let plain = builder.finish().unwrap();
     let mut out = vec![0; plain.size()];

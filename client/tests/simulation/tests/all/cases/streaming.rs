@@ -52,7 +52,7 @@ fn commits(app: &ConsumerApp<'_, '_>) -> Vec<i64> {
 /// Flips a bit in the value of a stored record.
 fn damage(app: &mut ConsumerApp<'_, '_>, offset: usize) {
     let batch = &mut app.world.cluster.partitions[0].log.batches[0];
-    let value = batch.view().records().unwrap().nth(offset).unwrap().unwrap().value.unwrap();
+    let value = batch.view().assume_intact().records().unwrap().nth(offset).unwrap().unwrap().value.unwrap();
     let at = value.as_ptr().addr() - batch.bytes.as_ptr().addr();
     batch.bytes[at] ^= 1;
 }
