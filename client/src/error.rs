@@ -160,7 +160,7 @@ pub enum NetworkError {
     /// The peer asked for a client certificate, and the connection ended before the peer accepted or refused it. A refusal looks
     /// like this if its alert is lost. So does a broken link, so another attempt may succeed.
     TlsClientAuthInterrupted,
-    /// A `Client` has not connected, because it would send its password or token to another machine without TLS.
+    /// A `Client` has refused to connect, because it would send its password or token to another machine without TLS.
     PlaintextLogin,
 }
 

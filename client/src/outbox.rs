@@ -1,8 +1,8 @@
 //! The outbox: a queue on flash or disk that survives power cuts, and forwards its records when the cluster is reachable.
 //!
-//! Most programs use [`adapters::Outbox`](crate::adapters::Outbox) or [`blocking::Outbox`](crate::blocking::Outbox).
-//! [`Outbox`] is the form without a network. [`Contents`] reads a storage without changing it, and [`Appender`] adds records
-//! to a storage without forwarding them.
+//! On a host, most programs use `Client::outbox`. Without a heap, use [`adapters::Outbox`](crate::adapters::Outbox) or
+//! [`blocking::Outbox`](crate::blocking::Outbox). [`Outbox`] is the form without a network. [`Contents`] reads a storage without
+//! changing it, and [`Appender`] adds records to a storage without forwarding them.
 //!
 //! A record is *confirmed* once a `sync` after its `send` has succeeded. A confirmed record is not lost while the medium
 //! survives, and each partition gets its records in order. [`Status::possible_duplicates`] counts the records that the cluster

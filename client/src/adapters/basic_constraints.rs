@@ -1,7 +1,7 @@
-//! Decides whether a trusted certificate may vouch for others. webpki takes every trusted certificate for a CA.
+//! Decides whether a trusted certificate may vouch for others. webpki treats every trusted certificate as a CA.
 //!
-//! This module is public only so that `kafka-view-tls` decides in the same way, so it needs no heap. It is not part of the API, and
-//! any release may change it.
+//! This module is public only so that `kafka-view-tls` decides in the same way, which is also why it uses no heap. It is not part
+//! of the API, and any release may change it.
 
 use der::asn1::{AnyRef, OctetStringRef};
 use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
@@ -14,7 +14,7 @@ const BASIC_CONSTRAINTS: [u8; 3] = [0x55, 0x1d, 0x13];
 
 /// Whether a trusted certificate in DER may issue others. It may not if it has `CA:FALSE`, or cannot be read.
 ///
-/// A certificate without basic constraints may, because version 1 has no extensions, and keytool leaves them out.
+/// A certificate without basic constraints counts as a CA, because version 1 has no extensions, and keytool omits this one.
 #[must_use]
 pub fn may_issue(certificate: &[u8]) -> bool {
     match find_basic_constraints(certificate) {

@@ -199,8 +199,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The errors of [`run_for`](Self::run_for). Also, an outbox without a handler has discarded [refused](OutboxError::Refused)
-    /// records, and no `flush` has reported them. That error comes only once, after the wait.
+    /// The errors of [`run_for`](Self::run_for). It also fails if an outbox without a handler has discarded
+    /// [refused](OutboxError::Refused) records that no `flush` has reported. That error comes only once, after the wait.
     pub async fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
         let mut held_since = NEVER;

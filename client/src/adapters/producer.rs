@@ -36,7 +36,7 @@ struct DeliveryReporter<H> {
     /// The context of the first record in the latest `undelivered`.
     #[cfg(feature = "std")]
     first_undelivered: producer::FailureContext,
-    /// The queue as the latest flush of an owned producer has left it.
+    /// The state of the queue after an owned producer's latest flush.
     #[cfg(feature = "std")]
     queue_after_flush: Option<QueueSnapshot>,
 }

@@ -1,4 +1,4 @@
-//! Keeps a login that reveals its secret on this machine.
+//! Restricts a client to loopback if its login would send a password or token without TLS.
 //!
 //! The rule applies to the IP addresses of each connection, so it also covers the brokers that the metadata advertises.
 
@@ -16,7 +16,7 @@ pub(crate) enum Reach {
 }
 
 impl Reach {
-    /// Returns those of a host's addresses that are within reach. Fails if all are beyond it.
+    /// Keeps the addresses that are within reach. Fails if that removes all of them.
     pub fn select(self, mut addresses: Vec<SocketAddr>) -> io::Result<Vec<SocketAddr>> {
         let has_addresses = !addresses.is_empty();
         addresses.retain(|address| self.includes(address.ip()));

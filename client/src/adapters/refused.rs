@@ -1,6 +1,7 @@
-//! The file for records that the cluster will never accept, which the outbox of a `Client` and the gateway's spool share.
+//! The file for records that the cluster will never accept. The outbox of a `Client` and the gateway's spool both use this code.
 //!
-//! The file has the format of an outbox, but is never forwarded.
+//! The file has the format of an outbox, but is never forwarded. This module is public only for the gateway, and is not part of
+//! the API.
 
 use super::{FileStorage, block_on};
 use crate::error::Error;
@@ -43,7 +44,7 @@ impl RefusedRecordsFile {
         let reason_header = RecordHeader::new(REASON_HEADER, Some(reason.as_bytes()));
         let own_headers = Vec::from_iter(record.headers.iter());
         match append_with(&[own_headers.as_slice(), &[reason_header]].concat()) {
-            // The record has fitted into its outbox, so it is the reason that has no room.
+            // The record fit into its outbox, so only the extra header can have made it too large.
             Err(OutboxError::Client(Error::TooSmall { .. })) => append_with(&own_headers)?,
             result => result?,
         }

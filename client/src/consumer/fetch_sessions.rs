@@ -212,7 +212,7 @@ impl FetchSessions<'_> {
     }
 
     /// Handles the start of a partition's data in a response. The cursor accepts the records only if the session has fetched them
-    /// from the cursor's position. Otherwise it takes only the end.
+    /// from the cursor's position. Otherwise it only updates the partition's end.
     pub fn on_partition_start(
         &mut self,
         cursors: &mut FetchCursors<'_>,
@@ -239,8 +239,8 @@ impl FetchSessions<'_> {
         }
     }
 
-    /// Makes the session's partitions back off that are [inside an open transaction](FetchCursor::is_inside_open_transaction),
-    /// after a response without records. An incremental response does not mention them.
+    /// After a response without records, starts a backoff for each of the session's partitions that is
+    /// [inside an open transaction](FetchCursor::is_inside_open_transaction). An incremental response does not mention such partitions.
     pub fn back_off_inside_open_transactions(
         &self,
         brokers: &mut Brokers<'_>,

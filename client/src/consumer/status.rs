@@ -13,7 +13,7 @@ pub struct PartitionStatus<'a> {
     pub position: Option<i64>,
     /// The group's offset.
     pub committed: Option<i64>,
-    /// Where reading ends for now. This is the first offset of the oldest open transaction, which Kafka calls the last stable
+    /// How far the consumer can read. This is the first offset of the oldest open transaction, which Kafka calls the last stable
     /// offset. Without such a transaction, or without `read_committed`, it is the high watermark.
     ///
     /// A paused partition is not fetched, so its end is `None`. In a partition consumer, `offsets` and `query_offsets` look up
@@ -24,7 +24,7 @@ pub struct PartitionStatus<'a> {
 }
 
 impl PartitionStatus<'_> {
-    /// How many offsets the group is behind the high watermark. This includes those that are [held back](Self::held_back).
+    /// How many offsets the group is behind the high watermark. This includes the offsets that are [held back](Self::held_back).
     #[must_use]
     pub fn lag(&self) -> Option<i64> {
         Some(self.high_watermark?.saturating_sub(self.committed?).max(0))

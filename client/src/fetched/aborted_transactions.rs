@@ -4,8 +4,8 @@
 //! a heap keeps the list there, up to a share of its memory limit. All other transactions go into a table of fixed size, which
 //! evicts the least useful ones. Reading stops at the first batch that could belong to an evicted transaction.
 //!
-//! The partition's [`RefetchPlan`] then makes the next fetch count. It asks only for about as many bytes as the table covers,
-//! and it reserves a row for the producer of the first batch. So at least every second fetch makes progress.
+//! The partition's [`RefetchPlan`] then limits the next fetch. That fetch asks only for about as many bytes as the table covers,
+//! and the table reserves a row for the producer of the first batch. So at least every second fetch makes progress.
 
 #[cfg_attr(not(feature = "std"), path = "aborted_transactions/no_heap_list.rs")]
 mod heap_list;
@@ -39,7 +39,7 @@ struct AbortedTransaction {
     first_offset: i64,
 }
 
-/// What one response teaches a partition about its next fetch.
+/// How to make a partition's next fetch fit the table, based on the latest response.
 #[derive(Clone, Copy)]
 pub(super) struct RefetchPlan {
     /// The producer of the latest batch whose header has arrived. If reading has stopped, the next fetch starts with that batch.

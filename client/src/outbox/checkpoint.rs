@@ -43,8 +43,8 @@ impl Checkpoint {
     };
 
     /// An upper bound for the length of a checkpoint's entry. It counts nine fields as varints of 64 bits, and the others as
-    /// varints of 32 bits. Many fields are far shorter, which leaves room for the optional fields at the end. Released programs
-    /// size their buffers by this length, so it must not grow.
+    /// varints of 32 bits. Many fields are far shorter, which leaves room for the optional fields at the end. Programs size their
+    /// fixed buffers by this length, so it must not grow.
     #[allow(clippy::cast_possible_truncation, reason = "the limits are small")]
     pub const fn max_len(limits: RoundLimits) -> u32 {
         FRAME_LEN + (9 * 10 + (FIELDS - 9) * 5 + limits.topics * 15 + limits.lanes * 7) as u32

@@ -29,8 +29,8 @@ pub enum OutboxError<E> {
     },
     /// The records wait for something that an operator has to repair. They stay in the outbox.
     Held(Obstacle),
-    /// The cluster will never accept these records. They have left the outbox: through its handler if it has one, and
-    /// otherwise to the file `PATH.refused` if a `Client` has created it. Any other outbox has discarded them.
+    /// The cluster will never accept these records. The outbox has passed them to its handler. Without a handler, the outbox of a
+    /// `Client` has moved them to the file `PATH.refused`, and any other outbox has discarded them.
     #[non_exhaustive]
     Refused {
         /// The number of records.

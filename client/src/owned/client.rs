@@ -152,8 +152,8 @@ impl<N> Client<N> {
 
     /// Logs in with SASL, as in `Sasl::scram_sha_512(user, password)`. The credentials are copied.
     ///
-    /// PLAIN and OAUTHBEARER send their secret as it is. Without [`tls`](Self::tls), they therefore work only on loopback, unless
-    /// you call [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
+    /// PLAIN and OAUTHBEARER send the password or token itself. Without [`tls`](Self::tls), they therefore work only on loopback,
+    /// unless you call [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
     ///
     /// Wrap a [`TokenSource`](crate::TokenSource) of your own in an `Arc`, so that it can be copied too.
     pub fn sasl(mut self, sasl: Sasl<'_>) -> Self {

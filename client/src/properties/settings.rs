@@ -57,9 +57,9 @@ const RESETS: [(&str, Reset); 8] = [
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// A key that is not given keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored. A setting that
-/// the client lacks is an error if it is about security, or if it changes where records go or which are delivered. `Debug` shows
-/// no values.
+/// A key that is not given keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored. However, an
+/// unsupported setting is an error if it is about security, or if it changes where records go or which records are delivered.
+/// `Debug` shows no values.
 ///
 /// Without a `Client`, build both a network and a configuration from the same properties. The network gets the TLS settings, and
 /// the configuration gets the SASL settings.

@@ -1,4 +1,4 @@
-//! Refuses the settings that this client lacks, if ignoring them would change where records go or which are delivered.
+//! Refuses the settings that this client lacks, if ignoring them would change where records go or which records are delivered.
 //!
 //! A value that describes what the client does anyway is accepted. `security` refuses the settings about security.
 

@@ -113,7 +113,7 @@ impl StartOffsetCheck {
         }
     }
 
-    /// A broker answers in order, so a heartbeat could not pass the unanswered request.
+    /// A broker answers in order, so the unanswered request would block every heartbeat on this connection.
     fn fail_connection_if_overdue(&self, brokers: &mut Brokers<'_>) {
         let Some(sent_request) = self.request.sent_request() else { return };
         if brokers.context.poll_timer(self.times_out_at).is_ready() {

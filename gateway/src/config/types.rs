@@ -257,7 +257,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Whether other machines can connect without a certificate, although no setting says that they should.
+    /// Whether other machines can connect without a certificate, although `allow_anonymous` is not set.
     pub fn is_open_by_default(&self) -> bool {
         let has_mtls = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
         !is_loopback(self.listen.ip()) && !has_mtls && !self.allow_anonymous

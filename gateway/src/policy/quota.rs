@@ -80,8 +80,8 @@ impl Pause {
 
     /// Raises the throttle time in a response to what is left of the pause.
     ///
-    /// A ShareFetch response without topics stays as it is. With a throttle time, it means that the broker has dropped records
-    /// that it had acquired for the client.
+    /// A ShareFetch response without topics stays as it is. With a throttle time, such a response would mean that the broker has
+    /// dropped records that it had acquired for the client.
     pub fn announce(&self, response: &mut [u8], api: ApiKey, version: i16) {
         if let Some(left) = self.left()
             && (api != ApiKey::SHARE_FETCH || fields::has_topic_id(api, version, response))

@@ -19,7 +19,7 @@ pub struct Broker<'s> {
     pub(super) is_within_request: bool,
     /// Whether records were sent with acks=0. The client will not send them again.
     pub(super) has_unconfirmed_records: bool,
-    /// What the client's SASL tokens contain. It is followed only where a secret must not pass.
+    /// What the client's SASL tokens contain. It is tracked only if the link must not carry a secret.
     pub(super) tokens: Tokens,
 }
 

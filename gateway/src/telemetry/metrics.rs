@@ -52,7 +52,7 @@ impl AllMetrics {
 
 /// OpenMetrics allows each family once, but the encoder repeats it for every listener's sub-registry.
 ///
-/// The encoder escapes line breaks in labels, so only the start of a line is never a user's text.
+/// The encoder escapes line breaks in labels, so a user's text can appear anywhere except at the start of a line.
 fn merge_families(text: &str) -> String {
     let mut families = BTreeMap::<&str, String>::new();
     let mut name = "";

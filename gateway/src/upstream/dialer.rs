@@ -105,7 +105,7 @@ impl Dialer {
         Ok((Right(stream.into()), exposure))
     }
 
-    /// Judges a connection to any of a host's addresses.
+    /// A connection may use any of the host's addresses, so a single remote address makes it exposed.
     fn exposure(&self, addresses: &[SocketAddr]) -> Exposure {
         let is_local = addresses.iter().all(|address| config::is_loopback(address.ip()));
         if self.config.keeps_secrets_local() && !is_local { Exposure::Exposed } else { Exposure::Protected }

@@ -191,7 +191,7 @@ async fn dial(upstream: Upstream, address: Address, deadline: ConnectDeadline) -
     let result = upstream.dialer.dial(&address, User::Gateway, stagger, &upstream.sockets, &deadline).await;
     result.map(|(stream, _)| stream).map_err(|cause| match cause {
         Cause::Io(error) => error,
-        // The outbox's status has no room for the remedy, and discovery is content with one local broker.
+        // The outbox's status has no room for the remedy, and discovery succeeds as long as one broker is local.
         Cause::PlaintextSecret => {
             warn!("the spool does not connect to {address}: {cause}");
             io::Error::other(cause)

@@ -53,7 +53,7 @@ impl TrustedCertificates {
 /// Verifies chains with rustls's verifier `V`, for a server or a client. A trusted certificate with `CA:FALSE` matches only itself.
 #[derive(Debug)]
 pub struct ChainVerifier<V: ?Sized> {
-    /// It takes every trusted certificate for a CA.
+    /// The verifier that treats every trusted certificate as a CA.
     of_all: Arc<V>,
     issuers: Issuers<V>,
     trusted: Vec<CertificateDer<'static>>,
@@ -63,7 +63,7 @@ pub struct ChainVerifier<V: ?Sized> {
 #[derive(Debug)]
 enum Issuers<V: ?Sized> {
     All,
-    /// The verifier trusts only those that may.
+    /// A verifier that trusts only the certificates that may issue others.
     Some(Arc<V>),
     None,
 }

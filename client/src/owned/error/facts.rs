@@ -43,7 +43,7 @@ pub(in crate::owned) struct ErrorFacts {
     pub path: Option<PathBuf>,
     /// The file to which an outbox moves refused records.
     pub refused_file: Option<PathBuf>,
-    /// Why that file has not taken a record.
+    /// Why a record could not be written to that file.
     pub refused_file_failure: Option<String>,
     /// The error of the socket, the file, the properties or the job.
     pub source: Option<Arc<dyn core::error::Error + Send + Sync>>,

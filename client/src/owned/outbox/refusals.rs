@@ -21,9 +21,9 @@ const REFUSED_BUFFER_LEN: usize = 2 << 20;
 pub(super) struct LatestRefusals {
     /// The latest refused record that has left the outbox.
     pub removed: Option<RefusedRecord>,
-    /// The refused record that blocks the queue, because its destination has not taken it.
+    /// The refused record that blocks the queue, because the file has failed or the handler has panicked.
     pub kept: Option<RefusedRecord>,
-    /// Why the file has not taken that record.
+    /// Why that record could not be written to the file.
     pub file_failure: Option<String>,
 }
 

@@ -280,7 +280,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         self.flushes.iter().map(|call| call.deadline).fold(gives_up_at.min(check_at), u64::min)
     }
 
-    /// The error for the records that were discarded since a handle's last flush, if there are any.
+    /// The error for the records that have left the outbox undelivered since a handle's last flush, if there are any.
     fn report_discarded(&mut self, status: &Status, reported: &Mutex<DiscardCounts>) -> Option<ClientError> {
         let mut reported = lock(reported);
         if let Some(error) = self.refused_since(&reported, status) {
@@ -329,7 +329,7 @@ impl<'m, 'n> OutboxWorker<'m, 'n> {
         result.map_err(|error| lock(self.report).failure.clone().unwrap_or_else(|| self.explain(error)))
     }
 
-    /// Makes the last records durable, and fails for the lost and refused records that the application has not heard of.
+    /// Makes the last records durable, and fails if there are damaged or refused records that no flush has reported.
     fn close(&mut self, limit: Duration) -> Result<(), ClientError> {
         self.append_and_sync();
         self.settle(limit)?;
