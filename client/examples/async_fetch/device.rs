@@ -8,7 +8,7 @@ use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseEvent as Event};
 use kafka_view::records::BatchEvent;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
-use kafka_view::{ErrorCode, ErrorScope, ReadError, Uuid};
+use kafka_view::{ErrorScope, ReadError, Uuid};
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{Connection, Network};
 
@@ -26,10 +26,8 @@ pub trait Worker {
     /// Keeps acknowledgements for the next request. A partition with many ranges has several sets, in ascending order. Join
     /// them, because Kafka ignores all but the last entry of a partition.
     fn queue(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
-    /// Notes a partition that has failed, or a damaged batch, which is released.
+    /// Notes a partition whose fetch or acknowledgements have failed, or a damaged batch, which is released.
     fn report(&mut self, partition: i32, error: ShareError);
-    /// Notes that the broker has refused the request's acknowledgements for a partition, whose records may come again.
-    fn report_refused_acks(&mut self, partition: i32, code: ErrorCode);
 }
 
 /// Why a fetch failed.
@@ -40,11 +38,8 @@ pub enum FetchError {
     Client(Error),
     /// The response is damaged, or the window is too small for it.
     Response(ReadError),
-    /// The broker refused the request, or a batch was compressed, which this program cannot read.
+    /// The broker refused or throttled the request, or a batch was compressed, which this program cannot read.
     Share(ShareError),
-    /// The member has exceeded a quota, so the broker may have acquired records without sending them. "Lost deliveries" in
-    /// `docs/reading.md` has the rule for pacing.
-    Throttled { throttle_time_ms: i32 },
 }
 
 /// Sends a request, and passes the records of the response to `worker`.
@@ -60,7 +55,6 @@ pub async fn fetch(
     let mut acquired = ChunkedAcquiredReader::<RANGES>::new();
     let mut acks = Acknowledgements::new();
     let mut failure = None;
-    let mut throttle_time_ms = 0;
     let result = loop {
         let next = match events.next(connection.window()) {
             Ok(next) => next,
@@ -72,11 +66,6 @@ pub async fn fetch(
             Err(ShareError::Broker(error)) if error.scope == ErrorScope::Request => failure = Some(error.into()),
             Err(error) if error.is_configuration() => failure = Some(error),
             Err(error) => worker.report(acquired.partition_index(), error),
-        }
-        if let Next::Event(Event::PartitionData(data)) = &next {
-            if let Some(code) = data.acknowledge_error_code().filter(|code| !code.is_ok()) {
-                worker.report_refused_acks(acquired.partition_index(), code);
-            }
         }
         while let Some(range) = acquired.next_range(&mut acks) {
             let kind = worker.commit(acquired.partition_index(), range);
@@ -94,9 +83,6 @@ pub async fn fetch(
                     break Err(FetchError::Client(error));
                 }
             }
-            Next::Event(Event::ShareFetchResponse(part)) if part.is_start() => {
-                throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-            }
             Next::Event(Event::PartitionData(data)) if data.is_end() => {
                 flush(&acquired, &mut acks, worker);
                 worker.discard();
@@ -108,8 +94,7 @@ pub async fn fetch(
     // The response may have ended inside a partition.
     flush(&acquired, &mut acks, worker);
     worker.discard();
-    result?;
-    if throttle_time_ms > 0 { Err(FetchError::Throttled { throttle_time_ms }) } else { Ok(()) }
+    result
 }
 
 /// Moves the current partition's acknowledgements to the worker.

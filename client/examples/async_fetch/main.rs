@@ -11,7 +11,7 @@ pub mod replay;
 use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::records::{BatchEvent, RecordPart};
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
-use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
+use kafka_view::{ApiKey, Str, Uuid};
 use kafka_view_client::Config;
 use kafka_view_client::adapters::{Connection, block_on};
 
@@ -70,9 +70,5 @@ impl device::Worker for Printer {
 
     fn report(&mut self, partition: i32, error: ShareError) {
         eprintln!("partition {partition}: {error}");
-    }
-
-    fn report_refused_acks(&mut self, partition: i32, code: ErrorCode) {
-        eprintln!("acknowledging partition {partition} failed with {code}");
     }
 }

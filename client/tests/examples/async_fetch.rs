@@ -17,7 +17,6 @@ struct Offsets {
     committed: Vec<(i32, i64)>,
     acks: Vec<(RangeInclusive<i64>, AcknowledgeType)>,
     errors: Vec<ShareError>,
-    refused_acks: Vec<(i32, ErrorCode)>,
 }
 
 impl device::Worker for Offsets {
@@ -38,10 +37,6 @@ impl device::Worker for Offsets {
 
     fn report(&mut self, _: i32, error: ShareError) {
         self.errors.push(error);
-    }
-
-    fn report_refused_acks(&mut self, partition: i32, code: ErrorCode) {
-        self.refused_acks.push((partition, code));
     }
 
     fn queue(&mut self, topic_id: Uuid, _: i32, acks: Acknowledgements<{ device::RANGES }>) {
@@ -87,7 +82,7 @@ fn a_throttled_response_differs_from_an_idle_topic() {
         example::run(&bytes, &mut Offsets::default())
     };
     assert!(matches!(run(0), Ok(())));
-    assert!(matches!(run(700), Err(device::FetchError::Throttled { throttle_time_ms: 700 })));
+    assert!(matches!(run(700), Err(device::FetchError::Share(ShareError::Throttled { throttle_time_ms: 700 }))));
 }
 
 /// A frame with a partition that has failed, and one with this log, these acquired ranges and refused acknowledgements.
@@ -128,8 +123,12 @@ fn every_committed_record_is_acknowledged() {
     for input in [&intact, &damaged] {
         let mut offsets = Offsets::default();
         assert_eq!(example::run(input, &mut offsets).is_ok(), *input == intact);
-        assert!(matches!(offsets.errors[..], [ShareError::Broker(_)]));
-        assert_eq!(offsets.refused_acks, [(0, ErrorCode::INVALID_RECORD_STATE)]);
+        let errors = Vec::from_iter(offsets.errors.iter().map(ShareError::to_string));
+        let expected = [
+            "partition 1 failed with NOT_LEADER_OR_FOLLOWER",
+            "acknowledging partition 0 failed with INVALID_RECORD_STATE",
+        ];
+        assert_eq!(errors, expected);
         assert_eq!(
             offsets.acks,
             Vec::from_iter(acquired.clone().map(|offset| (offset..=offset, AcknowledgeType::ACCEPT)))
