@@ -9,12 +9,14 @@
 
 #[cfg_attr(not(feature = "std"), path = "aborted_transactions/no_heap_list.rs")]
 mod heap_list;
+mod transaction;
 
 use super::records_reader::FetchedBatchAction;
 use super::store::RecordStore;
 use crate::platform::SIZES;
 use heap_list::HeapList;
 use kafka_view::records::{BatchHeader, HEADER_LEN};
+use transaction::AbortedTransaction;
 
 const CAPACITY: usize = if cfg!(test) { 8 } else { SIZES.aborted_transactions };
 
@@ -31,12 +33,6 @@ pub(crate) struct AbortedTransactions {
     evicted_from: i64,
     /// The bytes of the batches that have been kept or discarded so far.
     decided_len: usize,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct AbortedTransaction {
-    producer_id: i64,
-    first_offset: i64,
 }
 
 /// How to make a partition's next fetch fit the table, based on the latest response.
@@ -144,21 +140,6 @@ impl AbortedTransactions {
         } else {
             FetchedBatchAction::Keep
         }
-    }
-}
-
-impl AbortedTransaction {
-    /// A row that matches no batch.
-    const ENDED: Self = AbortedTransaction { producer_id: i64::MIN, first_offset: i64::MAX };
-
-    /// Returns whether a transactional batch belongs to this transaction. A producer has one transaction at a time, so its next
-    /// marker ends the transaction.
-    fn on_batch(&mut self, batch: &BatchHeader<'_>) -> bool {
-        let belongs = self.producer_id == batch.producer_id() && self.first_offset <= batch.last_offset();
-        if belongs && batch.is_control() {
-            *self = Self::ENDED;
-        }
-        belongs
     }
 }
 

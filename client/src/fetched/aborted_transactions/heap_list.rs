@@ -1,6 +1,6 @@
 //! Keeps any number of aborted transactions on the heap, and finds the transaction of a batch by binary search.
 
-use super::AbortedTransaction;
+use super::transaction::AbortedTransaction;
 use alloc::vec::Vec;
 use kafka_view::records::BatchHeader;
 

@@ -1,6 +1,6 @@
 //! Stands in for the list on the heap without the feature `std`. It has no room, so the code that uses it compiles to nothing.
 
-use super::AbortedTransaction;
+use super::transaction::AbortedTransaction;
 use kafka_view::records::BatchHeader;
 
 #[derive(Default)]
