@@ -75,8 +75,8 @@ fn parse_decoded(text: &str, is_lossy: bool) -> Result<Vec<(String, String)>, Pr
 
 /// Whether a property has a replacement character outside of the comment after its value.
 fn has_replacement(name: &str, value: &str) -> bool {
-    // `Properties::get` returns an application's own value whole, so a `#` within a word belongs to such a value.
-    let can_have_comment = keys::find(name).is_some() || value.contains(" #");
+    // `Properties::get` returns an application's own value whole, so only a known key can have such a comment.
+    let can_have_comment = keys::find(name).is_some();
     let value = if can_have_comment { PropertyPair { name, value }.without_comment().value } else { value };
     name.contains(REPLACEMENT_CHARACTER) || value.contains(REPLACEMENT_CHARACTER)
 }

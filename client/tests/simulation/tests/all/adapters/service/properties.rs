@@ -122,7 +122,7 @@ fn files_are_read_as_editors_save_them() {
         text.into(),
         format!("\u{feff}{}\r\n", text.replace('\n', "\r\n")).into_bytes(),
         text.replace('\n', "\r").into_bytes(),
-        [b"# Z\xe4hler\nacks=all # gr\xfcn\nretries=3 # gr\xfcn\n", text.as_bytes()].concat(),
+        [b"# Z\xe4hler\nacks=all # gr\xfcn\n", text.as_bytes()].concat(),
         utf16(u16::to_le_bytes),
         utf16(u16::to_be_bytes),
     ];
@@ -144,6 +144,7 @@ fn a_key_or_value_in_another_encoding_is_an_error_that_names_the_line() {
         (b"acks=1\r\nsasl.password=hunter\xe4".to_vec(), 2),
         (b"acks=1\nsasl.password=hunter #\xe4".to_vec(), 2),
         (b"acks=1\nmy.secret=hunter#\xe4".to_vec(), 2),
+        (b"my.label=Room #2 Z\xe4hler".to_vec(), 1),
         (b"# \xe4\nsasl.jaas.config=a \\\n  password=hunter\xe4;".to_vec(), 3),
         (b"z\xe4hler.id=1".to_vec(), 1),
         (utf16(u16::to_le_bytes), 1),
