@@ -8,7 +8,7 @@ use super::legacy::{self, MessageSet};
 use super::record_iter::RecordIter;
 use crate::checksum::{crc32, crc32c};
 use crate::codec::Codec;
-use crate::compression::{DecompressError, decompress_with_magic};
+use crate::compression::{DecompressError, DecompressErrorKind, decompress_with_magic};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use core::ops::Deref;
 #[cfg(feature = "alloc")]
@@ -214,22 +214,35 @@ impl<'a> RecordBatch<'a> {
     /// An uncompressed payload is copied. Pass the result to [`records_in`](Self::records_in), which verifies the checksum.
     ///
     /// # Errors
-    /// Same as [`decompress`](crate::compression::decompress). Offsets count from the start of the payload.
+    /// Same as [`decompress`](crate::compression::decompress). Offsets count from the start of the payload. If decompression fails
+    /// and the batch's checksum is wrong, the error is [`ChecksumMismatch`](DecompressErrorKind::ChecksumMismatch) at 0.
     pub fn decompress<'o>(&self, output: &'o mut [u8]) -> Result<&'o [u8], DecompressError> {
         decompress_with_magic(self.magic(), self.payload_codec(), self.payload(), output)
+            .map_err(|error| self.cause_of(error))
     }
 
     /// Same as [`decompress`](Self::decompress), but appends at most `limit` bytes to `out`, and returns their number. After an
     /// error, `out` is unchanged.
     ///
     /// # Errors
-    /// Same as [`append_decompressed`](crate::compression::append_decompressed).
+    /// Same as [`append_decompressed`](crate::compression::append_decompressed), and a wrong checksum as for [`decompress`](Self::decompress).
     #[cfg(feature = "alloc")]
     #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
     pub fn append_decompressed(&self, limit: usize, out: &mut Vec<u8>) -> Result<usize, DecompressError> {
         append_with(out, |out| {
             decompress_growing(self.magic(), self.payload_codec(), self.payload(), &mut Buffer::after(out, limit))
         })
+        .map_err(|error| self.cause_of(error))
+    }
+
+    /// Damage can cause any error of a codec, and must not pass for a lack of memory or of that codec.
+    #[inline(always)]
+    fn cause_of(&self, error: DecompressError) -> DecompressError {
+        if self.ensure_intact().is_ok() {
+            error
+        } else {
+            DecompressError::new(DecompressErrorKind::ChecksumMismatch, 0)
+        }
     }
 
     /// Verifies the batch's checksum, and iterates over the records in its decompressed [payload](Self::payload), from

@@ -1,7 +1,7 @@
 //! No way from a damaged batch to its records returns one, unless the batch is assumed intact.
 
 use super::share::batch;
-use kafka_view::compression::{Codec, Decompressor};
+use kafka_view::compression::{Codec, DecompressErrorKind, Decompressor};
 use kafka_view::messages::control_record::EndTxnMarker;
 use kafka_view::messages::fetch::AbortedTransaction;
 use kafka_view::records::{
@@ -46,6 +46,28 @@ fn every_reader_refuses_a_wrong_checksum_unless_the_batch_is_assumed_intact() {
         assert!(counts(damaged).iter().all(|count| *count == Err(error.into())), "{codec}");
         assert!(counts(damaged.assume_intact()).iter().all(|count| *count == Ok(3)), "{codec}");
         assert_eq!(damaged.assume_intact(), damaged);
+    }
+}
+
+#[test]
+fn damage_to_a_compressed_batch_does_not_pass_for_another_fault() {
+    let mut memory = vec![0; 1 << 12];
+    for codec in CODECS {
+        let intact = batch(&[0, 1, 2], codec);
+        assert!(matches!(first(&intact).decompress(&mut []).unwrap_err().kind, DecompressErrorKind::TooLarge { .. }));
+        for at in CRC_AT..intact.len() {
+            let mut bytes = intact.clone();
+            bytes[at] ^= 1;
+            let damaged = first(&bytes);
+            let appended = damaged.append_decompressed(memory.len(), &mut Vec::new());
+            match damaged.decompress(&mut memory) {
+                Ok(plain) => assert_eq!(damaged.records_in(plain).unwrap_err().kind, Kind::CrcMismatch),
+                Err(error) => {
+                    assert_eq!(error.kind, DecompressErrorKind::ChecksumMismatch, "{codec}, byte {at}");
+                    assert_eq!(appended, Err(error));
+                }
+            }
+        }
     }
 }
 
