@@ -37,7 +37,8 @@ pub enum ErrorScope {
     /// The lookup of one coordinator.
     Coordinator,
     /// A ShareFetch that exceeded a quota: see [`ShareError::Throttled`](crate::share::ShareError::Throttled). The response has no
-    /// error code, so the error's is [`THROTTLING_QUOTA_EXCEEDED`](ErrorCode::THROTTLING_QUOTA_EXCEEDED).
+    /// error code of its own, so the error has the code
+    /// [`THROTTLING_QUOTA_EXCEEDED`](ErrorCode::THROTTLING_QUOTA_EXCEEDED).
     ThrottledFetch {
         /// The throttle time in milliseconds.
         throttle_time_ms: i32,

@@ -30,10 +30,13 @@
 //! | `zstd-decode` | without a heap | no |
 //! | `zstd`, `zstd-native` | with a heap | with a heap |
 //!
-//! Cargo merges features, so `zstd` anywhere in a build selects the heap, even if your crate asks only for `zstd-decode`.
+//! Cargo merges features, so `zstd` or `zstd-native` anywhere in a build selects the heap, even if your crate asks only for
+//! `zstd-decode`.
 //!
-//! The feature `native`, for hosts, turns on all of them. It uses `zlib-rs` for gzip, which needs a heap, and decompresses snappy
-//! with `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ. `zlib-rs`
+//! The feature `native`, for hosts, turns on all four codecs, with libzstd for zstd. It uses `zlib-rs` for gzip, which needs a
+//! heap, and decompresses snappy with `snap`.
+//!
+//! These libraries accept the same payloads under the same limits, but the error for invalid gzip data may differ. `zlib-rs`
 //! compresses large batches about twice as fast, but its output is up to a tenth larger for typical records, and up to half
 //! larger for very repetitive ones. Input of 1 MB or more goes to `miniz_oxide`, because its compressed size decides whether a
 //! broker with default settings accepts it.
@@ -68,7 +71,7 @@
 //! | codec | |
 //! |---|---|
 //! | gzip | RFC 1952: any number of members. Checks the CRC-32 and size of each, and the optional CRC of its header |
-//! | snappy | a raw block, or `snappy-java` frames with any number of chunks and headers, whose version numbers may have either byte order |
+//! | snappy | a raw block, or `snappy-java` frames with any number of chunks and headers, whose version numbers are ignored |
 //! | lz4 | any number of frames (Kafka reads one) and skippable frames; independent and linked blocks. Checks the content size and all checksums, except for the header checksum in messages of magic 0. No dictionaries |
 //! | zstd | RFC 8878: any number of frames and skippable frames. Checks the content size and checksum. Windows up to 128 MiB, as in libzstd. No dictionaries |
 //!
@@ -100,7 +103,7 @@
 //! at least 128 KiB. Java and librdkafka declare 2 MiB even for one record, so `zstd-decode` needs memory for their whole
 //! decompressed batch, and no more.
 //!
-//! On hosts, a [`Decompressor`] keeps a zstd window of up to 2 MiB for its next payload. It frees a larger one when the payload
+//! On hosts, a [`Decompressor`] keeps a zstd window of up to 2 MiB for its next payload. It frees a larger window when the payload
 //! ends, fails or is replaced. With `native`, each thread also keeps libzstd's latest contexts for later calls: at most 700 KB for
 //! compression, and 3 MB for decompression.
 //!

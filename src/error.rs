@@ -232,7 +232,7 @@ pub enum EncodeErrorKind {
     /// The message does not have this version.
     UnsupportedVersion,
     /// A value other than the default, in a version without the field. Only ignorable fields are dropped instead, and only if
-    /// the message still identifies its topics and reports its failure.
+    /// the message still identifies its topics and reports its errors.
     FieldNotInVersion,
     /// Null in a field that cannot be null in this version.
     NullNotInVersion,

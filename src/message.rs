@@ -29,7 +29,7 @@
 //!   version that understands them all. `until` is the same for a value that newer versions drop.
 //! - `old_transactions` is for a request whose newer versions need level 2 of the feature `transaction.version`. The method
 //!   returns the last version that works below that level, or `None` outside a transaction.
-//! - `search` is for a struct that its request inspects, for example for `topics` or `since`. The method answers a
+//! - `search` is for a struct that its message inspects, for example for `topics` or `since`. The method answers a
 //!   [`Search`](crate::wire::Search), which also reaches the generated elements that `Items::iter` omits.
 //! - `flexible none` is a message without flexible versions.
 //! - VERSIONS are `1..`, `..=7` or `2..=7`. A field without them is in all versions of the message.
@@ -47,13 +47,13 @@
 //! | rule | meaning |
 //! |---|---|
 //! | `has_records` | The elements of the array contain records. |
-//! | `secret(KIND)` | The value may hold a credential, so only its length is printed. The kinds are in [`Secret`](crate::schema::Secret). Such a field has no other flag. |
-//! | `preset(VALUE)` | A value's `Default` has this in place of the schema's default, which does harm. Versions without the field accept both. |
+//! | `secret(KIND)` | The value may hold a credential, so `Debug` and `defmt` print only its length. The kinds are in [`Secret`](crate::schema::Secret). Such a field has no other flag. |
+//! | `preset(VALUE)` | `Default` sets this value, because the schema's default does harm. Versions without the field accept either value. |
 //! | `distinct_partitions` | The topics in the array must not list a partition twice in a row. |
 //! | `ignorable` | Versions without the field drop its value, as Kafka's schema says. |
 //! | `replaced_by(FIELD)` | The field is ignorable, but identifies topics. It is dropped only if the other field identifies them too. |
-//! | `repeated_in(ARRAY, ..)` | The error code is ignorable. An error is dropped only if the arrays have entries, all of which report one. |
-//! | `summarized_in(FIELD)` | The array is ignorable. An entry's error is dropped only if that error code reports one. |
+//! | `repeated_in(ARRAY, ..)` | The error code is ignorable. An error is dropped only if the arrays have entries, all of which report an error. |
+//! | `summarized_in(FIELD)` | The array is ignorable. An entry's error is dropped only if the named error code also reports an error. |
 
 #[rustfmt::skip]
 #[macro_use]
@@ -172,8 +172,8 @@ pub trait Encode: Write + Sized {
 
     /// Appends the body to `out`, and returns its length. After an error, `out` is unchanged.
     ///
-    /// Reuse `out` for speed: a large message takes an extra pass to find its length if the spare capacity is too small. There
-    /// are at most three passes, and each may run the sources of [generated elements](crate::Items#generated-elements).
+    /// Reuse `out` for speed, because a large message is encoded faster into spare capacity. Appending takes at most three
+    /// passes, and each may run the sources of [generated elements](crate::Items#generated-elements).
     ///
     /// ```
     /// use kafka_view::{Encode, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};

@@ -3,13 +3,13 @@
 //! Every message has two types: `XView<'a>` is decoded bytes, and `X<'a>` is what you encode. Nested structs are in the
 //! same module. [`Message`] is for code that only knows at run time which message it has.
 //!
-//! `Default` has the defaults of Kafka's schemas, except where a field's docs say otherwise. Those often do not suit a client: a
-//! default Fetch request does not wait for records. Where a request has a constructor, start from that:
+//! `Default` has the defaults of Kafka's schemas, except where a field's docs say otherwise. Kafka's defaults often do not suit a
+//! client: for example, a default Fetch request does not wait for records. Where a request has a constructor, start from that:
 //! `ProduceRequest { acks: 1, ..ProduceRequest::new(&topics) }`.
 //!
 //! The last line of a field's docs has Kafka's name, the type, and the versions with the field. In other versions, decoding
 //! returns the default, which is zero, false or empty if the line names no other. Encoding leaves the field out there: the
-//! line says whether it ignores the value, or what it needs in order not to fail with
+//! line says whether the value is ignored, or which condition it must meet. Otherwise encoding fails with
 //! [`FieldNotInVersion`](crate::EncodeErrorKind::FieldNotInVersion).
 
 mod share_notes;

@@ -2,8 +2,8 @@
 //!
 //! A message keeps its records as bytes. [`Records::batches`](crate::Records::batches) iterates over the batches,
 //! [`RecordBatch::records`] over the records of a batch, and [`Record::headers`] over the headers of a record. Everything
-//! borrows from the bytes and is decoded on demand: reading a batch header is free, and the records take one pass after
-//! that of the checksum.
+//! borrows from the bytes and is decoded on demand: reading a batch header is free, and reading the records takes two
+//! passes, of which the first verifies the checksum.
 //!
 //! ```
 //! use kafka_view::Records;

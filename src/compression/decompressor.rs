@@ -61,7 +61,7 @@ pub struct Decompressor<'w> {
     // Not part of `codec`, because they are too large to be replaced for each payload.
     #[cfg(any(feature = "gzip", kafka_view_zstd_heap_free))]
     tables: Tables,
-    /// Not part of `codec` either, because setting it up takes longer than decompressing a small payload.
+    /// Kept outside `codec` too, because setting it up takes longer than decompressing a small payload.
     #[cfg(any(feature = "zstd", feature = "zstd-native"))]
     zstd: Zstd,
     /// The final result, after the end of the payload.

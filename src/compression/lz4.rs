@@ -104,7 +104,7 @@ impl Frame {
         let mut end = 6;
         let mut content_size = None;
         if flags & CONTENT_SIZE != 0 {
-            // liblz4 takes a size of 0 as unknown.
+            // liblz4 treats a size of 0 as unknown.
             content_size = Some(u64::from_le_bytes(input.peek_at(end)?)).filter(|&size| size > 0);
             end += 8;
         }

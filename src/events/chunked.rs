@@ -383,7 +383,8 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         }
         let next = self.any_event(input, unread, decompressor);
         if Self::HAS_RECORDS && !SMALL {
-            // If the call wrote straight into the result, the events above would have to go through memory as well.
+            // Keeps the compiler from letting `any_event` write straight into the return value. That would force the fast paths
+            // above to return their events through memory too.
             core::hint::black_box(&next);
         }
         next

@@ -1,4 +1,4 @@
-//! Finds what a value would lose on its way to the peer: a topic, a failure or acknowledgements.
+//! Checks whether encoding a message would lose a topic's identity, an error or acknowledgements.
 
 use crate::wire::{Items, PreviousPartition, Read, Search, Str, Uuid, Write};
 

@@ -13,7 +13,7 @@ use core::fmt;
 pub trait Visitor {
     /// A field comes next, with Kafka's name, and its type or the type of its elements.
     fn field(&mut self, name: &'static str, field_type: FieldType) {}
-    /// The value of that field may hold a credential, so keep it out of logs.
+    /// The field that was just announced may hold a credential, so keep it out of logs.
     fn secret(&mut self, kind: Secret) {}
     /// A struct begins.
     fn begin_struct(&mut self, name: &'static str) {}
@@ -86,7 +86,7 @@ field_values! {
     &[u8]: value, v => v.bytes(value), DebugBytes; Records<'_>: value, v => v.records(value);
 }
 
-/// A secret field. A visitor gets its value, but it prints only its length.
+/// A secret field. A visitor gets its value, but `Debug` prints only its length.
 pub(crate) struct Redacted<T>(pub T);
 
 impl<T: Visit> Visit for Redacted<T> {

@@ -139,7 +139,8 @@ impl<'a> RecordBatch<'a> {
         Err(self.error(Kind::CrcMismatch, at))
     }
 
-    /// Returns the same batch, whose records are read without verifying the checksum. If it is damaged, **they can be wrong**.
+    /// Returns the same batch, marked so that reading its records does not verify the checksum. If the batch is damaged,
+    /// **the records can be wrong**.
     ///
     /// Use it after you have verified the checksum yourself, or to salvage records from a damaged log. Functions that write a new
     /// checksum, such as [`rebuild`](Self::rebuild), still verify the old one.
@@ -186,7 +187,7 @@ impl<'a> RecordBatch<'a> {
     /// The iterator itself also returns errors: see [`RecordIter`].
     #[inline(always)]
     pub fn records(&self) -> Result<RecordIter<'a>, DecodeError> {
-        // A compressed batch only yields an error here. The call that reads it verifies it.
+        // A compressed batch only yields an error here, so verifying it is left to `records_in` or `RecordReader`.
         if !self.is_assumed_intact && self.payload_codec() == Codec::None {
             self.verify_crc()?;
         }
@@ -257,7 +258,8 @@ impl<'a> RecordBatch<'a> {
     /// truncated last message is dropped.
     ///
     /// # Errors
-    /// - [`CrcMismatch`](Kind::CrcMismatch), as for [`verify_crc`](Self::verify_crc). Only this offset is one in the records field.
+    /// - [`CrcMismatch`](Kind::CrcMismatch), as for [`verify_crc`](Self::verify_crc). Unlike the other offsets, this one counts
+    ///   from the start of the records field.
     /// - [`RecordCount`](Kind::RecordCount) at the end, if the count in the header is negative or exceeds the number of bytes.
     ///   The [iterator](RecordIter) can also return this error at the end.
     /// - [`NoMessages`](Kind::NoMessages) at the end, if a compressed message contains no messages.

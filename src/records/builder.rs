@@ -183,8 +183,8 @@ impl BatchSettings {
 
 /// Writes a batch of magic 2 into a buffer: first the records, one at a time, and finally the header in front of them.
 ///
-/// It rejects what Kafka's `MemoryRecordsBuilder` rejects. A record that is rejected or does
-/// not fit leaves the batch unchanged, so you can finish it and push the record into the next one. To collect records over time,
+/// It rejects what Kafka's `MemoryRecordsBuilder` rejects. A record that is rejected or does not fit leaves the batch unchanged,
+/// so you can finish the batch and push the record into the next one. To collect records over time,
 /// [`suspend`](Self::suspend) the builder.
 ///
 /// ```

@@ -125,8 +125,8 @@ impl ChunkedRecords {
         Some((record, r.at))
     }
 
-    /// The fast path between the records: returns the end of an intact batch, or the start of an uncompressed one whose header is
-    /// at the front of `bytes`, and the number of bytes that it has read. `left` is the number of bytes left in the field.
+    /// The fast path between batches. Returns the end of an intact batch, or the start of an uncompressed batch whose header is at
+    /// the front of `bytes`. Also returns the number of bytes read. `left` is the number of bytes left in the field.
     #[inline(always)]
     pub(crate) fn batch_boundary<'x>(
         &mut self,

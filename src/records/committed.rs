@@ -71,10 +71,11 @@ pub struct ReadCommitted<'a, 't> {
 impl<'a, 't> ReadCommitted<'a, 't> {
     /// Creates a filter for the aborted transactions of a partition, from a response or a slice.
     ///
-    /// `table` needs 33 bits for each transaction, which [`table_len`](Self::table_len) adds up. For a list of at most 256
+    /// `table` needs 33 bits for each transaction, and [`table_len`](Self::table_len) returns the total. For a list of at most 256
     /// transactions, one bit each is enough, and the filter then searches the whole list instead of an index.
     ///
-    /// A [generated](Items#generated-elements) list is copied into `table`, which takes 4 more bytes, and 16 for each transaction.
+    /// A [generated](Items#generated-elements) list is copied into `table`, which then needs 4 more bytes, plus 16 for each
+    /// transaction.
     ///
     /// # Errors
     /// If `table` is too small. That is also the error for a generated list that changes its length.
@@ -109,7 +110,7 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     /// It verifies the checksum of each batch that it leaves out. The others are verified when you read their records.
     ///
     /// # Errors
-    /// If such a batch is damaged, or its marker is invalid. Do not read on in the partition, because the filter needs every
+    /// If such a batch is damaged, or its marker is invalid. Stop reading the partition then, because the filter needs every
     /// marker for the batches after it.
     pub fn admits(&mut self, batch: &RecordBatch<'_>) -> Result<bool, DecodeError> {
         if self.admits_header(batch) {
@@ -176,7 +177,7 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     }
 }
 
-/// The numbers in the list of a producer's transactions that began at or before an offset.
+/// Searches the whole list for a producer's transactions that began at or before an offset, and returns their indexes.
 fn search_begun(list: &AbortedList<'_, '_>, batch: Key) -> impl Iterator<Item = usize> {
     let has_begun = move |key: Key| key.producer_id == batch.producer_id && key.offset <= batch.offset;
     list.positions().enumerate().filter(move |&(_, position)| list.key(position).is_some_and(has_begun)).map(|(i, _)| i)

@@ -184,7 +184,7 @@ impl Entities {
         Entities(self.0 & !Entities::of(others).0)
     }
 
-    /// These entities, and the topic IDs that have to be refused if a rule on names would miss them.
+    /// Adds `TopicId` if these entities are a rule on topic names, so that the selector can refuse topics that the rule would miss.
     pub(crate) fn with_refused(self) -> Self {
         let is_renaming = Entities::of(Entity::NAMES).0 & !self.0 == 0;
         if is_renaming { self } else { self.implying(Entity::TopicName, Entity::TopicId.bit()) }

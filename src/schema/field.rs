@@ -70,7 +70,7 @@ field_types! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Field {
     field_type: FieldType,
-    /// The size of a value of the type in bytes, with [`ARRAY`] set if the field is an array of them, and with [`SECRET`].
+    /// The size of a value of the type in bytes, combined with the flags [`ARRAY`] and [`SECRET`].
     width: u8,
     tag: u8,
     /// The ID of the struct, if the type is a struct. Otherwise the number of the [`Entity`], or [`NONE`].
@@ -129,7 +129,7 @@ pub(super) enum WhenAbsent {
     Drop,
     /// Drops it if the struct's field with this index identifies as many topics.
     DropIfReplacedBy(u8),
-    /// Drops it unless it reports a failure that the rest of the struct does not.
+    /// Drops it, unless it reports an error that the rest of the struct does not report.
     DropIfFailureRemains,
 }
 

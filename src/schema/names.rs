@@ -38,8 +38,8 @@ pub struct FieldInfo {
     pub about: &'static str,
     /// The value of the field in messages that do not have it.
     pub default: DefaultValue,
-    /// Whether encoding drops the value, rather than failing, in versions without the field. It fails nonetheless if the message
-    /// would lose a topic's identity or a failure.
+    /// Whether encoding drops the value, rather than failing, in versions without the field. It still fails if the message
+    /// would lose a topic's only name or ID, or its only error.
     pub is_ignorable: bool,
     pub(super) when_absent: WhenAbsent,
     /// Whether the field is the key, or part of the key, of the elements of its array.
@@ -47,7 +47,7 @@ pub struct FieldInfo {
     /// What the value identifies according to Kafka's schema: `topicName`, `groupId`, `brokerId`, `producerId` or
     /// `transactionalId`. [`Field::entity`](super::Field::entity) knows more.
     pub entity_type: Option<&'static str>,
-    /// How the field may hold a credential, if it may.
+    /// The kind of credential that the field may hold, if any.
     pub secret: Option<Secret>,
 }
 

@@ -1,6 +1,6 @@
 //! The ways in which a field can hold a credential.
 
-/// How a field may hold a credential. Kafka's schemas do not say so; this crate adds the marks.
+/// The kind of credential that a field may hold. Kafka's schemas do not mark such fields, so this crate does.
 ///
 /// `Debug` and `defmt` print only the length of such a field. [`FieldInfo::secret`](super::FieldInfo::secret) has the mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

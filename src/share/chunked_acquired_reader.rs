@@ -259,7 +259,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
             if batch.magic() < 2 {
                 self.begin_batch(&batch)?;
             }
-            // As for any candidate, the event after it reports a wrong checksum.
+            // If the checksum is wrong, the next event reports that, as it does for any other candidate.
             let record = batch.assume_intact().records().and_then(|mut records| records.next().transpose());
             let Some(record) = record.map_err(|error| self.fail(error.into()))? else { return Ok(None) };
             event = BatchEvent::Record(record);

@@ -41,7 +41,7 @@ pub enum ShareError {
     /// The fetch exceeded a quota. Kafka has acquired records and counted their delivery, but has sent only a throttle time. The
     /// acknowledgements that the fetch carried may or may not have succeeded.
     ///
-    /// This is an error of [configuration](Self::is_configuration). Waiting for the throttle time does not help, because the next
+    /// This is a [configuration error](Self::is_configuration). Waiting for the throttle time does not help, because the next
     /// fetch exceeds the quota again. Raise the quota, or use the share consumer of `kafka-view-client`, which paces its fetches.
     Throttled {
         /// The throttle time in milliseconds.

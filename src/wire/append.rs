@@ -1,8 +1,8 @@
 //! Appends encoded messages to a `Vec`.
 //!
 //! Safe code has to clear memory before it writes there, and the length of a message is only known once it has been encoded.
-//! The first pass therefore writes an *outline* on the stack: the message without its records. If that fits, its pieces are
-//! copied. Otherwise it shows how much memory to clear for the next pass.
+//! The first pass therefore writes an *outline* on the stack: the message without its records. If the outline fits, it is
+//! copied into the `Vec` together with the records. Otherwise, the pass shows how much memory to clear for the next one.
 
 use super::{Pieces, SMALL, append_with};
 use crate::error::{EncodeError, EncodeErrorKind};

@@ -20,7 +20,7 @@ pub enum Search<'s> {
     Success,
     /// An entry with any other error code.
     Failure,
-    /// A partition that equals the one before it. Arrays from a view are left out, because whatever decodes can be encoded.
+    /// A partition that equals the one before it. Arrays from a view are not searched, so that whatever decodes can be encoded.
     Repeated(&'s PreviousPartition),
 }
 

@@ -8,8 +8,8 @@
 //! ```
 //!
 //! The bytes before a block are its *head*. A block with lanes needs the head's register only at its end, so the processor
-//! works on both at once. A block without lanes starts from the register instead, which saves a multiplication. The last such
-//! block therefore comes before the bytes that do not fill a step, and does not wait for them.
+//! works on both at once. A block without lanes starts from the register instead, which saves a multiplication. So that the
+//! last such block need not wait for a head, the bytes that do not fill a step come after it.
 //!
 //! All functions are inlined into a caller that enables the instructions.
 

@@ -22,7 +22,7 @@ type Mixed256 = Blocks<32, 4, 4, 24, OneLane>;
 /// For short input, and for Intel's processors. Those issue one CRC instruction per cycle, so the lanes that suit AMD's would
 /// hold up their multiplication.
 type Folded512 = Blocks<64, 3, 0, 0, OneLane>;
-/// AMD's processors get through about as many bytes with either kind of instruction. Fewer lanes take less time to combine.
+/// On AMD's processors, both kinds of instruction have about the same throughput. Fewer lanes take less time to combine.
 type ShortMixed512 = Blocks<64, 2, 2, 32, OneLane>;
 type LongMixed512 = Blocks<64, 4, 6, 40, Folded512>;
 
@@ -77,7 +77,7 @@ fn with_256(register: u32, bytes: &[u8]) -> u32 {
     Mixed256::update(instructions::avx2(), register, bytes)
 }
 
-/// Short input has a copy of the kernel to itself, which has no loop over blocks and saves no registers.
+/// Short input gets its own copy of the kernel, which needs no loop over blocks and no spilled registers.
 #[target_feature(enable = "avx512f,vpclmulqdq")]
 fn with_512(register: u32, bytes: &[u8]) -> u32 {
     if bytes.len() < MIN_LEN_FOR_SHORT_MIXED_512 {

@@ -27,7 +27,7 @@ impl<D: BlockDecoder> OnHeap<D> {
         OnHeap { decoder: None, frame: None, max_window_size: 0 }
     }
 
-    /// Ends the payload, wherever it is. The decoder is kept for the next one, unless its window is large.
+    /// Ends the payload, even if it is unfinished. The decoder is kept for the next payload, unless its window is large.
     pub(in crate::compression) fn end_payload(&mut self) {
         self.frame = None;
         if self.has_large_window() {

@@ -42,7 +42,7 @@ fn key_of(list: &AbortedList<'_, '_>, entry: Entry) -> Option<Key> {
     list.key(u32::from_ne_bytes(entry) as usize)
 }
 
-/// The sort of `core` recurses, and may panic.
+/// Sorts the entries by their keys. The sort in `core` is not an option, because it recurses and may panic.
 fn heapsort(list: &AbortedList<'_, '_>, entries: &mut [Entry]) -> Option<()> {
     for root in (0..entries.len() / 2).rev() {
         sift_down(list, entries, root)?;

@@ -1,6 +1,6 @@
 //! The instructions of x86-64 that the kernels use.
 //!
-//! Only a function that enables a set of instructions can create the value that stands for them.
+//! Only a function that enables a set of instructions can create the `Processor` that proves their presence.
 
 use crate::kernel::blocks::VectorInstructions;
 use crate::kernel::lanes::CrcInstructions;

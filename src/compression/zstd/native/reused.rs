@@ -1,7 +1,7 @@
 //! Passes libzstd's contexts from one call to the next on the same thread.
 //!
 //! Creating a context takes several times as long as compressing or decompressing a small batch, and functions such as `compress`
-//! have no state to keep one in. Only the feature `native` has threads, through `std`.
+//! have no state to keep one in. Thread-local storage needs `std`, so only the feature `native` keeps contexts.
 
 #[cfg(feature = "native")]
 extern crate std;
@@ -10,7 +10,7 @@ extern crate std;
 use core::cell::Cell;
 use zstd_safe::{CCtx, DCtx};
 
-/// A context that goes back to its thread when it is dropped.
+/// A context that becomes its thread's idle context when it is dropped.
 pub(super) struct Reused<C: Context>(Option<C>);
 
 impl<C: Context> Reused<C> {
@@ -18,7 +18,7 @@ impl<C: Context> Reused<C> {
         Reused(None)
     }
 
-    /// Returns the context, or `None` without memory for it. It may be in the middle of someone else's frame.
+    /// Returns the context, or `None` if it cannot be allocated. The context may be in the middle of an earlier call's frame.
     pub(super) fn context(&mut self) -> Option<&mut C> {
         if self.0.is_none() {
             self.0 = C::replace_idle(None).or_else(C::create);
