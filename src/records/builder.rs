@@ -292,6 +292,8 @@ struct Totals {
     max_timestamp: i64,
     /// Whether each record gets the next offset, whichever it has.
     renumbers: bool,
+    /// Whether the records replace those of an existing batch, and so may have any timestamp.
+    is_rebuilding: bool,
 }
 
 /// The numbers of a record in wire format.
@@ -429,6 +431,11 @@ impl<'b> RecordBatchBuilder<'b> {
             header.batch_length.set(0);
         }
         Ok(RecordBatchBuilder { buf, settings, totals: Totals::new(&settings) })
+    }
+
+    /// Accepts any timestamp, because the records replace those of an existing batch.
+    pub(super) fn set_rebuilding(&mut self) {
+        self.totals.is_rebuilding = true;
     }
 
     /// Releases the buffer. [`resume`](Self::resume) continues the batch. If a builder is dropped instead, the records pushed
@@ -650,6 +657,7 @@ impl Totals {
             base_timestamp: settings.delete_horizon,
             max_timestamp: -1,
             renumbers: false,
+            is_rebuilding: false,
         }
     }
 
@@ -662,14 +670,15 @@ impl Totals {
         value: impl Field,
     ) -> Result<(Deltas, Self), BuildError> {
         settings.check_key(record.key)?;
-        if record.timestamp < -1 && record.offset.is_none() {
+        let stated_offset = record.offset.filter(|_| !self.renumbers);
+        if record.timestamp < -1 && stated_offset.is_none() && !self.is_rebuilding {
             return Err(BuildError::Timestamp);
         }
         let next = match self.last_offset {
             None => self.base_offset.or(record.offset).unwrap_or(0),
             Some(last) => last.checked_add(1).ok_or(BuildError::OffsetRange)?,
         };
-        let offset = record.offset.filter(|_| !self.renumbers).unwrap_or(next);
+        let offset = stated_offset.unwrap_or(next);
         if offset < next {
             return Err(BuildError::OffsetOrder);
         }
@@ -696,6 +705,7 @@ impl Totals {
             base_timestamp: Some(base_timestamp),
             max_timestamp: self.max_timestamp.max(record.timestamp),
             renumbers: self.renumbers,
+            is_rebuilding: self.is_rebuilding,
         };
         Ok((deltas, totals))
     }

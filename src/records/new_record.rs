@@ -20,7 +20,8 @@ pub struct NewRecord<'a> {
     /// only brokers write them.
     pub offset: Option<i64>,
     /// Milliseconds since the Unix epoch; -1 for none. A lower value is refused, because it would keep a broker from
-    /// compacting the partition. Only the copy of a stored record, which has an [`offset`](Self::offset), may have one.
+    /// compacting the partition. Only a stored record may have one: in a [rebuilt](super::RecordBatch::rebuild) batch, or
+    /// with its [`offset`](Self::offset) in a batch that is not [for Produce](super::RecordBatchBuilder::for_produce).
     pub timestamp: i64,
     /// The key. Null and empty are distinct.
     pub key: Option<&'a [u8]>,

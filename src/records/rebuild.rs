@@ -104,6 +104,7 @@ impl RecordBatch<'_> {
                 RecordBatchBuilder::start_for_produce(out, BatchSettings { base_sequence, ..settings })
             }
         }?;
+        builder.set_rebuilding();
         let codec = self.payload_codec();
         let records = if codec == Codec::None {
             self.assume_intact().records()

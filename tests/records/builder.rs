@@ -833,6 +833,8 @@ fn only_a_stored_record_may_have_a_time_before_1970() {
     builder.push(&NewRecord { timestamp: -1, ..new }).unwrap();
     builder.push(&NewRecord { offset: Some(1), ..new }).unwrap();
     let stored = builder.finish().unwrap();
+    let mut for_produce = RecordBatchBuilder::for_produce(&mut [], BatchSettings::default()).unwrap();
+    assert_eq!(for_produce.push(&NewRecord { offset: Some(1), ..new }), Err(BuildError::Timestamp));
     for recipient in [Recipient::Consumer, Recipient::Broker] {
         let mut out = [0; 256];
         let rebuilt = stored.rebuild(recipient, &mut [], &mut out, |record, batch| batch.push(&record.into())).unwrap();

@@ -1,7 +1,7 @@
 //! Chooses the codec for forwarding a topic's records from the codecs that its producers use.
 
 use kafka_view::compression::Codec;
-use kafka_view::records::{BatchSettings, Record, RecordBatchBuilder};
+use kafka_view::records::{BatchSettings, NewRecord, Record, RecordBatchBuilder};
 use kafka_view_client::outbox::Status;
 use kafka_view_client::producer::Compression;
 use std::time::Duration;
@@ -51,12 +51,11 @@ impl CodecSelector {
 pub fn fits_with_codec(record: Record<'_>, codec: Codec, limit: usize) -> bool {
     let mut plain = Vec::new();
     let mut compressed = vec![0; limit];
-    let result = RecordBatchBuilder::appending_for_produce(&mut plain, BatchSettings::default(), usize::MAX).and_then(
-        |mut builder| {
-            builder.push(&record.into())?;
+    let result =
+        RecordBatchBuilder::appending(&mut plain, BatchSettings::default(), usize::MAX).and_then(|mut builder| {
+            builder.push(&NewRecord { offset: None, timestamp: 0, ..record.into() })?;
             builder.finish()?.compress(codec, &mut compressed).map(drop)
-        },
-    );
+        });
     result.is_ok()
 }
 

@@ -64,12 +64,12 @@ pub fn batch(records: &[Record], (producer_id, producer_epoch, base_sequence): S
     }
     let settings = BatchSettings { producer_id, producer_epoch, base_sequence, ..Default::default() };
     let mut plain = Vec::new();
-    let mut builder = RecordBatchBuilder::appending_for_produce(&mut plain, settings, 1 << 30).unwrap();
-    for Record { timestamp, key, value, headers, .. } in records {
+    let mut builder = RecordBatchBuilder::appending(&mut plain, settings, 1 << 30).unwrap();
+    for (offset, Record { timestamp, key, value, headers, .. }) in (0..).zip(records) {
         let headers: Vec<_> = headers.iter().map(|(key, value)| RecordHeader::new(&key[..], bytes(value))).collect();
         let (timestamp, key, value, headers) = (*timestamp, bytes(key), bytes(value), headers[..].into());
-        // With an offset, which this builder replaces, a record may have any timestamp.
-        builder.push(&NewRecord { offset: Some(0), timestamp, key, value, headers }).unwrap();
+        // With an offset, a record may have any timestamp.
+        builder.push(&NewRecord { offset: Some(offset), timestamp, key, value, headers }).unwrap();
     }
     let plain = builder.finish().unwrap();
     let mut out = vec![0; plain.size()];
