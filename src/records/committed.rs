@@ -74,8 +74,8 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     /// `table` needs 33 bits for each transaction, and [`table_len`](Self::table_len) returns the total. For a list of at most 256
     /// transactions, one bit each is enough, and the filter then searches the whole list instead of an index.
     ///
-    /// A [generated](Items#generated-elements) list is copied into `table`, which then needs 4 more bytes, plus 16 for each
-    /// transaction.
+    /// A [generated](Items#generated-elements) list is copied into `table`, which then needs about 17 more bytes for each
+    /// transaction. `table_len` includes them.
     ///
     /// # Errors
     /// If `table` is too small. That is also the error for a generated list that changes its length.

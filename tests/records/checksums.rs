@@ -8,7 +8,7 @@ use kafka_view::records::{
     BatchSettings, Batches, BuildError, ControlRecord, NewRecord, ReadCommitted, Recipient, RecordBatch,
     RecordBatchBuilder, RecordReader,
 };
-use kafka_view::{DecodeError, DecodeErrorKind as Kind, ReadError};
+use kafka_view::{DecodeError, DecodeErrorKind as Kind, ReadError, TaggedField};
 
 const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 const CRC_AT: usize = 17;
@@ -134,9 +134,10 @@ fn no_damage_makes_read_committed_drop_or_admit_a_record_silently() {
 
 #[test]
 fn read_committed_uses_a_generated_list() {
-    let other = AbortedTransaction { producer_id: 8, ..aborted() };
+    let tags = [TaggedField { tag: 7, bytes: b"new" }];
+    let other = AbortedTransaction { producer_id: 8, unknown_tagged_fields: (&tags).into(), ..aborted() };
     let list = kafka_view::array_from_iter([other, aborted()]);
-    let mut table = [0xff; 1 + 4 + 2 * 16];
+    let mut table = [0xff; 1 + 1 + 2 * 17 + 5]; // the bits, the count, the transactions and the tagged field
     assert_eq!(ReadCommitted::new(&list, &mut table[1..]).unwrap_err().needed, table.len());
     assert_eq!(committed(&transactions().concat(), ReadCommitted::new(&list, &mut table).unwrap()), Ok(vec![2]));
 }

@@ -5,10 +5,8 @@ use crate::wire::{Array, Items, Read, Reader, Write, Writer};
 
 pub(super) type AbortedItems<'a> = Items<'a, AbortedTransaction<'a>, AbortedTransactionView<'a>>;
 
-/// The first version of Fetch with such a list, where it is an int32 count and two int64 for each transaction.
-const VERSION: i16 = 4;
-const COUNT_LEN: usize = 4;
-const TRANSACTION_LEN: usize = 16;
+/// The first flexible version of Fetch, in which a copy can keep tagged fields.
+const VERSION: i16 = 12;
 
 /// A producer and an offset. Keys are ordered by producer first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,10 +29,13 @@ pub(super) enum AbortedList<'a, 't> {
 impl<'a, 't> AbortedList<'a, 't> {
     /// The number of bytes that the copy of a list takes: none unless the list is generated.
     pub(super) fn copy_len(items: AbortedItems<'_>) -> usize {
-        match AbortedList::stored(items) {
-            Some(_) => 0,
-            None => items.len().saturating_mul(TRANSACTION_LEN).saturating_add(COUNT_LEN),
+        if AbortedList::stored(items).is_some() {
+            return 0;
         }
+        let mut w = Writer::new(&mut [], VERSION, true);
+        items.write(&mut w);
+        // A list that cannot be counted cannot be copied either, which `new` reports.
+        w.count().unwrap_or(0)
     }
 
     /// `None` if a generated list does not fill `room`.
@@ -42,10 +43,10 @@ impl<'a, 't> AbortedList<'a, 't> {
         if let Some(list) = Self::stored(items) {
             return Some(list);
         }
-        let mut w = Writer::new(room, VERSION, false);
+        let mut w = Writer::new(room, VERSION, true);
         items.write(&mut w);
         w.finish().ok()?;
-        Some(AbortedList::Copied(Array::read(&mut Reader::new(room, VERSION, false))))
+        Some(AbortedList::Copied(Array::read(&mut Reader::new(room, VERSION, true))))
     }
 
     fn stored(items: AbortedItems<'a>) -> Option<Self> {
