@@ -44,6 +44,8 @@ impl Selection {
 
 impl Schema {
     /// Whether this version of the message has a field that may identify the entity, at any depth.
+    ///
+    /// A message can identify its topics by ID alone, so a rule on topics has to ask for [`Entity::TopicId`] too.
     #[must_use]
     pub fn has_entity(&'static self, entity: Entity, version: i16) -> bool {
         !Selection::new(self, version, Entities::of(&[entity]).candidates()).is_empty()

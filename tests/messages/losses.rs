@@ -186,6 +186,7 @@ fn a_partition_is_not_listed_twice_in_a_row() {
     assert!(has_duplicate(&[(0, &[5]), (1, &[3, 4, 4, 5])]));
     assert!(has_duplicate(&[(1, &[0, 1]), (1, &[1])]));
     assert!(has_duplicate(&[(1, &[0]), (1, &[]), (1, &[0])]));
+    assert!(has_duplicate(&[(1, &[0]), (2, &[]), (1, &[0])]));
     assert!(!has_duplicate(&[(0, &[0])]));
     assert!(!has_duplicate(&[(1, &[0, 1]), (1, &[2]), (2, &[2])]));
 }

@@ -30,7 +30,7 @@ pub fn check(input: Input<'_>, settings: &Settings) {
 fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
     encode_checked(&ShareFetchRequest::from(*view), version);
 
-    let listed = Vec::from_iter(view.topics.iter().filter(|topic| !topic.partitions.is_empty()));
+    let listed = Vec::from_iter(view.topics);
     let partitions =
         Vec::from_iter(listed.iter().map(|topic| Vec::from_iter(topic.partitions.iter().map(FetchPartition::from))));
     let topics =
