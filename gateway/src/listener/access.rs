@@ -158,6 +158,7 @@ impl Rights {
         let keys = [
             ("prefix", other.prefix.is_some() && self.prefix != other.prefix),
             ("read_only", !self.read_only && other.read_only),
+            ("spool", !self.has_spool && other.has_spool),
             ("apis", self.has_more_apis(other)),
         ];
         keys.into_iter().find_map(|(key, is_lifted)| is_lifted.then_some(key))

@@ -43,15 +43,6 @@ fn check_shared_authorities(config: &Config, acceptors: &[Option<Acceptor>]) -> 
             if let Some(key) = rights.lifted_restriction(their_rights) {
                 return Err(Error::SharedAuthority { own: own.listen, other: other.listen, key });
             }
-            // A spool does not count as a restriction, because its producers may also be meant to consume at an ordinary
-            // listener.
-            if own.spool.is_none() && other.spool.is_some() {
-                warn!(
-                    "listener {} admits the producers of the spool at {}, because they share a CA in client_ca: set \
-                     client_subjects if they should only produce",
-                    own.listen, other.listen
-                );
-            }
         }
     }
     Ok(())

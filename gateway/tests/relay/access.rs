@@ -129,11 +129,13 @@ fn a_shared_ca_is_refused_if_it_lifts_a_restriction() {
 }
 
 #[test]
-fn a_spool_may_share_its_ca_with_a_listener_for_consumers() {
+fn the_producers_of_a_spool_are_not_admitted_at_an_ordinary_listener_by_default() {
     let site = Site::new();
     let spool = "spool = { dir = 'spool', topics.readings = { size = '16MiB', partitions = 1 } }";
-    let log = site.files.check(&format!("{spool}\n{0}[[listener]]\nlisten = 9200\n{0}", site.mtls)).unwrap().1;
-    assert!(log.contains(":9200 admits the producers of the spool") && !log.contains(":9092 admits"), "{log}");
+    let settings = format!("{spool}\n{0}[[listener]]\nlisten = 9200\n{0}", site.mtls);
+    let error = site.files.check(&settings).unwrap_err();
+    assert!(error.contains(":9200 would admit") && error.contains("despite its spool,"), "{error}");
+    site.files.check(&format!("{settings}client_subjects = ['CN=*']")).unwrap();
 }
 
 /// A client's certificate, which can change while the client keeps its sessions.
