@@ -14,22 +14,29 @@ pub(super) struct FetchSupply {
     /// The number of acquired offsets.
     pub offset_count: u32,
     pub throttle_ms: u32,
+    pub has_topics: bool,
     pub has_partition_error: bool,
     has_redelivery: bool,
 }
 
 impl FetchSupply {
-    pub const NONE: Self =
-        FetchSupply { offset_count: 0, throttle_ms: 0, has_partition_error: false, has_redelivery: false };
+    pub const NONE: Self = FetchSupply {
+        offset_count: 0,
+        throttle_ms: 0,
+        has_topics: false,
+        has_partition_error: false,
+        has_redelivery: false,
+    };
 
     pub fn add_range(&mut self, range: AcquiredRange) {
         self.offset_count = self.offset_count.saturating_add(range.offset_count());
         self.has_redelivery |= range.is_redelivered();
     }
 
-    /// Whether the broker has replaced the response with an empty one, because of a quota.
+    /// Whether the broker has replaced the response with an empty one, because of a quota. A gateway also adds a throttle
+    /// time to a complete response, which has topics.
     pub fn is_dropped(&self) -> bool {
-        self.throttle_ms > 0 && self.offset_count == 0
+        self.throttle_ms > 0 && !self.has_topics
     }
 }
 

@@ -196,7 +196,10 @@ impl ShareFetchReader {
                     self.locked_until = estimate_lock_expiry(brokers, sessions, socket);
                     sessions.sockets[socket].is_socket_contended = brokers.sockets[socket].is_draining();
                 }
-                Event::ShareFetchableTopicResponse(part) => self.topic_id = part.topic_id().unwrap_or(self.topic_id),
+                Event::ShareFetchableTopicResponse(part) => {
+                    self.summary.supply.has_topics = true;
+                    self.topic_id = part.topic_id().unwrap_or(self.topic_id);
+                }
                 Event::PartitionData(part) => {
                     let is_end = part.is_end();
                     if let (Some(index), Some(code), Some(ack_code)) =

@@ -20,6 +20,8 @@ pub enum Fault {
     /// The response pauses in the middle.
     Stall(u64),
     Throttle(i32),
+    /// Answers a ShareFetch with only this throttle time, as Kafka does over a quota.
+    ThrottleAndDrop(i32),
     /// The request fails without effect.
     Error(ErrorCode),
     /// One partition, counted through all topics, fails without effect.

@@ -63,7 +63,7 @@ impl<'a> Request<'a> {
     }
 
     pub fn throttle_ms(&self) -> i32 {
-        if let Fault::Throttle(ms) = self.fault { ms } else { 0 }
+        if let Fault::Throttle(ms) | Fault::ThrottleAndDrop(ms) = self.fault { ms } else { 0 }
     }
 }
 

@@ -115,6 +115,9 @@ impl Cluster {
             // The records stay acquired.
             return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
         }
+        if let Fault::ThrottleAndDrop(throttle_time_ms) = request.fault {
+            return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
+        }
         for at in results.keys() {
             reads.entry(*at).or_default();
         }

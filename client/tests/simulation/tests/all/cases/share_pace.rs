@@ -168,13 +168,28 @@ fn a_quota_costs_no_job_its_last_deliveries_if_batches_exceed_the_buffer() {
     Fleet::with(&mut world, &config, 1, 2000, |fleet| fleet.finish());
 }
 
+/// A gateway adds its throttle time to a response that has the result of an acknowledgement, and drops nothing.
+#[test]
+fn a_throttled_response_with_a_topic_causes_no_long_pause() {
+    with_workers(1, |fleet, writer| {
+        writer.write(fleet.world, 0, 1);
+        run_jobs(fleet, 1);
+        fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(1000)]);
+        fleet.run_for(3000);
+        assert!(fleet.world.cluster.faults.is_script_finished());
+        writer.write(fleet.world, 0, 1);
+        let elapsed_ms = run_jobs(fleet, 1);
+        assert!(elapsed_ms < 2000, "{elapsed_ms} ms");
+    });
+}
+
 #[test]
 fn a_brief_request_quota_does_not_slow_a_later_burst() {
     for (is_trickling, record_len) in [(false, 1000), (true, 1000), (false, 10_000), (true, 10_000)] {
         with_workers(1, |fleet, writer| {
             writer.write(fleet.world, 0, 1);
             run_jobs(fleet, 1);
-            fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(1000)]);
+            fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::ThrottleAndDrop(1000)]);
             let earlier_fetches = fetch_count(fleet.world);
             fleet.run_for(10_000);
             assert_eq!(fetch_count(fleet.world), earlier_fetches + 1, "the worker should pause");
@@ -199,7 +214,7 @@ fn a_moved_partition_does_not_wait_for_the_pause_of_its_former_leader() {
     Fleet::with(&mut world(1), &config, 1, 2000, |fleet| {
         writer.write(fleet.world, 0, 1);
         run_jobs(fleet, 1);
-        fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(100); 4]);
+        fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::ThrottleAndDrop(100); 4]);
         fleet.run_for(80_000);
         let earlier_fetches = fetch_count(fleet.world);
         writer.write(fleet.world, 0, 1);
