@@ -66,8 +66,8 @@ pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, p
     found.len() + hidden
 }
 
-/// Checks the batches that get no rows, and returns their number. `first` is the index of the first one. Of their errors, only
-/// the first is described.
+/// Checks the batches that get no rows, and returns their number. `first` is the index of the first one. Only the first
+/// error is reported in full, and the others are counted.
 fn check_hidden(
     rows: &mut Rows,
     batches: Batches<'_>,

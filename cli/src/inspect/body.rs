@@ -1,7 +1,7 @@
 //! The values of a header or a body, as JSON and `diff` see them.
 //!
-//! An array is only a place in the input, and decodes its elements one at a time. So a message of any size takes little
-//! memory, at the price of one walk for each level of nested arrays.
+//! An array stores only its position in the input, and decodes its elements on demand. A message of any size therefore
+//! needs little memory, at the cost of one pass per level of nested arrays.
 
 mod cursor;
 
@@ -103,9 +103,10 @@ pub(crate) struct Array<'a> {
     pub(crate) len: usize,
     /// The struct of its elements, if they are structs.
     struct_id: Option<u8>,
-    /// The place before the first element.
+    /// A cursor before the first element.
     first: Box<Cursor<'a>>,
-    /// A later duplicate of a tagged field may replace the value that has them.
+    /// Whether the array's bytes contain unknown tagged fields. They may not be visited, because a later duplicate of a
+    /// tagged field replaces the value that contains them.
     may_have_unknown: bool,
 }
 
@@ -131,7 +132,7 @@ impl<'a> Array<'a> {
 pub(crate) struct Struct<'a> {
     /// Its fields, in the order of the schema. Tagged fields with their default value are omitted.
     pub(crate) members: Vec<Member<'a>>,
-    /// The place before the first tagged field, if there is one.
+    /// A cursor before the first tagged field, if there is one.
     tags: Option<Box<Cursor<'a>>>,
     /// Whether one of its own tagged fields is not in the schema.
     has_own_unknown: bool,

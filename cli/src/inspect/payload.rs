@@ -45,7 +45,7 @@ pub(crate) fn each_record(
     codec_fault.map_or(Ok(rest), Err)
 }
 
-/// The records of a batch that has been checked already, to read them again.
+/// Reads the records of a batch again, after the batch has been checked.
 pub(crate) struct Payload<'a> {
     batch: RecordBatch<'a>,
     decompressed: Option<Vec<u8>>,

@@ -29,10 +29,10 @@ pub enum Region {
     Rest,
 }
 
-/// What a row stands for among the values of a message.
+/// Which of a message's values a row represents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Nothing of its own: a length, a number in a batch header, or bytes that are not shown.
+    /// No value: a length, a number in a batch header, or bytes that are not shown.
     Encoding,
     /// A header, a body, or a message in a bytes field.
     Part { message: Message, version: i16 },
@@ -69,9 +69,9 @@ pub struct Row {
     pub about: String,
     /// The part of the message that it belongs to.
     pub region: Region,
-    /// What it stands for.
+    /// Which value the row represents.
     pub role: Role,
-    /// Whether an error leaves its value incomplete or in doubt.
+    /// Whether an error makes the row's value incomplete or unreliable.
     pub is_damaged: bool,
 }
 
@@ -180,7 +180,7 @@ impl Rows {
         Rows { are_batches_intact: self.are_batches_intact, ..Rows::within(self.budget.clone()) }
     }
 
-    /// The correct checksum of a batch.
+    /// The checksum that a batch should have. It is not computed again if the batch has been verified.
     pub(super) fn checksum(&self, batch: &RecordBatch<'_>) -> u32 {
         if self.are_batches_intact { batch.crc() } else { batch.compute_crc() }
     }

@@ -39,7 +39,7 @@ pub(crate) struct Mask {
     action: Action,
     has_found: Cell<bool>,
     has_reported: Cell<bool>,
-    /// The secrets that were overwritten last.
+    /// The ranges that were masked in the most recent input that contained secrets.
     masked: RefCell<Vec<Range<usize>>>,
 }
 
@@ -119,7 +119,7 @@ impl Mask {
         self.apply(bytes, |found| found.body(start..bytes.len(), message, version))
     }
 
-    /// The parts of the last input with secrets that were overwritten. They ascend and do not overlap.
+    /// Returns the masked ranges of the most recent input that contained secrets. The ranges are sorted and do not overlap.
     pub(crate) fn take_masked(&self) -> Vec<Range<usize>> {
         let mut ranges = self.masked.take();
         ranges.retain(|range| !range.is_empty());

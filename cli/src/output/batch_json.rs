@@ -44,7 +44,7 @@ pub(crate) fn log_batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>)
 /// A batch without its records, for `json --lines`. `is_intact` is the result of verifying its checksum.
 pub(crate) fn wire_batch_json(batch: &RecordBatch<'_>, is_intact: bool) -> Map<String, Value> {
     let mut json = header_json(batch, None, Shape::Wire);
-    // The key keeps its place.
+    // This replaces the null from `header_json`, so the order of the keys does not change.
     json.insert("crcOk".to_owned(), is_intact.into());
     json
 }

@@ -151,7 +151,7 @@ impl Page {
         write_document(title, assets, &bar, [&self.findings()].into_iter().chain(&self.sections).chain([&schemas]), out)
     }
 
-    /// What the reader must know, whichever message is shown.
+    /// The notices that appear above every message of the page.
     fn findings(&self) -> Markup {
         let faulty: Vec<_> = self.links.iter().filter(|link| link.has_errors).collect();
         html! {

@@ -1,4 +1,4 @@
-//! Writes JSON whose large parts are converted while they are written, so that it is never in memory as a whole.
+//! Streams JSON. Large values are converted while they are written, so the whole text is never in memory.
 
 use crate::value::{Hex, Safe};
 use base64::display::Base64Display;
@@ -19,7 +19,7 @@ pub(crate) enum Json<'a> {
     Hex(&'a [u8]),
     Base64(&'a [u8]),
     Object(Object<'a>),
-    /// An array, as a function that passes its elements on.
+    /// An array, as a function that passes each element to a callback.
     List(Box<dyn Fn(&mut AddElement<'_>) + 'a>),
 }
 
@@ -43,7 +43,7 @@ impl<'a> Json<'a> {
         Json::List(Box::new(elements))
     }
 
-    /// Writes it without white space.
+    /// Writes the value without whitespace.
     pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         Ok(serde_json::to_writer(SafeOutput(out), self)?)
     }
@@ -59,13 +59,13 @@ impl<'a> Json<'a> {
         if written.is_ok() { Ok(text) } else { Err(text) }
     }
 
-    /// Writes it as one line.
+    /// Writes the value as one line.
     pub(crate) fn write_line(&self, out: &mut dyn Write) -> io::Result<()> {
         self.write(out)?;
         writeln!(out)
     }
 
-    /// Writes it with a line for each value.
+    /// Pretty-prints the value.
     pub(crate) fn write_indented(&self, out: &mut dyn Write) -> io::Result<()> {
         serde_json::to_writer_pretty(SafeOutput(out), self)?;
         writeln!(out)

@@ -1,4 +1,4 @@
-//! A walk that knows its message and its place in the input.
+//! A walk that tracks its message and its position in the input.
 
 use kafka_view::DecodeError;
 use kafka_view::messages::Message;

@@ -4,7 +4,7 @@ use kafka_view::messages::Message;
 use kafka_view::schema::Secret;
 use std::sync::LazyLock;
 
-/// Whether a message has a field that is secret whatever its value. Most configs are harmless.
+/// Whether a message has a field that is secret regardless of its value. Most configs are harmless.
 pub(super) fn has_secret_field(message: Message) -> bool {
     let structs = message.schema().struct_ids().filter_map(|id| message.names().struct_info(id));
     structs.flat_map(|of| of.fields).any(|info| info.secret.is_some_and(|kind| kind != Secret::ConfigValue))

@@ -1,4 +1,4 @@
-//! A set of offsets that takes an eighth of the size of its input, however many ranges are added.
+//! A set of offsets, stored as a bitmap. It uses one bit per byte of input, however many ranges are added.
 
 use std::ops::Range;
 
@@ -12,7 +12,7 @@ pub(super) struct Spans {
 }
 
 impl Spans {
-    /// Adds a range. Ranges must ascend.
+    /// Adds a range. Ranges must be added in ascending order.
     pub(super) fn push(&mut self, span: Range<usize>) {
         let origin = *self.origin.get_or_insert(span.start);
         let mut at = span.start - origin;

@@ -1,6 +1,6 @@
 // The bytes that rows describe.
 
-/** Bytes as a string with one character each. */
+/** Bytes as a string with one character per byte. */
 const binary = (bytes) => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
 const lowerAscii = (text) => text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 
@@ -40,7 +40,7 @@ class Bytes {
     return this.#values.subarray(from - this.start, to - this.start);
   }
 
-  /** Bytes in hex for the reader, who must not take a mask for data. */
+  /** Bytes in hex for display. Masked bytes are marked, so that they do not look like data. */
   show(from, to) {
     const show = (byte, i) => (this.#masked[from - this.start + i] ? '**' : hex(byte));
     return Array.from(this.slice(from, to), show).join(' ');

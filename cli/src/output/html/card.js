@@ -20,7 +20,7 @@ class Card {
     this.message = view.message;
     this.content = element('div', { class: 'content' });
     this.notice = element('p', { class: 'notice', role: 'status' });
-    // The buttons outlast a change of the selection, so that they keep the focus.
+    // The buttons are reused when the selection changes, so that they keep the focus.
     const button = (text, onclick) => element('button', { onclick }, text);
     this.copyHex = button('Copy hex', () => this.#copyHex());
     this.copyJson = button('Copy JSON', () => this.#copyJson());

@@ -20,8 +20,8 @@ pub(super) fn to_script(
     PreEscaped(data(input, message, values, masked).to_string().replace('<', "\\u003c"))
 }
 
-/// `Message` in `message.js` reads the numbers of a row in this order. Its texts are indices of `texts`, because most texts occur
-/// many times.
+/// `Message` in `message.js` reads the numbers of a row in this order. A row's strings are stored as indices into `texts`,
+/// because most strings occur many times.
 fn data(input: &[u8], message: &Explained, values: Values, masked: &[Range<usize>]) -> Value {
     let mut texts = Texts::default();
     let rows: Vec<_> = message
@@ -54,14 +54,14 @@ fn data(input: &[u8], message: &Explained, values: Values, masked: &[Range<usize
     data
 }
 
-/// The starts and ends of ascending ranges, cut to a span.
+/// The starts and ends of ascending ranges, clipped to a span.
 fn within(ranges: &[Range<usize>], span: Range<usize>) -> Vec<[usize; 2]> {
     let first = ranges.partition_point(|range| range.end <= span.start);
     let overlapping = ranges.iter().skip(first).take_while(|range| range.start < span.end);
     overlapping.map(|range| [range.start.max(span.start), range.end.min(span.end)]).collect()
 }
 
-/// Texts and their numbers.
+/// Interns strings, and numbers them.
 #[derive(Default)]
 struct Texts<'a> {
     all: Vec<&'a str>,

@@ -12,7 +12,7 @@ const NO_JSON = {
 /** Whether a row is a plain number outside the documents, such as a length. */
 const isPlainNumber = (row) => !row.pointer && !row.children && /^-?\d+$/.test(row.value);
 
-/** Whether a row stands for a value. Others only belong to the encoding, or count what is not shown. */
+/** Whether a row represents a value. Other rows are only part of the encoding, or count hidden elements. */
 const hasJson = (row) => row.document !== undefined || row.pointer !== '' || isPlainNumber(row);
 
 /** Returns the JSON of a row as `{ text }`, or else the reason as `{ refusal }`. */

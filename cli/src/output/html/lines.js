@@ -91,7 +91,7 @@ class Lines {
     return this.blocks[Math.floor(line / Lines.BLOCK)]?.children[line % Lines.BLOCK];
   }
 
-  /** Draws a line, and scrolls until it is visible. A line that a pointer can reach stays under that pointer. */
+  /** Draws a line, and scrolls until it is visible. A nearby line scrolls no further than necessary. */
   reveal(line) {
     this.fill(Math.floor(line / Lines.BLOCK));
     const found = this.drawn(line);

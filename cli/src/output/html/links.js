@@ -1,6 +1,6 @@
 // Converts between selections and the parameters `at` and `field` of an address.
 
-/** The name of a field in links, such as `Responses.Partitions.Records`. All elements of an array have the same. */
+/** The name of a field in links, such as `Responses.Partitions.Records`. All elements of an array share one name. */
 function nameOf(message, row) {
   const path = message.path(row);
   const isNamed = (outer) => !outer.name.endsWith(']') && (outer === row || outer.name !== 'tagged_fields');

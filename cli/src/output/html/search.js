@@ -9,7 +9,7 @@ class MessageSearch {
     this.messages = messages;
   }
 
-  /** Marks the rows that match, and selects the first one from the selection on. */
+  /** Marks the rows that match, and selects the first match at or after the selection. */
   find(query) {
     const { messages } = this;
     const hitsIn = (section, number) => {
@@ -84,7 +84,7 @@ class ApiSearch {
     });
   }
 
-  /** Shows the APIs that match. Case and the separators between words do not count. */
+  /** Shows the APIs that match. Ignores case and the separators between words. */
   find(text) {
     const query = text.toLowerCase().replace(/[\s_-]/g, '');
     const isExact = ({ addresses }) => addresses.has(query);

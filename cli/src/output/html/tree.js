@@ -16,7 +16,7 @@ class Tree {
     this.#listenToKeys();
   }
 
-  /** Draws the rows that are not in a folded one. */
+  /** Draws the rows that folding does not hide. */
   layOut() {
     this.#shown = [];
     let end = 0;
@@ -25,7 +25,7 @@ class Tree {
         this.#shown.push(row);
         if (this.#folded.has(row)) end = row.end;
       }
-      // A row in a folded one shares its line.
+      // A hidden row shares the line of its folded ancestor.
       row.line = this.#shown.length - 1;
     }
     this.lines.reset(this.#shown.length);
@@ -103,7 +103,7 @@ class Tree {
     field?.setAttribute('tabindex', 0);
   }
 
-  /** Shows the row that is pointed at in place of an old one. */
+  /** Moves the hover highlight from the old row to the current one. */
   showPointed(old) {
     this.lines.drawn(old?.row.line)?.classList.remove('near');
     this.lines.drawn(this.view.pointed?.row.line)?.classList.add('near');
@@ -142,7 +142,7 @@ class Tree {
     });
   }
 
-  /** The keys are those that the ARIA practices recommend for trees. */
+  /** Handles the keys that the ARIA Authoring Practices recommend for trees. */
   #listenToKeys() {
     this.element.addEventListener('keydown', (event) => {
       const row = this.#current;

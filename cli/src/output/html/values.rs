@@ -1,5 +1,5 @@
-//! Gives a page the full values of a message, of which its rows show only the beginning: the command's own JSON of each header,
-//! body and batch, and the decompressed records.
+//! Collects the full values of a message for a page, because the rows show only the beginning of each value. The page embeds
+//! the command's own JSON of each header, body and batch, and the decompressed records.
 
 use crate::inspect::Explained;
 use crate::inspect::body::Struct;
@@ -16,13 +16,13 @@ use kafka_view::messages::Message;
 use kafka_view::records::{Batches, RecordBatch};
 use serde_json::{Map, Value};
 
-/// The number of bytes that a page spends on the JSON of headers and bodies, and again on records.
+/// The limit on a page's JSON of headers and bodies, in bytes. Records have a separate limit of the same size.
 const ROOM: usize = 16 << 20;
 
 /// The values of one message. The keys of the maps are the indices of rows.
 #[derive(Default)]
 pub(super) struct Values {
-    /// For each row, the keys that lead to its value from the value of the row around it, such as `records/3`. Empty if it
+    /// For each row, the keys that lead to its value from its parent's value, such as `records/3`. Empty if the row
     /// has a document, or no value.
     pub(super) pointers: Vec<String>,
     /// The JSON of each header, body and batch as a compact text, or null if the page has no room for it.
@@ -43,9 +43,9 @@ impl Converter {
     pub(super) fn convert(&mut self, input: &[u8], message: &Explained) -> Values {
         self.budget.earn(message.end.saturating_sub(message.start));
         let mut values = Values::default();
-        // The decompressed records of the last batch, until their row follows.
+        // Holds the decompressed records of the last batch until the loop reaches their row.
         let mut decompressed = None;
-        // The roles of the rows around the next one.
+        // The roles of the next row's ancestors.
         let mut open = Vec::new();
         for (index, row) in message.rows.iter().enumerate() {
             open.truncate(row.depth);
@@ -93,7 +93,7 @@ impl Converter {
     }
 }
 
-/// The space in a page for one kind of value. After one text does not fit, no work is spent on the others.
+/// The space in a page for one kind of value. Once a value does not fit, all later values are skipped.
 #[derive(Default)]
 struct Room {
     used: usize,
@@ -131,7 +131,7 @@ fn pointer(row: &Row, outer: Option<Role>) -> String {
     }
 }
 
-/// What `json` prints for a header or a body, without white space. If it is invalid, these are the fields before the error.
+/// What `json` prints for a header or a body, without whitespace. If it is invalid, these are the fields before the error.
 /// Returns `None` if that takes more than `limit` bytes.
 fn part_json(message: Message, version: i16, bytes: &[u8], limit: usize) -> Option<String> {
     struct_json(Struct::salvage(message, version, bytes, 0)).text_within(limit).ok()

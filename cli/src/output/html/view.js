@@ -1,6 +1,6 @@
-// Keeps the bytes, the tree and the card of a message on the same selection.
+// Synchronizes the selection between the bytes, the tree and the card of a message.
 
-/** Shows a message. Something in it is selected, and something else may be pointed at. */
+/** Shows a message, with its selection and the field that the pointer hovers over. */
 class View {
   /** The grid or the tree, whichever the reader used last. The window follows the selection in it. */
   #pane;
@@ -11,7 +11,7 @@ class View {
     this.message = message;
     this.onSelect = onSelect;
     this.schema = new Schema(section.dataset.name);
-    // At first, no byte of the message as a whole is selected, which has no line in the tree.
+    // The initial selection is empty. Its row is the whole message, which has no line in the tree.
     this.selection = { row: message.rows[0], from: message.bytes.start, to: message.bytes.start };
     this.grid = new Grid(this);
     this.tree = new Tree(this);

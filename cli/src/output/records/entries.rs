@@ -222,7 +222,7 @@ impl<'i> Entries<'i> {
         self.allowance = self.allowance.saturating_add(size).min(MAX_ALLOWANCE);
     }
 
-    /// Skips an entry of this size without loading it. If the input ends inside it, it is a tail of this `kind`.
+    /// Skips `size` bytes without loading them, and returns `entry`. If the input ends first, returns a tail of this `kind`.
     fn skip(&mut self, size: usize, entry: Entry<'static>, kind: TailKind) -> io::Result<Entry<'static>> {
         let buffered = self.bytes().len().min(size);
         self.start += buffered;

@@ -9,7 +9,7 @@ pub(super) struct Branch {
 }
 
 impl Branch {
-    /// The columns that the branches take in front of a name.
+    /// The width of the branches in front of a name, in columns.
     pub(super) const fn width(depth: usize) -> usize {
         2 * depth
     }
@@ -20,9 +20,9 @@ impl Branch {
 pub(super) struct Branches {
     /// The lines that were added but not taken yet.
     lines: VecDeque<Links>,
-    /// For each depth up to that of the last added line, the index of the last line there.
+    /// The index of the latest line at each depth, down to the line that was added last.
     last_added: Vec<Option<usize>>,
-    /// For each depth up to that of the last taken line, whether a later line continues the branch.
+    /// Whether a later line continues the branch at each depth, down to the line that was taken last.
     continues: Vec<bool>,
 }
 
@@ -51,7 +51,7 @@ impl Branches {
         self.lines.is_empty()
     }
 
-    /// Returns the branch of the next line, after all lines were added.
+    /// Returns the branch of the next line. All lines must have been added.
     pub(super) fn take(&mut self, depth: usize) -> Branch {
         let links = self.lines.pop_front().unwrap_or_default();
         let guide = |continues: bool| if continues { "│ " } else { "  " };

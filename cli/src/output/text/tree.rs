@@ -35,7 +35,7 @@ impl<'o> Text<'o> {
         lines.iter().try_for_each(|line| tree.write(line))
     }
 
-    /// Begins to measure a tree that is too large to keep its lines. They are made again for [`Text::begin_tree`].
+    /// Begins to measure a tree whose lines are too many to keep. The caller generates them again for [`Text::begin_tree`].
     pub(crate) fn outline(&self) -> Outline {
         Outline {
             width: self.line_width(),
