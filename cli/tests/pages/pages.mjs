@@ -73,6 +73,15 @@ test('links lead to fields and bytes', async () => {
   }
 });
 
+test('bytes of elements that have no rows are named after their list', async () => {
+  const topics = Array.from({ length: 2000 }, (_, i) => ({ name: `topic-${i}` }));
+  const body = kafkaView(['encode', 'MetadataRequest', '--version', '4'], JSON.stringify({ topics }));
+  await browser.open(page('hidden.html', ['explain', '--request', 'Metadata', '--version', '4', '--body', '-'], body));
+  const { selected, title } = await searchFor('topic-1999');
+  assert.match(selected, /^and \d+ more$/);
+  assert.equal(title, '10 bytes of Topics');
+});
+
 test('a search finds names, values, text and hex', async () => {
   await browser.open(captured());
   const search = async (text) => {

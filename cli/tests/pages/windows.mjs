@@ -123,6 +123,41 @@ test('the number of bytes on a line follows the width of the window', async () =
   }
 });
 
+// At 8 bytes on a line, all lines together are higher than an element can be in Chromium.
+test('selecting and scrolling reach every part of a message of 12 MB', async () => {
+  await browser.resize(390, 720);
+  await browser.open(oneLargeField(12e6));
+  const end = await browser.run(() => messages.view.message.bytes.end);
+  for (const at of [end - 2, end - 2000, 6e6, 6e6 + 2000, 2000]) {
+    await browser.run((offset) => messages.view.follow(String(offset)), at);
+    await browser.settle();
+    assert(await isInView(`b.lit[data-from="${at}"]`), `byte ${at}`);
+  }
+
+  /** Scrolls the bytes, and returns the offsets of the lines in view. */
+  const scroll = async (distance) => {
+    await browser.run((by) => document.querySelector('.bytes').scrollBy(0, by), distance);
+    await browser.settle();
+    return browser.run(() => {
+      const view = document.querySelector('.bytes').getBoundingClientRect();
+      const shown = [...document.querySelectorAll('[role=rowheader]')].filter((place) => {
+        const { top, bottom } = place.getBoundingClientRect();
+        return bottom > view.top && top < view.bottom;
+      });
+      return shown.map(({ textContent }) => parseInt(textContent, 16));
+    });
+  };
+  let lines = await scroll(1e8);
+  assert.equal(lines.at(-1), Math.floor((end - 1) / 8) * 8);
+  // A line is 24 pixels high. Scrolling by 15 lines skips none, also where it reaches empty blocks.
+  for (const by of [...Array(10).fill(-15), ...Array(10).fill(15)]) {
+    const expected = lines.map((offset) => offset + by * 8);
+    lines = await scroll(by * 24);
+    assert.deepEqual(lines.slice(1, 15), expected.slice(1, 15));
+  }
+  assert.equal((await scroll(-1e8))[0], 0);
+});
+
 test('at each width, names break only between their words, and nothing is wider than the window', async () => {
   for (const width of [390, 1000, 1280]) {
     await browser.resize(width, 720);

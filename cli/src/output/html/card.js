@@ -50,8 +50,7 @@ class Card {
   explain(selection) {
     const { row, from, to, absent } = selection;
     const hadFocus = this.content.contains(document.activeElement);
-    const whole = this.message.whole(row);
-    const isPart = from !== whole.from || to !== whole.to;
+    const isPart = this.message.isPart(selection);
     this.#explained = selection;
     this.notice.replaceChildren();
     this.tools.hidden = !row.parent && from === to;
@@ -97,8 +96,10 @@ class Card {
   }
 
   #describePart({ row, from, to }) {
+    // The row that counts the hidden elements of a list has no name of its own.
+    const { name } = /^and \d+ more$/.test(row.name) ? row.parent : row;
     return {
-      title: `${count(to - from, 'byte')} of ${row.name}`,
+      title: `${count(to - from, 'byte')} of ${name}`,
       about: '',
       facts: this.#bytesFacts(row, { from, to }),
     };

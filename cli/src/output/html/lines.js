@@ -5,6 +5,13 @@ class Lines {
   static BLOCK = 32;
   /** So few lines are always drawn, so that the browser's own search finds them. */
   static FEW = 512;
+  /**
+   * Browsers limit the height of an element to some millions of pixels, and to fewer when they zoom. Empty blocks shrink,
+   * so that together they are no higher than this number of lines.
+   */
+  static MOST = 1 << 16;
+  /** The least height of a line, in pixels. */
+  static LOWEST = 20;
 
   /** `draw` creates the element of a line. */
   constructor(root, scroller, draw) {
@@ -16,9 +23,10 @@ class Lines {
   /** Sets the number of lines and draws all again. */
   reset(length) {
     this.length = length;
+    const scale = Math.min(1, Lines.MOST / length);
     this.blocks = Array.from({ length: Math.ceil(length / Lines.BLOCK) }, (_, i) => {
       const lines = Math.min(Lines.BLOCK, length - i * Lines.BLOCK);
-      return element('div', { class: 'block', role: 'presentation', style: `--lines: ${lines}` });
+      return element('div', { class: 'block', role: 'presentation', style: `--lines: ${lines * scale}` });
     });
     this.root.replaceChildren(...this.blocks);
     this.filled = new Set();
@@ -31,17 +39,34 @@ class Lines {
     else if (this.scroller.clientHeight) this.fillVisible();
   }
 
+  /** Filling a block changes its height. The start, the end, or else the lines that are on the screen stay in place. */
   fillVisible() {
-    const view = this.scroller.getBoundingClientRect();
-    const first = this.blockAt(view.top);
-    const last = this.blockAt(view.bottom);
-    // Filling a block changes its height. The lines that are already on the screen must not move.
-    const visible = this.blocks.slice(first, last + 1);
-    const anchor = visible.find((block) => block.firstChild) ?? visible[0];
-    const before = anchor.getBoundingClientRect().top;
+    const { blocks, scroller } = this;
+    if (scroller.scrollTop < 1) {
+      this.fillAround(0);
+    } else if (scroller.scrollTop > scroller.scrollHeight - scroller.clientHeight - 1) {
+      this.fillAround(blocks.length - 1);
+      scroller.scrollTop = scroller.scrollHeight;
+    } else {
+      const view = scroller.getBoundingClientRect();
+      const first = this.blockAt(view.top);
+      const visible = blocks.slice(first, this.blockAt(view.bottom) + 1);
+      const firstFilled = visible.findIndex((block) => block.firstChild);
+      this.fillAround(first + Math.max(0, firstFilled));
+    }
+  }
+
+  /** Fills a block and all that can be in view with it, and empties distant ones. The block moves up by `distance`. */
+  fillAround(anchor, distance = 0) {
+    const top = () => this.blocks[anchor].getBoundingClientRect().top;
+    const wanted = top() - distance;
+    const inView = Math.ceil(this.scroller.clientHeight / (Lines.BLOCK * Lines.LOWEST));
+    const reach = this.length <= Lines.FEW ? Infinity : inView;
+    const first = Math.max(anchor - reach, 0);
+    const last = Math.min(anchor + reach + 1, this.blocks.length - 1);
     for (const block of this.filled) if (block < first - 1 || block > last + 1) this.empty(block);
-    for (let block = Math.max(first - 1, 0); block <= last + 1 && block < this.blocks.length; block++) this.fill(block);
-    const shift = anchor.getBoundingClientRect().top - before;
+    for (let block = first; block <= last; block++) this.fill(block);
+    const shift = top() - wanted;
     if (shift) this.scroller.scrollTop += shift;
   }
 
@@ -93,7 +118,9 @@ class Lines {
 
   /** Draws a line, and scrolls until it is visible. A nearby line scrolls no further than necessary. */
   reveal(line) {
-    this.fill(Math.floor(line / Lines.BLOCK));
+    const block = Math.floor(line / Lines.BLOCK);
+    const wasEmpty = !this.filled.has(block);
+    this.fill(block);
     const found = this.drawn(line);
     const place = found.getBoundingClientRect();
     const view = this.scroller.getBoundingClientRect();
@@ -101,10 +128,7 @@ class Lines {
     const top = view.top + (parseFloat(getComputedStyle(this.scroller).scrollPaddingTop) || 0);
     const isFar = place.bottom < top - place.height || place.top > view.bottom + place.height;
     const distance = isFar ? place.top - top - view.height / 3 : distanceInto(place, top, view.bottom);
-    if (distance) {
-      this.scroller.scrollTop += distance;
-      this.update();
-    }
+    if (distance || wasEmpty) this.fillAround(block, distance);
     return found;
   }
 }

@@ -63,6 +63,12 @@ class Message {
     return { row, from, to };
   }
 
+  /** Whether a selection has only some bytes of its row. */
+  isPart({ row, from, to }) {
+    const whole = this.whole(row);
+    return from !== whole.from || to !== whole.to;
+  }
+
   /** The selection of some bytes. */
   range(from, to) {
     return { row: this.bytes.around(from, to), from, to };

@@ -55,9 +55,10 @@ class View {
     this.onSelect();
   }
 
-  /** Scrolls until neither the bar nor the card covers the selection. */
+  /** Scrolls until neither the bar nor the card covers the selection. Only the grid can show a part of a field. */
   #scrollWindow() {
-    const place = this.#pane.reveal()?.getBoundingClientRect();
+    const pane = this.message.isPart(this.selection) ? this.grid : this.#pane;
+    const place = pane.reveal()?.getBoundingClientRect();
     const top = Math.max(0, document.querySelector('.bar').getBoundingClientRect().bottom);
     if (place) scrollBy(0, distanceInto(place, top + 8, this.card.coversFrom - 8));
   }
