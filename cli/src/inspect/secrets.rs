@@ -8,6 +8,7 @@ mod scan;
 mod spans;
 
 pub(crate) use rules::{has_credential, is_sasl_token};
+pub(crate) use scan::Found;
 
 use super::message::{StartsWith, What};
 use kafka_view::ApiKey;
@@ -15,7 +16,7 @@ use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::{Message, header::RequestHeaderView};
 use kafka_view::records::Record;
 use kafka_view::storage::Topic;
-use scan::{Found, STAR};
+use scan::STAR;
 use std::borrow::Cow;
 use std::cell::{Cell, LazyCell, RefCell};
 use std::io::{self, Write};
@@ -31,6 +32,26 @@ pub(crate) enum Secrets {
     Show,
     /// `--redact`
     Redact,
+}
+
+/// What a piece of a stream is.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Piece {
+    /// A frame with a request or a response.
+    Message(What),
+    /// A frame that may be a raw SASL token.
+    Token,
+    /// Bytes of unknown meaning, which may be the end of a secret.
+    Unknown,
+}
+
+/// Whether the client ID in the content of a request's frame may hold a part of a secret, as it does after a wrong length.
+pub(crate) fn has_secret_client_id(request: &[u8]) -> bool {
+    /// The ID follows the API key, the version, the correlation ID and its own length.
+    const START: usize = 10;
+    let mut found = Found::new(request);
+    found.message(0..request.len(), What::Requests, StartsWith::Header);
+    found.secrets.iter().any(|secret| secret.contains(&START))
 }
 
 /// Masks the secrets in one output.
@@ -153,9 +174,32 @@ impl Mask {
         self.apply(value, |found| found.value(0..value.len(), key, topic))
     }
 
-    /// Masks a raw SASL token after its length prefix.
-    pub(crate) fn token<'a>(&self, frame: &'a [u8]) -> Cow<'a, [u8]> {
-        self.apply(frame, |found| found.add(frame::PREFIX..frame.len()))
+    /// Finds the secrets to overwrite in a piece of a stream. A caller that shows any masks calls [`Mask::note_use`].
+    pub(crate) fn find<'a>(&self, bytes: &'a [u8], piece: Piece) -> Option<Found<'a>> {
+        if !self.overwrites() {
+            return None;
+        }
+        let mut found = Found::new(bytes);
+        match piece {
+            Piece::Message(what) => found.message(0..bytes.len(), what, StartsWith::Frame),
+            Piece::Token => found.add(frame::PREFIX..bytes.len()),
+            Piece::Unknown => found.add(0..bytes.len()),
+        }
+        (!found.is_empty()).then_some(found)
+    }
+
+    /// Masks all of a value.
+    pub(crate) fn whole(&self, secret: &[u8]) -> Option<Vec<u8>> {
+        self.find(secret, Piece::Unknown).map(|found| found.overwritten())
+    }
+
+    /// Records that the output has masks, for [`Mask::report`].
+    pub(crate) fn note_use(&self) {
+        self.has_found.set(true);
+    }
+
+    fn overwrites(&self) -> bool {
+        self.action == Action::Overwrite
     }
 
     /// Masks bytes of unknown meaning in full, because they may be the end of a secret. They cause no warning.
@@ -187,7 +231,7 @@ impl Mask {
             return bytes.into();
         }
         self.has_found.set(true);
-        if self.action != Action::Overwrite {
+        if !self.overwrites() {
             return bytes.into();
         }
         self.masked.replace(found.secrets.clone());

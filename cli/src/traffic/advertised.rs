@@ -69,7 +69,7 @@ impl Advertised {
             if request.api_key == ApiKey::FIND_COORDINATOR && self.0.get(&key).is_some_and(has_more) {
                 continue;
             }
-            let (client_id, time) = (context.client_id.clone(), entry.time.unwrap_or(0));
+            let (client_id, time) = (context.client.id.clone(), entry.time.unwrap_or(0));
             let new = Rc::new(Advertisement { target, hosts, port, request, client_id, client, broker, time });
             // The client may have another address of its own on the way there, such as a loopback address.
             if target != Target::Any {

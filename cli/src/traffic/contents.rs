@@ -1,6 +1,7 @@
 //! Decodes one message of a conversation and collects its facts, notes and errors.
 
-use super::entry::{Entry, What, Why};
+use super::entry::{ClientId, Entry, What, Why};
+use super::masking::Masked;
 use super::topics::{Topic, Topics};
 use crate::error::Fault;
 use crate::inspect::body::{Body, Struct};
@@ -25,7 +26,10 @@ const MAX_ERROR_MESSAGES: usize = 5;
 pub(super) struct Contents<'a> {
     /// The request itself, or the request that a response answers.
     pub(super) preamble: Option<RequestPreamble>,
+    pub(super) client_id: ClientId,
     pub(super) header_version: Option<i16>,
+    /// The header and the body.
+    content: &'a [u8],
     pub(super) header: &'a [u8],
     /// The fields of the header, if some of its tagged fields are unknown.
     pub(super) unusual_header: Option<Struct<'a>>,
@@ -83,9 +87,10 @@ impl Names {
 }
 
 impl<'a> Contents<'a> {
-    /// Decodes an entry. Learns the names of topics, and uses them.
-    pub(super) fn new(entry: &Entry<'a>, budget: &Budget, topics: &mut Topics) -> Self {
-        let mut contents = Contents::default();
+    /// Decodes the masked bytes of an entry. Learns the names of topics, and uses them.
+    pub(super) fn new(entry: &Entry<'_>, masked: &'a Masked<'_>, budget: &Budget, topics: &mut Topics) -> Self {
+        let mut contents =
+            Contents { client_id: masked.client_id.clone(), content: masked.content(), ..Contents::default() };
         match entry.what {
             What::Request { preamble, one_way, repeats, .. } => {
                 contents.add_message(entry, MessageKind::Request, preamble, preamble.api_version, budget, topics);
@@ -137,7 +142,7 @@ impl<'a> Contents<'a> {
 
     fn add_message(
         &mut self,
-        entry: &Entry<'a>,
+        entry: &Entry<'_>,
         kind: MessageKind,
         preamble: RequestPreamble,
         version: i16,
@@ -155,7 +160,7 @@ impl<'a> Contents<'a> {
             self.notes.push(format!("unknown {unknown}, not decoded"));
             return;
         };
-        let content = entry.content();
+        let content = self.content;
         let at = entry.span.end.saturating_sub(content.len());
         match read_header(kind, header_version, content) {
             Ok((rest, unusual_header)) => {
@@ -288,6 +293,11 @@ impl<'a> Contents<'a> {
 }
 
 impl Facts {
+    /// Whether the line of the message quotes any of its strings.
+    pub(super) fn has_strings(&self) -> bool {
+        !self.error_messages.is_empty() || self.names.as_ref().is_some_and(|names| !names.is_empty())
+    }
+
     fn add_error_code(&mut self, code: ErrorCode, path: &dyn Fn() -> String) {
         self.has_error_codes = true;
         self.is_in_error = code != ErrorCode::NONE;

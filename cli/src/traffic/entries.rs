@@ -109,6 +109,11 @@ impl<'a> Conversation<'a> {
         Budget::of(self.c2s.len().saturating_add(self.s2c.len()).saturating_mul(2))
     }
 
+    /// The number of bytes in the direction that has more.
+    pub(super) fn longest_stream(&self) -> usize {
+        self.c2s.len().max(self.s2c.len())
+    }
+
     /// The bytes of a direction.
     #[must_use]
     pub const fn stream(&self, dir: Dir) -> &'a [u8] {

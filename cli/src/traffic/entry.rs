@@ -33,11 +33,11 @@ impl<'a> Entry<'a> {
         self.bytes.get(prefix..).unwrap_or(&[])
     }
 
-    /// The ID of the client that sent the request or receives the response.
-    pub(super) fn client_id(&self) -> &ClientId {
+    /// The client that sent the request or receives the response.
+    pub(super) fn client(&self) -> &Client {
         match &self.what {
-            What::Request { client_id, .. } | What::Response { context: Context { client_id, .. }, .. } => client_id,
-            _ => &None,
+            What::Request { client, .. } | What::Response { context: Context { client, .. }, .. } => client,
+            _ => &Client { id: None, may_be_secret: false },
         }
     }
 
@@ -73,7 +73,7 @@ pub enum What {
         /// Whether another request with the same correlation id is in flight.
         repeats: bool,
         /// The client that sent it.
-        client_id: ClientId,
+        client: Client,
         /// Whether its client ID differs from the previous request's.
         is_new_client: bool,
     },
@@ -107,6 +107,15 @@ pub enum What {
 /// The id of a client, which may be null and need not be UTF-8.
 pub type ClientId = Option<Arc<[u8]>>;
 
+/// A client, as the header of a request names it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Client {
+    /// Its ID, without a mask.
+    pub id: ClientId,
+    /// Whether the ID may hold a part of a secret.
+    pub may_be_secret: bool,
+}
+
 /// Details of a request, kept until its response arrives.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Context {
@@ -114,6 +123,6 @@ pub struct Context {
     pub at: usize,
     /// The time of its last byte, in microseconds.
     pub time: Option<u64>,
-    /// The client id.
-    pub client_id: ClientId,
+    /// The client that sent it.
+    pub client: Client,
 }

@@ -4,7 +4,6 @@ use super::contents::Contents;
 use super::entry::{Entry, What};
 use crate::error::Fault;
 use crate::inspect::body::Body;
-use crate::inspect::secrets::Mask;
 use crate::output::body_json::{struct_json, unknown_json};
 use crate::output::json::{Json, Object};
 use std::io::{self, Write};
@@ -13,19 +12,16 @@ use std::io::{self, Write};
 pub(super) fn write(
     entry: &Entry<'_>,
     contents: &Contents<'_>,
-    mask: &Mask,
     more: Object<'_>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let masked =
-        contents.body_of.map(|(message, version)| (message, version, mask.body(contents.body, 0, message, version)));
     let mut line = place_and_header(entry, contents);
-    if let Some((message, version, bytes)) = &masked {
-        if contents.preamble.is_some_and(|preamble| preamble.api_version != *version) {
-            line.put("body_version", Json::of(*version));
+    if let Some((message, version)) = contents.body_of {
+        if contents.preamble.is_some_and(|preamble| preamble.api_version != version) {
+            line.put("body_version", Json::of(version));
         }
         // The error in an invalid body is among the faults.
-        if let Ok(body) = Body::read(*message, *version, bytes, 0) {
+        if let Ok(body) = Body::read(message, version, contents.body, 0) {
             line.append(body_keys(body));
         }
     }
@@ -57,7 +53,7 @@ fn place_and_header<'a>(entry: &'a Entry<'_>, contents: &'a Contents<'_>) -> Obj
         line.put("api_version", Json::of(preamble.api_version));
         line.put("api", Json::of(preamble.api_key.name()));
         line.put("correlation_id", Json::of(preamble.correlation_id));
-        line.put("client_id", entry.client_id().as_deref().map_or(Json::NULL, |id| Json::Text(id.into())));
+        line.put("client_id", contents.client_id.as_deref().map_or(Json::NULL, |id| Json::Text(id.into())));
         line.put("header_version", Json::of(contents.header_version));
         line.put("header_len", Json::of(contents.header.len()));
     }

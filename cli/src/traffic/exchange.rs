@@ -1,8 +1,8 @@
 //! Matches the responses on a connection to its requests.
 
-use super::entry::{ClientId, Context, What};
+use super::entry::{Client, Context, What};
 use super::judge::{Judge, MAX_OF_AN_ID, Requests, answered_version, correlation_id};
-use crate::inspect::secrets::is_sasl_token;
+use crate::inspect::secrets::{has_secret_client_id, is_sasl_token};
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
@@ -57,8 +57,8 @@ pub(super) struct Exchange {
     pub(super) owed_tokens: usize,
     /// The last request that was reported as overtaken by the response to a newer one, and its offset. Each is reported once.
     last_overtaken: Option<(RequestPreamble, usize)>,
-    /// The client ID of the last request. `None` before the first one; the ID itself can be null.
-    pub(super) client_id: Option<ClientId>,
+    /// The client of the last request. `None` before the first one.
+    pub(super) client: Option<Client>,
 }
 
 /// A request that waits for its response.
@@ -101,18 +101,18 @@ impl Exchange {
             Err(_) => return What::Fragment,
         };
         self.has_requests = true;
-        let (client_id, is_new_client) = self.client_id(content);
+        let (client, is_new_client) = self.client(content);
         let repeats = self.is_in_flight(preamble.correlation_id);
         if one_way {
             self.add_one_way(preamble, time.unwrap_or(0));
         } else {
-            let context = Context { at, time, client_id: client_id.clone() };
+            let context = Context { at, time, client: client.clone() };
             let after = self.one_way.take();
             self.in_flight.insert(at, Pending { request: preamble, context, is_invalid: false, after });
             self.by_id.insert((preamble.correlation_id, at));
             self.forget_stale(MAX_IN_FLIGHT, time);
         }
-        What::Request { preamble, one_way, repeats, client_id, is_new_client }
+        What::Request { preamble, one_way, repeats, client, is_new_client }
     }
 
     fn add_one_way(&mut self, request: RequestPreamble, time: u64) {
@@ -166,21 +166,23 @@ impl Exchange {
         }
     }
 
-    /// The client ID of a request, and whether it differs from the one before.
-    fn client_id(&mut self, content: &[u8]) -> (ClientId, bool) {
-        let Ok(header) = RequestHeaderView::of_any_version(content) else { return (None, false) };
+    /// The client of a request, and whether it differs from the one before.
+    fn client(&mut self, content: &[u8]) -> (Client, bool) {
+        let Ok(header) = RequestHeaderView::of_any_version(content) else { return (Client::default(), false) };
         let id = header.client_id.map(|id| id.as_bytes());
-        let is_same = match (header.request_api_key.request_header_version(header.request_api_version), id) {
+        let header_version = header.request_api_key.request_header_version(header.request_api_version);
+        let client = match (header_version, id, &self.client) {
             // This header has no client ID.
-            (Some(0), _) => return (None, false),
-            (Some(1 | 2), _) | (_, Some(_)) => self.client_id.as_ref().is_some_and(|last| last.as_deref() == id),
+            (Some(0), ..) => return (Client::default(), false),
             // Since Kafka 4.5, only the first request of a connection has it (KIP-1313).
-            (_, None) => self.client_id.is_some(),
+            (None | Some(3..), None, Some(last)) => last.clone(),
+            // An ID that an earlier request has shown to be harmless needs no search.
+            (_, _, Some(last)) if last.id.as_deref() == id && !last.may_be_secret => last.clone(),
+            _ => Client { id: id.map(Arc::from), may_be_secret: id.is_some() && has_secret_client_id(content) },
         };
-        if !is_same {
-            self.client_id = Some(id.map(Arc::from));
-        }
-        (self.client_id.clone().flatten(), !is_same)
+        let previous = self.client.replace(client.clone());
+        let is_new = previous.as_ref() != Some(&client);
+        (client, is_new)
     }
 
     /// Takes the content of a frame from the broker.
@@ -301,11 +303,11 @@ mod tests {
         let mut request = |version: u8, client_id: &[u8]| {
             let content = [&[0, 12, 0, version, 0, 0, 0, 7], client_id, &[0]].concat();
             match exchange.request(&content, 0, None) {
-                What::Request { client_id, is_new_client, .. } => (client_id, is_new_client),
+                What::Request { client, is_new_client, .. } => (client.id, is_new_client),
                 other => panic!("{other:?}"),
             }
         };
-        let app: ClientId = Some(Arc::from(&b"app"[..]));
+        let app = Some(Arc::from(&b"app"[..]));
         assert_eq!(request(4, b"\0\x03app"), (app.clone(), true));
         assert_eq!(request(5, b"\xff\xff"), (app.clone(), false));
         assert_eq!(request(4, b"\0\x03app"), (app, false));

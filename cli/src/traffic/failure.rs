@@ -120,7 +120,7 @@ impl Failure {
             Cause::BrokerProtocol(_) => exchange.unanswered().map(|(request, _)| request).collect(),
             _ => exchange.ignored().map(|pending| pending.request).collect(),
         };
-        Some(Failure { cause, unanswered, client_id: exchange.client_id.clone().flatten(), evidence })
+        Some(Failure { cause, unanswered, client_id: exchange.client.clone().and_then(|it| it.id), evidence })
     }
 
     /// A client could not connect to an address that a broker had advertised.

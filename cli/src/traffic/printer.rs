@@ -6,7 +6,7 @@ use super::entry::{ClientId, Entry, What};
 use super::entry_json;
 use super::failure::Failure;
 use super::lines::{Line, Lines};
-use super::masking::masked;
+use super::masking::Masked;
 use super::observation::{Observation, Outcome, Peers};
 use super::options::{Detail, Selection};
 use super::report::{BAD, DIM, fault_text, name_and_id, notes, print_details};
@@ -103,9 +103,10 @@ impl Traffic {
     pub fn show(&mut self, peers: &Peers, entry: &Entry<'_>, text: &mut Text<'_>) -> io::Result<()> {
         // A tree decompresses the records a second time.
         self.budget.earn(entry.bytes.len().saturating_mul(2));
-        let contents = Contents::new(entry, &self.budget, &mut self.topics);
+        let masked = Masked::new(entry, &self.mask);
+        let contents = Contents::new(entry, &masked, &self.budget, &mut self.topics);
         self.summary.account.add(entry);
-        if !self.is_selected(contents.preamble.map(|preamble| preamble.api_key), entry.client_id()) {
+        if !self.is_selected(contents.preamble.map(|preamble| preamble.api_key), &entry.client().id) {
             return Ok(());
         }
         if !self.selection.topic.is_empty() && !contents.facts.has_wanted_topic {
@@ -115,21 +116,28 @@ impl Traffic {
             return Ok(());
         }
         let latency = latency(entry);
-        self.summary.add(entry, &contents, entry.client_id(), latency);
+        self.summary.add(entry, &contents, latency);
+        masked.note_client_id(&self.mask);
         self.add_faults(peers, entry, &contents);
         if !self.is_shown(contents.facts.error.is_some() || damage(&contents).next().is_some(), latency) {
             return Ok(());
         }
         if self.detail.json {
-            return entry_json::write(entry, &contents, &self.mask, traffic_keys(peers, &contents, latency), text.out);
+            if contents.header_version.is_some() {
+                masked.note_values(&self.mask);
+            }
+            return entry_json::write(entry, &contents, traffic_keys(peers, &contents, latency), text.out);
         }
         let ((name, id), notes) = (&name_and_id(entry, &contents), &notes(entry, &contents));
         let (time, size) = (entry.time.unwrap_or(0), Some(entry.size()));
         self.lines.print(peers, &Line { time, dir: entry.dir, name, id, size, latency, notes }, text)?;
-        if self.detail.verbose > 0 && !matches!(entry.what, What::Skipped { .. }) {
+        let has_details = self.detail.verbose > 0 && !matches!(entry.what, What::Skipped { .. });
+        if has_details || contents.facts.has_strings() {
+            masked.note_values(&self.mask);
+        }
+        if has_details {
             writeln!(text.out)?;
-            let bytes = masked(entry, &self.mask);
-            print_details(text, (&bytes, 0), (entry, &contents), self.detail.verbose, &self.budget, &self.topics)?;
+            print_details(text, &masked, (entry, &contents), self.detail.verbose, &self.budget, &self.topics)?;
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::contents::{Contents, Facts, and_more};
 use super::entries::Conversation;
 use super::entry::{Context, Entry, What};
 use super::entry_json;
-use super::masking::masked;
+use super::masking::Masked;
 use super::stream::Dir;
 use super::topics::Topics;
 use crate::error::{Fault, Faults};
@@ -33,8 +33,13 @@ pub(crate) fn json(
     let (mut faults, mut done, budget) = (Faults::default(), 0_usize, conversation.budget());
     let mut topics = Topics::default();
     for entry in conversation {
-        let contents = Contents::new(&entry, &budget, &mut topics);
-        entry_json::write(&entry, &contents, mask, Object::default(), out)?;
+        let masked = Masked::new(&entry, mask);
+        let contents = Contents::new(&entry, &masked, &budget, &mut topics);
+        masked.note_client_id(mask);
+        if contents.header_version.is_some() {
+            masked.note_values(mask);
+        }
+        entry_json::write(&entry, &contents, Object::default(), out)?;
         add_faults(&mut faults, &entry, &contents);
         done = done.saturating_add(entry.span.len());
         progress(done);
@@ -88,20 +93,24 @@ pub(crate) fn print(
     progress: &mut dyn FnMut(usize),
 ) -> io::Result<Vec<String>> {
     let columns = Columns::of(conversation);
-    // The masked streams so far. Trees and grids show offsets in them.
-    let (mut c2s, mut s2c) = (Vec::new(), Vec::new());
+    // Trees and grids show offsets in a stream. One buffer serves both directions.
+    let mut buffer = vec![0; if detail > 0 { conversation.longest_stream() } else { 0 }];
     let (mut faults, mut done) = (Faults::default(), 0_usize);
     let mut totals = Totals::default();
     let (mut topics, budget) = (Topics::default(), conversation.budget());
     columns.print_headings(text)?;
     for entry in conversation.by_ref() {
-        let contents = Contents::new(&entry, &budget, &mut topics);
+        let masked =
+            if detail > 0 { Masked::at_its_offset(&entry, mask, &mut buffer) } else { Masked::new(&entry, mask) };
+        let contents = Contents::new(&entry, &masked, &budget, &mut topics);
+        masked.note_client_id(mask);
+        if detail > 0 || contents.facts.has_strings() {
+            masked.note_values(mask);
+        }
         columns.print(text, &entry, &contents)?;
         if detail > 0 {
             writeln!(text.out)?;
-            let bytes = if entry.dir == Dir::C2s { &mut c2s } else { &mut s2c };
-            bytes.extend_from_slice(&masked(&entry, mask));
-            print_details(text, (bytes, entry.span.start), (&entry, &contents), detail, &budget, &topics)?;
+            print_details(text, &masked, (&entry, &contents), detail, &budget, &topics)?;
         }
         totals.add(&entry);
         add_faults(&mut faults, &entry, &contents);
@@ -117,7 +126,7 @@ pub(crate) fn print(
 
 impl Columns {
     fn of(conversation: &Conversation<'_>) -> Self {
-        let longest = conversation.stream(Dir::C2s).len().max(conversation.stream(Dir::S2c).len());
+        let longest = conversation.longest_stream();
         let widths = conversation
             .known_requests()
             .map(|(id, api, version)| (api_and_version(api, version).len(), format!("#{id}").len()));
@@ -220,7 +229,7 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
         // Every request repeats the client id, so it is shown only when it changes.
         if is_new_client {
             let name = |id| format!("client {}", quoted(id));
-            notes.push((Style::new(), entry.client_id().as_deref().map_or_else(|| "no client ID".to_owned(), name)));
+            notes.push((Style::new(), contents.client_id.as_deref().map_or_else(|| "no client ID".to_owned(), name)));
         }
     }
     notes.extend(contents.notes.iter().map(|note| (UNUSUAL, note.clone())));
@@ -244,16 +253,16 @@ fn records_note(facts: &Facts) -> String {
     text
 }
 
-/// Prints the tree of an entry, and its bytes if `detail` is above 1. The entry begins at offset `at` of `bytes`, and
-/// ends with them.
+/// Prints the tree of an entry, and its bytes if `detail` is above 1.
 pub(super) fn print_details(
     text: &mut Text<'_>,
-    (bytes, at): (&[u8], usize),
+    masked: &Masked<'_>,
     (entry, contents): (&Entry<'_>, &Contents<'_>),
     detail: u8,
     budget: &Budget,
     topics: &Topics,
 ) -> io::Result<()> {
+    let (bytes, at) = (&*masked.bytes, masked.start);
     let kind = if entry.dir == Dir::C2s { MessageKind::Request } else { MessageKind::Response };
     let mut explained = match contents.preamble {
         Some(preamble) => {

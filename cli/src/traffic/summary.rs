@@ -131,11 +131,11 @@ impl Counts {
 }
 
 impl Summary {
-    pub(super) fn add(&mut self, entry: &Entry<'_>, contents: &Contents<'_>, client: &ClientId, latency: Option<u64>) {
+    pub(super) fn add(&mut self, entry: &Entry<'_>, contents: &Contents<'_>, latency: Option<u64>) {
         let Some(preamble) = contents.preamble else { return };
         let error = contents.facts.error.as_ref().map(|(code, _)| *code);
         self.all.add(entry, error, latency);
-        let groups = [group(&mut self.apis, &preamble.api_key), group(&mut self.clients, client)];
+        let groups = [group(&mut self.apis, &preamble.api_key), group(&mut self.clients, &contents.client_id)];
         groups.into_iter().flatten().for_each(|counts| counts.add(entry, error, latency));
     }
 

@@ -95,3 +95,45 @@ fn tokens_of_other_mechanisms_are_masked_without_their_handshake() {
         assert_eq!(outputs[0], outputs[1]);
     }
 }
+
+/// Checks each form of the output of `conversation` and `pcap`.
+fn assert_masked_in_every_form(request: &[u8], response: &[u8]) {
+    let files = [request, response].map(Temporary::new);
+    let capture = pcap(&Recording::of(&[(0, request), (1, response)]).segments(40_000, 1, 1448));
+    let conversation =
+        |flags: &[&str]| kafka_view(&[&["conversation", files[0].path(), files[1].path()], flags].concat(), b"");
+    for flags in [&[][..], &["-v"], &["--json"]] {
+        for output in [conversation(flags), show(flags, &capture)] {
+            assert!(!leaks(&output), "{flags:?}: {}", output.text());
+        }
+    }
+    for flags in [&["--summary"][..], &["--summary", "--json"]] {
+        assert!(!leaks(&show(flags, &capture)), "{flags:?}");
+    }
+    assert_masked(true, conversation);
+    assert_masked(true, |flags| show(flags, &capture));
+}
+
+#[test]
+fn in_the_message_of_an_error() {
+    let request = frame(&[b"\0\x2c\0\0\0\0\0\x02\0\x03app\0\0\0\0\0"]);
+    let message = b"\0\x26Invalid value password=\"hunter2secret\"";
+    let response = frame(&[b"\0\0\0\x02\0\0\0\0\0\0\0\x01\0\x28", message, b"\x04\0\x011"]);
+    assert_masked_in_every_form(&request, &response);
+    let capture = pcap(&Recording::of(&[(0, &request), (1, &response)]).segments(40_000, 1, 1448));
+    let masked = show(&[], &capture);
+    assert!(masked.text().contains("INVALID_CONFIG") && masked.stderr.contains("--show-secrets"), "{}", masked.text());
+    assert!(leaks(&show(&["--show-secrets"], &capture)));
+}
+
+#[test]
+fn in_a_header() {
+    // The length of the client ID includes the token. The response inherits that ID.
+    let request = frame(&[b"\0\x24\0\x01\0\0\0\x02\0\x1capp", &frame(&[TOKEN])]);
+    let response = frame(&[b"\0\0\0\x02\0\0\xff\xff", &[0; 12]]);
+    // A capture finds its connections by a valid request.
+    let versions = frame(&[b"\0\x12\0\0\0\0\0\x01\0\x03app"]);
+    assert_masked_in_every_form(&[&versions[..], &request].concat(), &response);
+    let with_tag = frame(&[b"\0\x24\0\x02\0\0\0\x02\0\x03app\x01\x09\x15", TOKEN, b"\x01\0"]);
+    assert_masked_in_every_form(&[&versions[..], &with_tag].concat(), b"");
+}

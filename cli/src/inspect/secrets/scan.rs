@@ -23,7 +23,7 @@ const METADATA_TOPIC_ID: Uuid = Uuid(1_u128.to_be_bytes());
 const CRC: Range<usize> = 17..21;
 
 /// The secrets found in an input. All ranges are offsets in that input.
-pub(super) struct Found<'a> {
+pub(crate) struct Found<'a> {
     input: &'a [u8],
     pub(super) secrets: Vec<Range<usize>>,
     /// Intact batches with secrets, which need a new checksum.
@@ -70,19 +70,24 @@ impl<'a> Found<'a> {
         self.secrets.push(secret);
     }
 
-    /// Returns the input without its secrets.
-    pub(super) fn overwritten(self) -> Vec<u8> {
-        let mut bytes = self.input.to_vec();
-        for secret in self.secrets {
-            bytes.get_mut(secret).unwrap_or_default().fill(STAR);
+    /// Overwrites the secrets in a copy of the input.
+    pub(crate) fn overwrite(&self, copy: &mut [u8]) {
+        for secret in &self.secrets {
+            copy.get_mut(secret.clone()).unwrap_or_default().fill(STAR);
         }
-        for batch in self.batches {
-            let crc = crc32c(bytes.get(batch.start + CRC.end..batch.end).unwrap_or_default());
-            if let Some(field) = bytes.get_mut(batch.start + CRC.start..batch.start + CRC.end) {
+        for batch in &self.batches {
+            let crc = crc32c(copy.get(batch.start + CRC.end..batch.end).unwrap_or_default());
+            if let Some(field) = copy.get_mut(batch.start + CRC.start..batch.start + CRC.end) {
                 field.copy_from_slice(&crc.to_be_bytes());
             }
         }
-        bytes
+    }
+
+    /// Returns the input without its secrets.
+    pub(crate) fn overwritten(&self) -> Vec<u8> {
+        let mut copy = self.input.to_vec();
+        self.overwrite(&mut copy);
+        copy
     }
 
     fn bytes(&self, span: Range<usize>) -> &'a [u8] {
