@@ -184,3 +184,60 @@ fn records_and_their_headers_are_compared() {
     // A fetch may end inside a batch.
     assert_eq!([compare(&a[..40], &a[..40]).status, compare(&a[..40], &b[..40]).status], [0, 1]);
 }
+
+/// The lines of the differences between two bodies in hex, with single spaces.
+fn changes(kind: &str, api: &str, version: &str, bodies: [&str; 2]) -> Vec<String> {
+    let [a, b] = bodies.map(|body| Temporary::new(&hex::decode(body).unwrap()));
+    let output = diff(&["--body", kind, api, "--version", version, a.path(), b.path()]);
+    let lines = output.text().lines().filter(|line| line.starts_with(['~', '+', '-']));
+    let lines: Vec<_> = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    assert_eq!(output.status, i32::from(!lines.is_empty()), "{}", output.stderr);
+    lines
+}
+
+#[test]
+fn strings_are_compared_as_bytes() {
+    let lines = changes("--request", "Heartbeat", "0", ["0001ff000000000000", "0001fe000000000000"]);
+    assert!(matches!(&lines[..], [line] if line.contains(r#"GroupId "\xff" "\xfe""#)), "{lines:?}");
+    // Elements with such keys are not each other's partners.
+    let topics = ["ff", "fe"].map(|name| format!("000000010001{name}0000"));
+    let lines = changes(
+        "--response",
+        "DeleteTopics",
+        "1",
+        topics.map(|it| format!("00000000{it}")).each_ref().map(String::as_str),
+    );
+    assert!(matches!(&lines[..], [a, b] if a.starts_with('-') && b.starts_with('+')), "{lines:?}");
+}
+
+#[test]
+fn the_values_of_records_are_compared_as_bytes() {
+    use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
+    let line = |values: [&[u8]; 2]| {
+        let [a, b] = values.map(|value| {
+            let mut buffer = [0; 4096];
+            let mut builder = RecordBatchBuilder::new(&mut buffer, BatchSettings::default()).unwrap();
+            builder.push(&NewRecord { value: Some(value), ..NewRecord::default() }).unwrap();
+            fetch(builder.finish().unwrap().as_bytes())
+        });
+        let output = diff(&["--body", "--response", "Fetch", "--version", "4", a.path(), b.path()]);
+        let (_, values) = output.text().split_once("─value ").expect(output.text());
+        values.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(line([b"\xff", b"0xff"]), r#"0xff "0xff""#);
+    let [a, b] = ["1", "2"].map(|middle| ["é".repeat(500), middle.to_owned(), "ü".repeat(500)].concat());
+    let excerpt = |middle| format!("…{}{middle}{}…", "é".repeat(8), "ü".repeat(31));
+    assert_eq!(line([a.as_bytes(), b.as_bytes()]), format!("{} {}", excerpt(1), excerpt(2)));
+}
+
+#[test]
+fn unknown_tagged_fields() {
+    let compare = |bodies| changes("--response", "Heartbeat", "4", bodies);
+    let [a, b, without] = ["00000000000001090141", "00000000000001090142", "00000000000000"];
+    assert_eq!(compare([a, a]), [""; 0]);
+    assert_eq!(compare([a, b]), [r#"~ └─hex "41" "42""#]);
+    assert_eq!(compare([a, without]), [r#"- └─unknown tagged fields [{"tag":9,"hex":"41"}]"#]);
+    assert_eq!(compare([without, b]), [r#"+ └─unknown tagged fields [{"tag":9,"hex":"42"}]"#]);
+    let secrets = changes("--request", "SaslAuthenticate", "2", ["0101090141", "0101090142"]);
+    assert_eq!(secrets, [r#"~ └─hex "*** secret 1 ***" "*** secret 2 ***""#]);
+}

@@ -29,7 +29,8 @@ fn within(mebibytes: usize, line: &str, files: &[&[u8]]) -> (Option<i32>, String
         line.split(' ').map(|arg| ["A", "B"].iter().position(|it| *it == arg).map_or(arg, |at| files[at].path()));
     let mut command = under_ulimit(&format!("-d {}", mebibytes << 10), env!("CARGO_BIN_EXE_kafka-view"));
     let output = command.args(args).stdin(std::fs::File::open(files[0].path()).unwrap()).output().unwrap();
-    assert!(output.stderr.is_empty(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(stderr.lines().all(|it| it.contains("credentials are masked")), "{line}: {stderr}");
     (output.status.code(), String::from_utf8(output.stdout).unwrap())
 }
 
@@ -65,6 +66,27 @@ fn a_value_in_json_takes_about_a_hundred_bytes() {
     let line = format!(r#"{{"message":"OffsetFetchResponse","version":1,"json":{json}}}"#);
     let (code, output) = within(20, "encode --lines", &[line.as_bytes()]);
     assert!(code == Some(0) && output.starts_with(r#"{"ok":true"#) && output.len() > 50_000 * 32);
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn only_the_part_of_a_value_that_diff_shows_becomes_text() {
+    // SyncGroup responses of version 0.
+    let [a, b] = [1, 2].map(|last| [&[0, 0], &framed(&[vec![0; 12 << 20], vec![last]].concat())[..]].concat());
+    let (code, output) = within(36, "diff --body --response SyncGroup --version 0 A B", &[&a, &b]);
+    assert!(code == Some(1) && output.contains("AAAAAQ==\"") && output.contains("AAAAAg==\""), "{output}");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn only_one_large_secret_is_copied_at_a_time() {
+    let [a, b] = [b'a', b'b'].map(|byte| framed(&vec![byte; 12 << 20]));
+    let (code, output) = within(44, "diff --body --request SaslAuthenticate --version 0 A B", &[&a, &b]);
+    assert!(code == Some(1) && output.contains("secret 2"), "{output}");
+    let request = framed(&[b"\0\x24\0\0\0\0\0\x07\0\x01c", &a[..]].concat());
+    let response = framed(&[b"\0\0\0\x07\0\0\xff\xff", &b[..]].concat());
+    let (code, output) = within(44, "conversation -v A B", &[&request, &response]);
+    assert_eq!((code, output.matches("****…").count()), (Some(0), 2), "{output}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 pub(crate) mod args;
 mod excerpts;
 mod item;
+mod leaf;
 mod messages;
 mod partners;
 mod reader;

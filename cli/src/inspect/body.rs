@@ -172,15 +172,24 @@ impl<'a> Struct<'a> {
             let dot = if path.is_empty() { "" } else { "." };
             member.node.each_unknown(&format!("{path}{dot}{}", camel_case(member.info.name)), see);
         }
-        let Some(mut cursor) = self.tags.as_deref().cloned() else { return };
-        while let Some(step) = cursor.next() {
-            match step.event {
-                Event::EndStruct { .. } => break,
-                Event::BeginStruct { .. } | Event::BeginArray { .. } => _ = cursor.leave(),
-                Event::UnknownTag(field) => see(path, field),
-                _ => {}
+        self.own_unknown().for_each(|(field, _)| see(path, field));
+    }
+
+    /// Its own tagged fields that are not in the schema, each with the offset of its end.
+    pub(crate) fn own_unknown(&self) -> impl Iterator<Item = (TaggedField<'a>, usize)> + use<'a> {
+        let mut cursor = self.tags.as_deref().filter(|_| self.has_own_unknown).cloned();
+        std::iter::from_fn(move || {
+            let cursor = cursor.as_mut()?;
+            loop {
+                match cursor.next()?.event {
+                    Event::EndStruct { .. } => return None,
+                    Event::BeginStruct { .. } | Event::BeginArray { .. } => _ = cursor.leave(),
+                    Event::UnknownTag(field) => return Some((field, cursor.position)),
+                    _ => {}
+                }
             }
-        }
+        })
+        .fuse()
     }
 
     /// Whether [`Struct::each_unknown`] visits any field.

@@ -1,5 +1,6 @@
 //! The values that `diff` compares, from a whole body down to the headers of a record. Each is decoded one level at a time.
 
+use super::leaf::{Leaf, Notation, WINDOW};
 use super::reader::File;
 use crate::error::Error;
 use crate::inspect::Decoded;
@@ -8,9 +9,7 @@ use crate::inspect::budget::Budget;
 use crate::inspect::payload::Payload;
 use crate::names::camel_case;
 use crate::output::batch_json::{control_json, wire_batch_json};
-use crate::output::body_json::value_json;
-use crate::output::json::{Json, Object};
-use crate::value::{Hex, count};
+use crate::value::count;
 use kafka_view::messages::Message;
 use kafka_view::records::{Batches, Record, RecordBatch, RecordHeaders, crc32c};
 use kafka_view::schema::{FieldType, Value};
@@ -27,7 +26,11 @@ pub(super) enum Item<'a> {
     },
     Node(Node<'a>, Source<'a>),
     /// Bytes of the file that have no field.
-    Trailing(Range<usize>, &'a File),
+    Opaque(Range<usize>, &'a File),
+    /// The tagged fields of a struct that are not in its schema.
+    UnknownTags(Struct<'a>, &'a File),
+    /// The tag of such a field, and the place of its value.
+    UnknownTag(u32, Range<usize>, &'a File),
     Batch(RecordBatch<'a>),
     /// The records of a batch.
     Records(RecordBatch<'a>),
@@ -38,7 +41,7 @@ pub(super) enum Item<'a> {
     Headers(RecordHeaders<'a>),
     /// The key and the value of a header.
     Header([Option<&'a [u8]>; 2]),
-    /// A key or a value, which is shown as text if it is UTF-8.
+    /// A key or a value.
     Data(Option<&'a [u8]>),
     Small(serde_json::Value),
 }
@@ -52,7 +55,7 @@ pub(super) struct Source<'a> {
 
 /// The outermost level of an item.
 pub(super) enum Shape<'a> {
-    Leaf(Json<'a>),
+    Leaf(Leaf<'a>),
     Object(Vec<Field<'a>>),
     List(List<'a>),
 }
@@ -77,8 +80,8 @@ impl<'a> Item<'a> {
     pub(super) fn parts(file: &'a File) -> Result<Vec<(Message, Self)>, Error> {
         let mut parts = Vec::new();
         for (index, &Decoded { message, version, start, end }) in file.parts.iter().enumerate() {
-            let fields = Body::decode(message, version, file.shown(), start).map_err(Error::input)?.fields;
-            let next = file.parts.get(index + 1).map_or(file.shown().len(), |next| next.start);
+            let fields = Body::decode(message, version, file.bytes(), start).map_err(Error::input)?.fields;
+            let next = file.parts.get(index + 1).map_or(file.bytes().len(), |next| next.start);
             parts.push((message, Item::Part { fields, trailing: end..next, source: Source { file, version } }));
         }
         Ok(parts)
@@ -96,10 +99,10 @@ impl<'a> Item<'a> {
     }
 
     /// The names and values of the fields that identify an element of an array.
-    pub(super) fn key(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn key(&self) -> Vec<(&'static str, Leaf<'a>)> {
         let Item::Node(Node { content: Content::Struct(of), .. }, source) = self else { return Vec::new() };
         let keys = of.members.iter().filter(|member| member.info.is_map_key);
-        keys.map(|member| (member.info.name, node_shape(&member.node, *source).into_text())).collect()
+        keys.map(|member| (member.info.name, node_shape(&member.node, *source).into_leaf())).collect()
     }
 
     pub(super) fn shape(&self) -> Shape<'a> {
@@ -107,14 +110,19 @@ impl<'a> Item<'a> {
             Item::Part { fields, trailing, source } => {
                 let mut fields = struct_fields(fields, *source);
                 if !trailing.is_empty() {
-                    fields.push(Field::new("trailing bytes", Item::Trailing(trailing.clone(), source.file)));
+                    fields.push(Field::new("trailing bytes", Item::Opaque(trailing.clone(), source.file)));
                 }
                 Shape::Object(fields)
             }
             Item::Node(node, source) => node_shape(node, *source),
-            Item::Trailing(span, file) => {
-                Shape::Leaf(file.secret(span).map_or_else(|| Json::Hex(file.exact(span)), Json::of))
+            Item::Opaque(span, file) => {
+                Shape::Leaf(file.secret(span).unwrap_or(Leaf::Bytes(file.exact(span), Notation::Hex)))
             }
+            Item::UnknownTags(of, file) => Elements::UnknownTags(of.clone(), file).into(),
+            Item::UnknownTag(tag, span, file) => Shape::Object(vec![
+                Field::new("tag", Item::Small((*tag).into())),
+                Field::new("hex", Item::Opaque(span.clone(), file)),
+            ]),
             Item::Batch(batch) => {
                 // A file with a wrong checksum is not compared.
                 let header = wire_batch_json(batch, true).into_iter();
@@ -128,12 +136,8 @@ impl<'a> Item<'a> {
             Item::Record { record, is_control } => Shape::Object(record_fields(record, *is_control)),
             Item::Headers(headers) => Elements::Headers(*headers).into(),
             Item::Header(key_and_value) => Elements::Header(*key_and_value).into(),
-            Item::Data(None) => Shape::Leaf(Json::NULL),
-            Item::Data(Some(bytes)) => Shape::Leaf(match std::str::from_utf8(bytes) {
-                Ok(text) => Json::Text(text.into()),
-                Err(_) => Json::of(format!("0x{}", Hex(bytes))),
-            }),
-            Item::Small(value) => Shape::Leaf(Json::of(value.clone())),
+            Item::Data(data) => Shape::Leaf(Leaf::of_data(*data)),
+            Item::Small(value) => Shape::Leaf(Leaf::small(value.clone())),
         }
     }
 }
@@ -152,9 +156,9 @@ fn node_shape<'a>(node: &Node<'a>, source: Source<'a>) -> Shape<'a> {
         _ => node.span.len(),
     };
     match (source.file.secret(&(node.span.end - len..node.span.end)), value) {
-        (Some(secret), _) => Shape::Leaf(Json::of(secret)),
+        (Some(secret), _) => Shape::Leaf(secret),
         (None, Value::Records(records)) => Elements::Batches(records.as_bytes()).into(),
-        (None, _) => Shape::Leaf(value_json(value)),
+        (None, _) => Shape::Leaf(Leaf::of_field(value)),
     }
 }
 
@@ -165,7 +169,8 @@ fn struct_fields<'a>(of: &Struct<'a>, source: Source<'a>) -> Vec<Field<'a>> {
         field_type: Some(member.field.field_type()),
         item: Item::Node(member.node.clone(), source),
     });
-    fields.collect()
+    let unknown = || Field::new("unknown tagged fields", Item::UnknownTags(of.clone(), source.file));
+    fields.chain(of.own_unknown().next().map(|_| unknown())).collect()
 }
 
 /// The sequence number is left out. It follows from the batch, so each record would repeat the batch's difference.
@@ -184,30 +189,48 @@ fn record_fields<'a>(record: &Record<'a>, is_control: bool) -> Vec<Field<'a>> {
 }
 
 impl<'a> Shape<'a> {
-    /// The JSON of a leaf, or the beginning of the JSON of an object or a list.
-    pub(super) fn into_text(self) -> String {
-        /// More than a line shows, even in characters of four bytes.
-        const BEGINNING: usize = 256;
-        if let Shape::Leaf(json) = self {
-            return json.to_string();
+    /// A leaf, or the beginning of the text of an object or a list.
+    pub(super) fn into_leaf(self) -> Leaf<'a> {
+        if let Shape::Leaf(leaf) = self {
+            return leaf;
         }
-        self.into_json().text_within(BEGINNING).unwrap_or_else(|beginning| beginning)
+        let mut text = String::new();
+        self.add_beginning(&mut text);
+        Leaf::Short(text)
     }
 
-    /// Only the first elements of a list can be part of an excerpt.
-    fn into_json(self) -> Json<'a> {
-        const FIRST_ELEMENTS: usize = 32;
+    /// Adds fields and elements in the manner of JSON, until the text is longer than a line shows.
+    fn add_beginning(&self, text: &mut String) {
         match self {
-            Shape::Leaf(json) => json,
-            Shape::Object(fields) => {
-                let members = fields.iter().map(|field| (camel_case(&field.name), field.item.shape().into_json()));
-                members.collect::<Object<'_>>().into()
-            }
+            Shape::Leaf(leaf) => *text += &leaf.text_around(0),
+            Shape::Object(fields) => add_parts(text, ['{', '}'], fields.iter(), |text, field| {
+                *text += &format!("\"{}\":", camel_case(&field.name));
+                field.item.shape().add_beginning(text);
+            }),
             Shape::List(list) => {
-                Json::list(move |add| list.items().take(FIRST_ELEMENTS).for_each(|item| add(item.shape().into_json())))
+                add_parts(text, ['[', ']'], list.items(), |text, item| item.shape().add_beginning(text))
             }
         }
     }
+}
+
+fn add_parts<T>(
+    text: &mut String,
+    [open, close]: [char; 2],
+    parts: impl Iterator<Item = T>,
+    add: impl Fn(&mut String, T),
+) {
+    text.push(open);
+    for (index, part) in parts.enumerate() {
+        if text.len() > WINDOW {
+            return;
+        }
+        if index > 0 {
+            text.push(',');
+        }
+        add(text, part);
+    }
+    text.push(close);
 }
 
 pub(super) struct List<'a> {
@@ -217,6 +240,7 @@ pub(super) struct List<'a> {
 
 enum Elements<'a> {
     Array(Array<'a>, Source<'a>),
+    UnknownTags(Struct<'a>, &'a File),
     Batches(&'a [u8]),
     /// The records of a batch, and whether they are control records.
     Records(Payload<'a>, bool),
@@ -239,6 +263,9 @@ impl List<'_> {
     pub(super) fn items(&self) -> Box<dyn Iterator<Item = Item<'_>> + '_> {
         match &self.elements {
             Elements::Array(array, source) => Box::new(array.elements().map(|node| Item::Node(node, *source))),
+            Elements::UnknownTags(of, file) => Box::new(
+                of.own_unknown().map(|(field, end)| Item::UnknownTag(field.tag, end - field.bytes.len()..end, file)),
+            ),
             Elements::Batches(bytes) => Box::new(batches(bytes)),
             Elements::Records(payload, is_control) => {
                 Box::new(payload.records().map(|record| Item::Record { record, is_control: *is_control }))

@@ -2,6 +2,7 @@
 
 use super::excerpts::excerpts;
 use super::item::{Field, Item, List, Shape};
+use super::leaf::Leaf;
 use super::partners::Partners;
 use super::reader::File;
 use crate::error::Error;
@@ -79,15 +80,15 @@ impl Comparison<'_, '_> {
                     .push(place.line(Change::Inside, [a.len, b.len].map(|len| count(len, "element", "elements"))));
                 self.lists(place, &a, &b)?;
             }
-            (a, b) => return Ok(self.values(place, [a, b].map(|shape| shape.map(Shape::into_text)))?),
+            (a, b) => return Ok(self.values(place, [a, b].map(|shape| shape.map(Shape::into_leaf)))?),
         }
         // Its line is still there if nothing in it differs.
         self.around.pop();
         Ok(())
     }
 
-    fn values(&mut self, place: Place<'_>, texts: [Option<String>; 2]) -> io::Result<()> {
-        let change = Change::between(&texts);
+    fn values(&mut self, place: Place<'_>, leaves: [Option<Leaf<'_>>; 2]) -> io::Result<()> {
+        let change = Change::between(&leaves);
         if change == Change::Inside {
             return Ok(());
         }
@@ -95,7 +96,8 @@ impl Comparison<'_, '_> {
             (Ok(value), Some(field_type)) => number(value, field_type),
             _ => text,
         };
-        let texts = texts.map(|text| text.map_or_else(String::new, with_name));
+        let at = if let [Some(a), Some(b)] = &leaves { a.first_difference(b) } else { 0 };
+        let texts = leaves.map(|leaf| leaf.map_or_else(String::new, |leaf| with_name(leaf.text_around(at))));
         self.show_place()?;
         (self.add)(&place.line(change, excerpts(&texts)))
     }
@@ -150,7 +152,7 @@ impl Comparison<'_, '_> {
         a: Option<&Item<'_>>,
         b: Option<&Item<'_>>,
     ) -> Result<(), Error> {
-        let key: Vec<_> = a.or(b).into_iter().flat_map(Item::key).map(|(_, value)| value).collect();
+        let key: Vec<_> = a.or(b).into_iter().flat_map(Item::key).map(|(_, value)| value.text_around(0)).collect();
         let name = if key.is_empty() { format!("[{index}]") } else { format!("[{}]", key.join(", ")) };
         self.items(Place { depth: place.depth + 1, name: &name, about: "", ..place }, a, b)
     }

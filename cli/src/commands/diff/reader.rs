@@ -1,51 +1,54 @@
 //! Reads the messages that `diff` compares.
 
 use super::args::Diff;
+use super::leaf::Leaf;
 use crate::commands::explain::{self, Explain};
 use crate::error::{Error, Faults};
 use crate::input;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::inspect::{Decoded, explain};
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::hash::BuildHasher;
 use std::io::{BufRead, Write};
 use std::ops::Range;
 use std::rc::Rc;
 
 /// A file with one valid message.
 pub(super) struct File {
-    exact: Vec<u8>,
-    /// The bytes without their secrets, if there are any.
-    masked: Option<Vec<u8>>,
+    bytes: Vec<u8>,
+    /// The places of its secrets, in ascending order.
+    masked: Vec<Range<usize>>,
     /// The header and the body.
     pub(super) parts: Vec<Decoded>,
     secrets: Numbers,
 }
 
-/// The number of each secret in either file. Masks alone would make all secrets of one length equal.
-type Numbers = Rc<RefCell<HashMap<Vec<u8>, usize>>>;
+/// The number of each secret in either file, by its hash. Masks alone would make all secrets of one length equal.
+type Numbers = Rc<RefCell<HashMap<u64, usize>>>;
 
 impl File {
-    /// The bytes that may be shown.
-    pub(super) fn shown(&self) -> &[u8] {
-        self.masked.as_ref().unwrap_or(&self.exact)
+    /// All bytes, with their secrets. Ask [`File::secret`] before showing any.
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.bytes
     }
 
     /// Some bytes with their secrets.
     pub(super) fn exact(&self, span: &Range<usize>) -> &[u8] {
-        self.exact.get(span.clone()).unwrap_or_default()
+        self.bytes.get(span.clone()).unwrap_or_default()
     }
 
-    /// The text to show for some bytes, if they contain a secret.
-    pub(super) fn secret(&self, span: &Range<usize>) -> Option<String> {
-        let exact = self.exact(span);
-        if self.masked.as_ref()?.get(span.clone()) == Some(exact) {
+    /// What stands for some bytes, if they contain a secret.
+    pub(super) fn secret(&self, span: &Range<usize>) -> Option<Leaf<'_>> {
+        let next = self.masked.get(self.masked.partition_point(|masked| masked.end <= span.start))?;
+        if span.is_empty() || next.start >= span.end {
             return None;
         }
+        let exact = self.exact(span);
         let mut numbers = self.secrets.borrow_mut();
-        let next = numbers.len() + 1;
-        Some(format!("*** secret {} ***", numbers.entry(exact.to_vec()).or_insert(next)))
+        let hash = numbers.hasher().hash_one(exact);
+        let unused = numbers.len() + 1;
+        Some(Leaf::Secret(exact, *numbers.entry(hash).or_insert(unused)))
     }
 }
 
@@ -103,10 +106,6 @@ impl Reader<'_> {
                 "{input} has more than one message: the second begins at byte {end}"
             )));
         }
-        let masked = match masked {
-            Cow::Owned(masked) => Some(masked),
-            Cow::Borrowed(_) => None,
-        };
-        Ok(File { exact: bytes, masked, parts: explained.parts, secrets: Rc::clone(&self.secrets) })
+        Ok(File { bytes, masked: self.mask.take_masked(), parts: explained.parts, secrets: Rc::clone(&self.secrets) })
     }
 }
