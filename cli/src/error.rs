@@ -280,14 +280,19 @@ impl Faults {
         if self.shown.len() < Self::MAX_SHOWN {
             self.shown.push(text());
         } else {
-            self.hidden = self.hidden.saturating_add(1);
+            self.add_hidden(1);
         }
+    }
+
+    /// Counts errors that have no text.
+    pub(crate) fn add_hidden(&mut self, count: usize) {
+        self.hidden = self.hidden.saturating_add(count);
     }
 
     /// Adds the errors of another part of the input.
     pub(crate) fn append(&mut self, others: Faults) {
         others.shown.into_iter().for_each(|text| self.add(|| text));
-        self.hidden = self.hidden.saturating_add(others.hidden);
+        self.add_hidden(others.hidden);
     }
 
     /// The texts of the errors that are shown.

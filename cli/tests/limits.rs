@@ -170,6 +170,24 @@ fn batches_without_rows_are_counted_and_checked() {
 }
 
 #[test]
+fn damaged_batches_in_traffic_are_counted_beyond_the_first_hundred() {
+    let request = batches(1000, 1000);
+    let mut capture = pcap_header(Link::Raw);
+    for segment in Recording::of(&[(0, &request)]).segments(40_000, 1, 60_000) {
+        capture.extend(pcap_packet(segment.time, &segment.packet(Link::Raw, false), usize::MAX));
+    }
+    let empty = Temporary::new(b"");
+    for (args, input) in [(&["conversation", "-", empty.path()][..], &request), (&["pcap", "-"], &capture)] {
+        let text = kafka_view(args, input);
+        assert!(text.status == 1 && text.text().contains("and 995 more errors"), "{}", text.text());
+        assert!(text.stderr.contains("and 980 more errors"), "{}", text.stderr);
+        let line = lines(&kafka_view(&[args, &["--json"]].concat(), input)).remove(0);
+        assert_eq!(line["errors"].as_array().unwrap().len(), 101);
+        assert_eq!(line["errors"][100]["kind"], "900 more batches are damaged");
+    }
+}
+
+#[test]
 fn a_page_has_a_limit() {
     let file = sparse(b"", (16 << 20) + 1);
     let output =

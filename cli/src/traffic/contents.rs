@@ -21,6 +21,9 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 /// Maximum number of different error messages on the line of a response.
 const MAX_ERROR_MESSAGES: usize = 5;
 
+/// Maximum number of damaged batches to describe in one message.
+const MAX_DAMAGED_BATCHES: usize = 100;
+
 /// The decoded content of an entry.
 #[derive(Default)]
 pub(super) struct Contents<'a> {
@@ -41,6 +44,8 @@ pub(super) struct Contents<'a> {
     /// Findings that are unusual but valid.
     pub(super) notes: Vec<String>,
     pub(super) faults: Vec<Fault>,
+    /// The number of damaged batches beyond those in `faults`.
+    pub(super) more_damaged: usize,
 }
 
 /// Facts about a body that fit on one line.
@@ -267,7 +272,7 @@ impl<'a> Contents<'a> {
                     continue;
                 }
                 Err(error) => {
-                    self.faults.push(in_records(error).shifted(at as u64).in_field(path()));
+                    self.add_damaged_batch(|| in_records(error).shifted(at as u64).in_field(path()));
                     continue;
                 }
             };
@@ -286,8 +291,16 @@ impl<'a> Contents<'a> {
             let in_header = batch.records_count().map(|count| usize::try_from(count).unwrap_or(0));
             self.facts.records = self.facts.records.saturating_add(in_header.unwrap_or(read));
             if let Err(fault) = result {
-                self.faults.push(fault.shifted(at as u64).within(&path()));
+                self.add_damaged_batch(|| fault.shifted(at as u64).within(&path()));
             }
+        }
+    }
+
+    fn add_damaged_batch(&mut self, fault: impl FnOnce() -> Fault) {
+        if self.faults.len() < MAX_DAMAGED_BATCHES {
+            self.faults.push(fault());
+        } else {
+            self.more_damaged += 1;
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::error::Fault;
 use crate::inspect::body::Body;
 use crate::output::body_json::{struct_json, unknown_json};
 use crate::output::json::{Json, Object};
+use crate::value::count;
 use std::io::{self, Write};
 
 /// Prints the line of an entry, which ends with the keys in `more`.
@@ -33,10 +34,18 @@ pub(super) fn write(
         line.put("note", Json::of(note));
     }
     if !contents.faults.is_empty() {
-        line.put("errors", Json::list(|add| contents.faults.iter().map(Fault::json).map(Json::of).for_each(add)));
+        line.put("errors", errors(contents));
     }
     line.append(more);
     Json::from(line).write_line(out)
+}
+
+fn errors<'a>(contents: &'a Contents<'_>) -> Json<'a> {
+    let more = (contents.more_damaged > 0).then(|| {
+        let batches = count(contents.more_damaged, "more batch is", "more batches are");
+        Fault::new(format!("{batches} damaged"))
+    });
+    Json::list(move |add| contents.faults.iter().chain(&more).map(Fault::json).map(Json::of).for_each(add))
 }
 
 fn place_and_header<'a>(entry: &'a Entry<'_>, contents: &'a Contents<'_>) -> Object<'a> {

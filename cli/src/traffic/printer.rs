@@ -197,6 +197,7 @@ impl Traffic {
             let sender = if entry.dir == Dir::C2s { peers.client } else { peers.broker };
             self.faults.add(|| format!("{name} {id} from {sender}: {}", fault_text(entry, fault)));
         }
+        self.faults.add_hidden(contents.more_damaged);
     }
 
     /// The headings of the columns, which are as wide as in the last line.

@@ -58,6 +58,7 @@ fn add_faults(faults: &mut Faults, entry: &Entry<'_>, contents: &Contents<'_>) {
             format!("{}: {of}{}", entry.dir, fault_text(entry, fault))
         });
     }
+    faults.add_hidden(contents.more_damaged);
 }
 
 pub(super) fn fault_text(entry: &Entry<'_>, fault: &Fault) -> String {
@@ -234,7 +235,8 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
     }
     notes.extend(contents.notes.iter().map(|note| (UNUSUAL, note.clone())));
     notes.extend(contents.faults.iter().take(MAX_FAULTS).map(|fault| (BAD, fault_text(entry, fault))));
-    if let Some(more) = contents.faults.len().checked_sub(MAX_FAULTS).filter(|&more| more > 0) {
+    let more = contents.faults.len().saturating_sub(MAX_FAULTS) + contents.more_damaged;
+    if more > 0 {
         notes.push((BAD, format!("and {}", count(more, "more error", "more errors"))));
     }
     notes
