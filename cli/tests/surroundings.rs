@@ -182,6 +182,10 @@ fn the_value_of_a_field_is_not_the_first_byte() {
     }
     // The field does not complete a truncated message.
     assert_eq!(assert_reads(json, "recv fd=12 000000001b", "000000001b").status, 1);
+    let refused =
+        kafka_view(&["json", "HeartbeatResponse", "--version", "1", "--hex"], b"recv fd=12 00 00 00 00 00 1b ff");
+    assert_eq!((refused.status, refused.text()), (1, ""));
+    assert!(refused.stderr.contains("the number after \"fd\" is ambiguous"), "{}", refused.stderr);
     // A field may also hold the bytes themselves.
     assert_reads(json, "recv out=12 00 00 00 00 1b", "12000000001b");
     assert_reads("explain", &format!("size={} {}", &METADATA[..8], &METADATA[8..]), METADATA);

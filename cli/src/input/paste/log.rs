@@ -106,9 +106,7 @@ fn value(entry: &str, reading: Reading<'_>) -> Option<Value> {
     for run in runs::find(&text) {
         let (run, remark) = heading::resolve(run, reading);
         let Some(mut value) = read_run(run, reading) else { continue };
-        if let Ok(found) = &mut value.found {
-            found.remarks.extend(remark);
-        }
+        value.found = value.found.and_then(|found| Ok(remark?.into_iter().fold(found, Candidate::remark)));
         rivals += usize::from(value.rank.fits || value.rank.is_substantial);
         if best.as_ref().is_none_or(|(best, _)| value.rank > best.rank) {
             best = Some((value, run.before));

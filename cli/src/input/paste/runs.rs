@@ -22,16 +22,6 @@ pub(super) struct HeadingNumber<'a> {
     pub(super) text: &'a str,
     /// The text from the number to the end of the run.
     pub(super) with_run: &'a str,
-    pub(super) place: Place,
-}
-
-/// What sets a number apart from the run after it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
-    /// It ends its line, or it is a length.
-    Heading,
-    /// It follows the name of a field that does not announce bytes, as in `fd=12`.
-    Field,
 }
 
 impl Run<'_> {
@@ -55,7 +45,7 @@ pub(super) fn has_bytes(text: &str) -> bool {
 pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
     let mut tokens = tokens(text).peekable();
     std::iter::from_fn(move || {
-        let mut heading: Option<(Token<'_>, Place)> = None;
+        let mut heading: Option<Token<'_>> = None;
         loop {
             let first = tokens.next()?;
             let before = text.get(..first.start)?;
@@ -63,9 +53,8 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
             if labels::ends_with_source_location(text.get(..first.end())?) {
                 continue;
             }
-            let place = tokens.peek().and_then(|next| first.place_before(before, next));
-            if let (None, Some(place)) = (previous, place) {
-                heading = Some((first, place));
+            if previous.is_none() && tokens.peek().is_some_and(|next| first.may_end_heading(before, next)) {
+                heading = Some(first);
                 continue;
             }
             let end = if first.is_number() || tokens.peek().is_some_and(|next| first.is_typo_beside(next)) {
@@ -75,9 +64,9 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Run<'_>> {
             };
             if let Some(end) = end {
                 let (head, after) = text.split_at(end);
-                let heading = previous.map(|(number, place)| {
+                let heading = previous.map(|number| {
                     let (before, with_run) = head.split_at(number.start);
-                    HeadingNumber { before, text: number.text, with_run, place }
+                    HeadingNumber { before, text: number.text, with_run }
                 });
                 return Some(Run { before, text: head.get(first.start..)?, after, heading });
             }
@@ -102,6 +91,12 @@ pub(super) fn is_length(before: &str, number: &str) -> bool {
 /// excluded, because it is usually the first byte of a length prefix.
 pub(super) fn is_padded_length(before: &str, number: &str) -> bool {
     number.starts_with("0x0") && is_length(before, number) && quantity(number) != Some(0)
+}
+
+/// Whether a number is written like a quantity. Other numbers with a leading zero may be data even after `size:`, because a
+/// length prefix looks like that.
+pub(super) fn may_be_quantity(before: &str, number: &str) -> bool {
+    !number.trim_start_matches("0x").starts_with('0') || is_padded_length(before, number)
 }
 
 /// Whether a text ends with the label of a length, such as `len=` or `"frameSize": `.
@@ -188,23 +183,22 @@ impl<'a> Token<'a> {
         self.after.trim_start_matches(' ').starts_with("bytes")
     }
 
-    /// Returns its place if it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
-    fn place_before(&self, before: &str, next: &Token<'_>) -> Option<Place> {
+    /// Whether it is a number that may belong to the words `before` it, rather than to the numbers from `next` on.
+    fn may_end_heading(&self, before: &str, next: &Token<'_>) -> bool {
         let is_plain_number = self.is_number() && self.text.len() < 2 * LONG;
         if !is_plain_number || self.begins_line || !next.continues(self) || next.precedes_unit() {
-            return None;
+            return false;
         }
         let digits = self.text.strip_prefix("0x").unwrap_or(self.text);
-        // Other numbers with a leading zero may be data even after `size:`, because a length prefix looks like that.
-        let may_be_quantity = !digits.starts_with('0') || is_padded_length(before, self.text);
+        let may_be_quantity = may_be_quantity(before, self.text);
         if may_be_quantity && (next.begins_line || is_length(before, self.text)) {
-            return Some(Place::Heading);
+            return true;
         }
         let follows_name = before.trim_end_matches(' ').ends_with(['=', ':']) && !labels::is_label(before);
         let can_be_value = !ends_with_length_label(before) || quantity(self.text).is_some();
         let stands_out =
             may_be_quantity || (digits.len() < LONG && digits.len() != next.text.trim_start_matches("0x").len());
-        (follows_name && can_be_value && stands_out).then_some(Place::Field)
+        follows_name && can_be_value && stands_out
     }
 
     /// Whether a value follows it, as in `a=1`. The padding of base64 has none.

@@ -261,14 +261,12 @@ fn a_number_that_could_be_the_first_byte_is_never_dropped_silently() {
         ("Request 12", without, without),
         ("sent 14", without, without),
         ("sent 53", longer, longer),
-        ("sent 53", "neither", longer),
         ("length: 53", longer, longer),
         ("data: 10", with, with),
         ("data: 53", without, longer),
         ("data: 53", "neither", longer),
         ("item=53", without, without),
         ("item=53", longer, longer),
-        ("item=53", "neither", longer),
     ] {
         let (bytes, notes) = read_expecting(&format!("{heading}\n00 00 00 06 00 12 00 00 00 01"), valid);
         assert_eq!(bytes, expected, "{heading}, expecting {valid}");
@@ -284,6 +282,17 @@ fn a_number_that_could_be_the_first_byte_is_never_dropped_silently() {
         "len=3\n53\n00\n1b",
     ] {
         assert_eq!(read_expecting(text, "53001b").0, "53001b", "{text}");
+    }
+}
+
+#[test]
+fn a_number_is_refused_unless_one_reading_fits() {
+    for heading in ["recv fd=12 ", "sent 53\n", "item=53\n"] {
+        for fits in [false, true] {
+            let text = format!("{heading}00 00 00 00 00 1b ff");
+            let found = parse(text.as_bytes(), Reading { fits: &|_| fits, ..Reading::frames(None) });
+            assert!(found.is_err_and(|error| error.contains("is ambiguous")), "{text}");
+        }
     }
 }
 
