@@ -12,10 +12,10 @@ pub(crate) const JSON: Limit = Limit::mebibytes(128);
 pub(crate) const JSON_VALUES: Limit = Limit::count(4_000_000, "values");
 
 /// The messages on a web page. A page has about seven times their size.
-pub(crate) const PAGE: Limit = Limit::mebibytes(16);
+pub(crate) const PAGE: Limit = Limit::mebibytes(16).of_a_page();
 
 /// The rows of all trees on a web page.
-pub(crate) const PAGE_ROWS: Limit = Limit::count(500_000, "fields");
+pub(crate) const PAGE_ROWS: Limit = Limit::count(500_000, "fields").of_a_page();
 
 /// A batch in a log segment. It arrived in one request, which has at most 100 MiB by default.
 pub(crate) const BATCH: Limit = Limit::mebibytes(128);
@@ -32,23 +32,29 @@ pub(crate) struct Limit {
     pub(crate) most: usize,
     /// What is counted, unless it is bytes.
     unit: Option<&'static str>,
+    /// What follows the number in an error.
+    remark: &'static str,
 }
 
 impl Limit {
     pub(crate) const fn mebibytes(mebibytes: usize) -> Self {
-        Limit { most: mebibytes << 20, unit: None }
+        Limit { most: mebibytes << 20, unit: None, remark: "" }
     }
 
     const fn count(most: usize, unit: &'static str) -> Self {
-        Limit { most, unit: Some(unit) }
+        Limit { most, unit: Some(unit), remark: "" }
+    }
+
+    const fn of_a_page(self) -> Self {
+        Limit { remark: " for a web page: omit --html", ..self }
     }
 }
 
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.unit {
-            None => write!(f, "the limit of {} MiB", self.most >> 20),
-            Some(unit) => write!(f, "the limit of {} {unit}", self.most),
+            None => write!(f, "the limit of {} MiB{}", self.most >> 20, self.remark),
+            Some(unit) => write!(f, "the limit of {} {unit}{}", self.most, self.remark),
         }
     }
 }

@@ -132,6 +132,7 @@ fn a_file_above_its_limit_is_refused() {
 fn endless_input_is_refused() {
     for (args, error) in [
         (&["explain", "-"][..], "standard input exceeds the limit of 256 MiB"),
+        (&["explain", "--html", "-"], "standard input exceeds the limit of 16 MiB for a web page: omit --html"),
         (&["json", "--lines"], "line 1 exceeds the limit of 128 MiB"),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kafka-view"));
@@ -193,6 +194,8 @@ fn a_page_has_a_limit() {
     let output =
         kafka_view(&["explain", "--html", "--body", "--response", "Heartbeat", "--version", "0", file.path()], b"");
     assert_refused(&output, "the limit of 16 MiB for a web page");
+    let text = kafka_view(&["explain", "--html", "--from", "hex", "-"], &vec![b'0'; (32 << 20) + 2]);
+    assert_refused(&text, "the limit of 16 MiB for a web page");
 }
 
 #[test]
@@ -218,6 +221,10 @@ fn a_file_for_another_subcommand_is_recognized() {
     {
         assert_refused(&kafka_view(args, b""), "is a log segment: use `kafka-view records`");
     }
+    let mut damaged = batch;
+    damaged[20] ^= 1;
+    assert_refused(&kafka_view(&["conversation", "-", empty.path()], &damaged), "use `kafka-view records`");
+    assert!(kafka_view(&["explain", "-"], &damaged).stderr.contains("use `kafka-view records`"));
     // A body can begin with any number.
     let args = ["json", "HeartbeatResponse", "--version", "1", "--from", "binary"];
     assert_eq!(kafka_view(&args, &pcap_header(Link::Ethernet)).status, 0);

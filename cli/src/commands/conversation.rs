@@ -50,7 +50,9 @@ pub(crate) fn run(
     let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
     let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
     for (path, bytes) in [(&args.c2s, &c2s), (&args.s2c, &s2c)] {
-        if begins_with_batch(bytes) {
+        // A segment whose first batch is damaged still has a plausible header.
+        let looks_like_segment = Signature::of(bytes) == Some(Signature::Segment) && !(reading.fits)(bytes);
+        if begins_with_batch(bytes) || looks_like_segment {
             return Err(Error::input(Signature::Segment.advice(&input::name(path))));
         }
     }

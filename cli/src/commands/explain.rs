@@ -7,7 +7,7 @@ use crate::inspect::budget::Budget;
 use crate::inspect::prefix::Layout;
 use crate::inspect::shape::{self, Advice};
 use crate::inspect::{Explained, StartsWith, What, explain_stored, explain_within, secrets::Mask, strict};
-use crate::limits::{self, Limit};
+use crate::limits;
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
@@ -82,9 +82,6 @@ pub(crate) fn run(
             (bytes, layout)
         }
     };
-    if args.html && bytes.len() > limits::PAGE.most {
-        return Err(too_large_for_a_page(limits::PAGE));
-    }
     let mask = Mask::new(args.secrets.into());
     let bytes = match layout {
         Some(layout) => mask.body(&bytes, layout.start(), layout.message, layout.version),
@@ -127,7 +124,7 @@ pub(crate) fn run(
         if let Some(page) = &mut page {
             rows += explained.rows.len();
             if rows > limits::PAGE_ROWS.most {
-                return Err(too_large_for_a_page(limits::PAGE_ROWS));
+                return Err(Error::input(format_args!("the input exceeds {}", limits::PAGE_ROWS)));
             }
             page.add(None, &bytes, &explained, found.texts(), &Markup::default())?;
         }
@@ -143,8 +140,10 @@ pub(crate) fn run(
     faults.into_result()
 }
 
-fn too_large_for_a_page(limit: Limit) -> Error {
-    Error::input(format_args!("the input exceeds {limit} for a web page: omit --html"))
+/// How to read the input, as far as the command line says it.
+fn reading(args: &Explain) -> Reading<'static> {
+    let limit = if args.html { limits::PAGE } else { limits::INPUT };
+    Reading { limit, ..Reading::frames(Form::chosen(args.from, args.hex)) }
 }
 
 /// Reads the input, and gives advice if it does not start with what the command line says. `subject` names the input in a
@@ -159,7 +158,7 @@ pub(super) fn read(
     let is_response = what.frame_kind() == FrameKind::Response;
     let fits = |bytes: &[u8]| shape::is_message(bytes, what, starts_with);
     let is_stream = starts_with == StartsWith::Frame;
-    let reading = Reading { is_response, is_stream, fits: &fits, ..Reading::frames(Form::chosen(args.from, args.hex)) };
+    let reading = Reading { is_response, is_stream, fits: &fits, ..reading(args) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     let shape_hint = match shape::advice(&bytes, what, starts_with) {
         Some(Advice::Refusal(reason)) => return Err(Error::input(reason)),
@@ -192,7 +191,7 @@ fn read_stored(
         (false, version) => Layout::of(bytes, message, version),
     };
     let fits = |bytes: &[u8]| layout(bytes).is_ok_and(|layout| layout.is_exact(bytes));
-    let reading = Reading { is_stream: false, fits: &fits, ..Reading::frames(Form::chosen(args.from, args.hex)) };
+    let reading = Reading { is_stream: false, fits: &fits, ..reading(args) };
     let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     let layout = layout(&bytes)?;
     if let Some(note) = layout.note(&bytes, args.version).filter(|_| !args.body) {

@@ -1,5 +1,6 @@
 //! Says how to read an input, and what it should contain.
 
+use crate::limits::{self, Limit};
 use clap::ValueEnum;
 use kafka_view::frame::{self, FrameKind};
 
@@ -80,6 +81,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) reads_both: bool,
     /// Whether the input may hold several messages, one after the other.
     pub(crate) is_stream: bool,
+    /// The limit on the bytes. A text that holds them may be as long as any input.
+    pub(crate) limit: Limit,
     /// Whether bytes are what the subcommand expects. It decides between two readings of a text.
     pub(crate) fits: &'a dyn Fn(&[u8]) -> bool,
 }
@@ -92,6 +95,7 @@ impl Reading<'_> {
             is_response: false,
             reads_both: false,
             is_stream: true,
+            limit: limits::INPUT,
             fits: &|bytes| frame::split(bytes, FrameKind::Response, usize::MAX).is_ok(),
         }
     }

@@ -19,11 +19,16 @@ pub(crate) fn read_as(
 ) -> Result<Vec<u8>, Error> {
     let (mut file, size) = open(input, stdin)?;
     let signature = recognize(input, &mut file, reading)?;
-    let content = read_to_end(input, &mut file, size, limits::INPUT).map_err(|error| match signature {
+    let limit = if matches!(reading.form, None | Some(Form::Binary)) { reading.limit } else { limits::INPUT };
+    let content = read_to_end(input, &mut file, size, limit).map_err(|error| match signature {
         Some(signature) => Error::Input(vec![error.to_string(), signature.advice(&name(input))]),
         None => error,
     })?;
-    to_bytes(input, content, reading, notes)
+    let bytes = to_bytes(input, content, reading, notes)?;
+    if bytes.len() > reading.limit.most {
+        return Err(Error::input(format_args!("{} exceeds {}", name(input), reading.limit)));
+    }
+    Ok(bytes)
 }
 
 /// Looks at the first bytes of an input, and refuses a capture unless the command line says that the bytes are meant as they are.
