@@ -221,7 +221,7 @@ fn the_values_of_records_are_compared_as_bytes() {
             fetch(builder.finish().unwrap().as_bytes())
         });
         let output = diff(&["--body", "--response", "Fetch", "--version", "4", a.path(), b.path()]);
-        let (_, values) = output.text().split_once("─value ").expect(output.text());
+        let (_, values) = output.text().split_once("─value ").unwrap();
         values.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     assert_eq!(line([b"\xff", b"0xff"]), r#"0xff "0xff""#);

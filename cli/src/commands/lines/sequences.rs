@@ -16,7 +16,7 @@ use kafka_view::records::{Batches, RecordBatch};
 
 /// The first error in a sequence.
 struct Stop {
-    fault: Fault,
+    fault: Box<Fault>,
     /// The size of the valid values before it.
     consumed: usize,
 }
@@ -25,7 +25,7 @@ fn answer<'a>(key: &'static str, values: Json<'a>, checked: Result<(), Stop>) ->
     let json = Object::from_iter([(key, values)]).into();
     match checked {
         Ok(()) => Answer::of(json, 0),
-        Err(Stop { fault, consumed }) => Answer::Partial { fault, json, consumed },
+        Err(Stop { fault, consumed }) => Answer::Partial { fault: *fault, json, consumed },
     }
 }
 
@@ -50,7 +50,7 @@ fn each_frame(framing: Framing, bytes: &[u8], mask: &Mask, add: &mut AddElement<
     let mut rest = bytes;
     while !rest.is_empty() {
         let consumed = bytes.len() - rest.len();
-        let stop = |fault: Fault| Stop { fault: fault.shifted(consumed as u64), consumed };
+        let stop = |fault: Fault| Stop { fault: fault.shifted(consumed as u64).into(), consumed };
         let split = match framing {
             Framing::Opaque { kind, limit } => frame::split(rest, kind, limit),
             Framing::Sasl => frame::split(rest, in_flight.request_kind(), usize::MAX),
@@ -107,12 +107,12 @@ fn check_batches(bytes: &[u8], budget: &Budget, verdicts: &mut Vec<Verdict>) -> 
     loop {
         let consumed = batches.consumed();
         let Some(batch) = batches.next() else { return Ok(()) };
-        let batch = batch.map_err(|error| Stop { fault: error.into(), consumed })?;
+        let batch = batch.map_err(|error| Stop { fault: Box::new(error.into()), consumed })?;
         let verified = batch.verify_crc();
         let mut records = 0;
         let read = verified.map_err(Fault::from).and_then(|()| each_record(&batch, budget, |_| records += 1));
         verdicts.push(Verdict { is_intact: verified.is_ok(), records });
-        read.map_err(|fault| Stop { fault, consumed })?;
+        read.map_err(|fault| Stop { fault: fault.into(), consumed })?;
     }
 }
 
