@@ -123,7 +123,7 @@ impl<'a> AcknowledgeTopic<'a> {
     #[inline]
     fn matches(&self, search: Search<'_>) -> bool {
         if let Search::Repeated(previous) = search {
-            previous.enter_topic(self.topic_id);
+            previous.enter_topic(self.topic_id, self.partitions.len());
         }
         self.partitions.contains(search)
     }

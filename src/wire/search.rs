@@ -41,22 +41,22 @@ impl Search<'_> {
 /// The partition that a search for [repeated](Search::Repeated) ones has seen last.
 #[derive(Default, PartialEq, Eq)]
 pub struct PreviousPartition {
-    /// The topic whose partitions follow.
     topic_id: Cell<Uuid>,
-    previous: Cell<Option<(Uuid, i32)>>,
+    index: Cell<Option<i32>>,
 }
 
 impl PreviousPartition {
-    /// Notes that the partitions of this topic follow.
+    /// Notes that the partitions of this topic follow. A topic without any does not separate its neighbors.
     #[inline]
-    pub(crate) fn enter_topic(&self, topic_id: Uuid) {
-        self.topic_id.set(topic_id);
+    pub(crate) fn enter_topic(&self, topic_id: Uuid, partition_count: usize) {
+        if partition_count > 0 && self.topic_id.replace(topic_id) != topic_id {
+            self.index.set(None);
+        }
     }
 
     /// Moves on to the next partition of the topic, and returns whether it is the same.
     #[inline]
     pub(crate) fn is_repeated_by(&self, index: i32) -> bool {
-        let partition = Some((self.topic_id.get(), index));
-        self.previous.replace(partition) == partition
+        self.index.replace(Some(index)) == Some(index)
     }
 }
