@@ -166,7 +166,9 @@ impl<'a> ApiVersionsResponseView<'a> {
 
     /// Whether the whole cluster uses the transaction protocol of KIP-890.
     fn has_new_transactions(&self) -> bool {
-        self.finalized_features.iter().any(|feature| feature.name == "transaction.version" && feature.max_version_level >= 2)
+        self.finalized_features
+            .iter()
+            .any(|feature| feature.name == "transaction.version" && feature.max_version_level >= 2)
     }
 
     /// Returns the highest version of an API that both the broker and this crate support. That version may drop topic

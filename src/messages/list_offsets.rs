@@ -95,12 +95,7 @@ impl<'a> ListOffsetsRequest<'a> {
         isolation_level: IsolationLevel,
         topics: impl Into<Items<'a, ListOffsetsTopic<'a>, ListOffsetsTopicView<'a>>>,
     ) -> Self {
-        Self {
-            isolation_level: isolation_level.0,
-            topics: topics.into(),
-            timeout_ms: 30_000,
-            ..Default::default()
-        }
+        Self { isolation_level: isolation_level.0, topics: topics.into(), timeout_ms: 30_000, ..Default::default() }
     }
 
     fn timestamps_known_in(&self) -> i16 {
