@@ -331,6 +331,7 @@ fn debug_of_all_other_types() {
         Window: full;
         Pieces: fetched_again.encode_pieces(1, &mut vec![PAYLOAD; 5000]).unwrap();
         ChunkedEvents: chunks;
+        Escaped: escape::Escaped(Str::from(text.as_str()));
     }
     .into();
     all.extend(events);
