@@ -28,6 +28,11 @@ impl Figure {
         rounded(self.lowest())
     }
 
+    /// The best speed in GB/s, if this is the time in µs for `len` bytes.
+    pub fn speed_text(self, len: u32) -> String {
+        rounded(f64::from(len) / self.lowest() / 1000.0)
+    }
+
     pub fn range_text(self) -> String {
         range_text(&self.0)
     }

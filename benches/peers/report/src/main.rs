@@ -1,6 +1,6 @@
 //! Turns the results of `benches/peers/compare` into tables and a chart.
 //!
-//! `report RESULTS` prints the tables. `report RESULTS REPOSITORY` also writes them into the manual.
+//! `report RESULTS` prints every result and the tables. `report RESULTS REPOSITORY` also writes the tables into the manual.
 
 mod chart;
 mod figure;
@@ -15,18 +15,23 @@ use std::path::{Path, PathBuf};
 fn main() -> Result<()> {
     let mut args = std::env::args_os().skip(1).map(PathBuf::from);
     let results = Results::load(&args.next().context("usage: report RESULTS [REPOSITORY]")?)?;
-    let compressed = tables::compressed(&results)?;
-    let details = tables::details(&results);
-    let codecs = tables::codecs(&results)?;
-    let documented = tables::documented(&results)?;
-    print!("{documented}\n{compressed}\n{details}\n{codecs}");
+    let sections = [
+        ("documented", tables::documented(&results)?),
+        ("closest", tables::closest(&results)?),
+        ("compressed", tables::compressed(&results)?),
+        ("checksums", tables::checksums(&results)?),
+        ("codecs", tables::codecs(&results)?),
+        ("setup", results.setup.clone()),
+    ];
+    print!("{}", tables::details(&results));
+    for (_, text) in &sections {
+        print!("\n{text}");
+    }
     if let Some(root) = args.next() {
-        let setup = &results.setup;
         fs::write(root.join("docs/performance/peers.svg"), chart::svg(&results)?)?;
-        replace(&root.join("docs/performance.md"), "documented", &documented)?;
-        replace(&root.join("docs/performance.md"), "codecs", &codecs)?;
-        replace(&root.join("docs/performance/peers.md"), "results", &format!("{setup}\n{compressed}"))?;
-        replace(&root.join("benches/peers/results.md"), "results", &format!("{setup}\n{details}"))?;
+        for (name, text) in &sections {
+            replace(&root.join("docs/performance.md"), name, text)?;
+        }
     }
     Ok(())
 }

@@ -4,32 +4,26 @@ use crate::figure::{Figure, range_text};
 use crate::results::{
     CODECS, MANY_PARTITIONS, OFFSET_FETCH, ONE_PARTITION, Results, Row, SMALL_BATCHES, compressed_share_fetch,
 };
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 const PEERS: [&str; 4] = ["krabka", "kafka-protocol", "franz-go", "Java"];
 
 /// The number of records in each compressed batch.
 const RECORD_COUNTS: [u32; 2] = [100, 2000];
 
-const LARGE_VALUES: &str = "consume ShareFetch, values of 100 kB";
+const SMALL_TRANSACTIONS: &str = "consume ShareFetch, small transactions";
 
 /// The headline workloads, each with the way that the manual teaches.
-const DOCUMENTED: [(&str, &str); 21] = [
+const DOCUMENTED: [(&str, &str); 15] = [
     (ONE_PARTITION, "ShareDelivery"),
     (SMALL_BATCHES, "ShareDelivery"),
     (MANY_PARTITIONS, "ShareDelivery"),
     ("consume ShareFetch, compacted", "ShareDelivery"),
-    ("consume ShareFetch, small transactions", "ShareDelivery"),
+    (SMALL_TRANSACTIONS, "ShareDelivery"),
     ("consume ShareFetch, a fifth redelivered", "ShareDelivery"),
-    (LARGE_VALUES, "ShareDelivery"),
+    ("consume ShareFetch, values of 100 kB", "ShareDelivery"),
     (OFFSET_FETCH, "committed_offsets"),
     ("read OffsetFetch, metadata of 200 B", "committed_offsets"),
-    ("read ShareFetch, 1 partition", "acquired"),
-    ("read ShareFetch, 100 partitions", "acquired"),
-    ("read ShareFetch, README", "acquired"),
-    ("read ShareFetch, hourly records", "acquired"),
-    ("read ShareFetch, 100 batches of 1 record", "acquired"),
-    ("read ShareFetch, 500 partitions of 1 record", "acquired"),
     ("read Fetch", "view"),
     ("read Produce", "view"),
     ("write records", "builder"),
@@ -38,23 +32,40 @@ const DOCUMENTED: [(&str, &str); 21] = [
     ("write OffsetFetch", "value"),
 ];
 
+/// The workloads in which the other libraries come closest.
+const CLOSEST: [(&str, &str); 13] = [
+    ("consume ShareFetch, values of 1 kB", "ShareDelivery"),
+    ("consume ShareFetch, values of 10 kB", "ShareDelivery"),
+    ("consume ShareFetch, values of 1 MB", "ShareDelivery"),
+    ("consume ShareFetch, JSON from Java", "ShareDelivery"),
+    ("consume ShareFetch, JSON from librdkafka", "ShareDelivery"),
+    ("consume ShareFetch, while others only read", "ShareDelivery"),
+    ("consume ShareFetch, zstd from Java", "native"),
+    ("consume ShareFetch, zstd from Java, 1 record per batch", "native"),
+    (SMALL_BATCHES, "ChunkedAcquiredReader"),
+    (SMALL_TRANSACTIONS, "ChunkedAcquiredReader"),
+    ("append Produce", "value"),
+    ("append OffsetFetch, 300 topics", "value"),
+    ("append OffsetFetch, 300 topics", "answer"),
+];
+
+/// The time of the fastest peer in each run. The Go and Java programs run only some of the workloads.
+fn best_peer(results: &Results, workload: &str) -> Result<Figure> {
+    let times = PEERS.into_iter().filter_map(|peer| results.micros(workload, peer).ok());
+    times.reduce(Figure::min).with_context(|| format!("{workload} has no peer"))
+}
+
 pub fn documented(results: &Results) -> Result<String> {
     let mut table = format!("| workload | implementation | kafka-view | {} | × best peer |\n", PEERS.join(" | "));
     table += &format!("|---|---|{}\n", "--:|".repeat(PEERS.len() + 2));
     let mut speedups = Vec::new();
     for (workload, way) in DOCUMENTED {
         let ours = results.micros(workload, way)?;
-        // The Go and Java programs only read.
-        let peers = PEERS.map(|peer| results.micros(workload, peer).ok());
-        let best =
-            peers.into_iter().flatten().reduce(Figure::min).with_context(|| format!("{workload} has no peer"))?;
-        let cells = peers.map(|micros| micros.map(Figure::lowest_text).unwrap_or_default()).join(" | ");
-        table += &format!(
-            "| {workload} | {way} | {} | {cells} | **{}** |\n",
-            ours.lowest_text(),
-            (ours / best).range_text()
-        );
-        if matches!(way, "ShareDelivery" | "committed_offsets") && workload != LARGE_VALUES {
+        let best = best_peer(results, workload)?;
+        let cells = PEERS.map(|peer| results.micros(workload, peer).map(Figure::lowest_text).unwrap_or_default());
+        let ratio = (ours / best).range_text();
+        table += &format!("| {workload} | {way} | {} | {} | **{ratio}** |\n", ours.lowest_text(), cells.join(" | "));
+        if matches!(way, "ShareDelivery" | "committed_offsets") {
             let speedup = best.lowest() / ours.lowest();
             // Rounded down, so that the headline claims no more than was measured.
             speedups.push((speedup * 10.0).floor() / 10.0);
@@ -62,15 +73,53 @@ pub fn documented(results: &Results) -> Result<String> {
     }
     // The README repeats this range.
     table += &format!(
-        "\nBy each library's best time, `ShareDelivery` and `committed_offsets` are **{} times as fast** as the fastest peer,\n\
-         except with values of 100 kB.\n",
+        "\nBy each library's best time, `ShareDelivery` and `committed_offsets` are **{} times as fast** as the fastest peer.\n",
         range_text(&speedups)
     );
     Ok(table)
 }
 
-fn is_in_headline(row: &Row) -> bool {
-    DOCUMENTED.iter().any(|&(workload, way)| row.workload == workload && (row.way == way || PEERS.contains(&&*row.way)))
+pub fn closest(results: &Results) -> Result<String> {
+    let mut table = String::from("| workload | implementation | × best peer |\n|---|---|--:|\n");
+    for (workload, way) in CLOSEST {
+        let ratio = results.micros(workload, way)? / best_peer(results, workload)?;
+        table += &format!("| {workload} | {way} | {} |\n", ratio.range_text());
+    }
+    Ok(table)
+}
+
+pub fn compressed(results: &Results) -> Result<String> {
+    let mut table = String::from("| batch | native, × best peer | portable, × best peer |\n|---|--:|--:|\n");
+    for codec in CODECS {
+        for count in RECORD_COUNTS {
+            let workload = compressed_share_fetch(codec, count);
+            let best = best_peer(results, &workload)?;
+            let native = (results.micros(&workload, "native")? / best).range_text();
+            let portable = (results.micros(&workload, "portable")? / best).range_text();
+            table += &format!("| {codec}, {count} records | {native} | {portable} |\n");
+        }
+    }
+    Ok(table)
+}
+
+/// The speed of both implementations of the CRC-32C, and the range of our ratios to `crc-fast` over all lengths.
+pub fn checksums(results: &Results) -> Result<String> {
+    let mut table = String::from("| input | instructions, GB/s | tables, GB/s |\n|---|--:|--:|\n");
+    for (input, len) in [("300 B", 300), ("11 kB", 11_000), ("1 MiB", 1 << 20)] {
+        let workload = format!("checksum, {input}");
+        let speed = |way| results.micros(&workload, way).map(|micros| micros.speed_text(len));
+        table += &format!("| {input} | {} | {} |\n", speed("hardware")?, speed("tables")?);
+    }
+    let mut ratios = Vec::new();
+    for row in results.rows.iter().filter(|row| row.way == "crc-fast") {
+        ratios.extend(results.time_ratio(&row.workload, "hardware", "crc-fast")?.0);
+    }
+    ensure!(!ratios.is_empty(), "crc-fast was not measured");
+    table += &format!(
+        "\nOn aligned inputs of 64 B to 4 MiB, the instructions take {} times as long as the crate `crc-fast`.\n",
+        range_text(&ratios)
+    );
+    Ok(table)
 }
 
 pub fn codecs(results: &Results) -> Result<String> {
@@ -94,71 +143,12 @@ pub fn codecs(results: &Results) -> Result<String> {
     Ok(table)
 }
 
-/// The remaining times and the instruction counts, in two sections.
+/// Every measured time, with the instructions and allocations of the Rust code.
 pub fn details(results: &Results) -> String {
-    format!("## Other times, in µs\n\n{}\n## Instructions (and allocations)\n\n{}", times(results), counts(results))
-}
-
-/// The section on compressed batches.
-pub fn compressed(results: &Results) -> Result<String> {
-    const WAYS: [&str; 7] = ["native", "portable", "decompress", "RecordReader", "kafka-protocol", "franz-go", "Java"];
-    let mut table =
-        format!("| consume ShareFetch | {} | krabka, µs |\n|---|{}--:|\n", WAYS.join(" | "), "--:|".repeat(WAYS.len()));
-    for codec in CODECS {
-        for count in RECORD_COUNTS {
-            let workload = compressed_share_fetch(codec, count);
-            table += &format!("| {codec}, {count} records |");
-            for way in WAYS {
-                table += &format!(" {} |", results.time_ratio(&workload, way, "krabka")?.range_text());
-            }
-            table += &format!(" {} |\n", results.micros(&workload, "krabka")?.lowest_text());
-        }
-    }
-    Ok(format!("## Compressed batches, × krabka's time\n\n{table}"))
-}
-
-fn times(results: &Results) -> String {
-    const COLUMNS: [&str; 4] = ["view", "native", "floor", "krabka"];
-    let mut table = format!(
-        "| workload | {} | other implementations |\n|---|{}---|\n",
-        COLUMNS.join(" | "),
-        "--:|".repeat(COLUMNS.len())
-    );
-    for (workload, rows) in workloads(results).filter(|(workload, _)| !is_compressed(workload)) {
-        let rows = rows.iter().filter(|row| !is_in_headline(row));
-        let cell = |way| rows.clone().find(|row| row.way == way).map(|row| row.micros.lowest_text());
-        let columns = COLUMNS.map(|way| cell(way).unwrap_or_default());
-        let others = rows.filter(|row| !COLUMNS.contains(&row.way.as_str()));
-        let others: Vec<_> = others.map(|row| format!("{} {}", row.way, row.micros.lowest_text())).collect();
-        table += &format!("| {workload} | {} | {} |\n", columns.join(" | "), others.join("; "));
+    let mut table = String::from("| workload | implementation | µs | instructions | allocations |\n");
+    table += "|---|---|--:|--:|--:|\n";
+    for Row { workload, way, micros, instructions, allocations, .. } in &results.rows {
+        table += &format!("| {workload} | {way} | {} | {instructions} | {allocations} |\n", micros.lowest_text());
     }
     table
-}
-
-/// The workloads in which some way allocates.
-fn counts(results: &Results) -> String {
-    let allocates = |row: &Row| !matches!(row.allocations.as_str(), "" | "0");
-    let mut table = String::from("| workload | implementations |\n|---|---|\n");
-    for (workload, rows) in workloads(results).filter(|(_, rows)| rows.iter().any(allocates)) {
-        // `benches/count-instructions` records our own ways of the workloads with a floor.
-        let has_floor = rows.iter().any(|row| row.way == "floor");
-        let is_elsewhere = |row: &Row| has_floor && !PEERS.contains(&row.way.as_str()) && !allocates(row);
-        let cell = |row: &Row| match allocates(row) {
-            true => format!("{} {} ({})", row.way, row.instructions, row.allocations),
-            false => format!("{} {}", row.way, row.instructions),
-        };
-        let ways: Vec<_> =
-            rows.iter().filter(|row| !row.instructions.is_empty() && !is_elsewhere(row)).map(cell).collect();
-        table += &format!("| {workload} | {} |\n", ways.join("; "));
-    }
-    table
-}
-
-fn workloads(results: &Results) -> impl Iterator<Item = (&str, &[Row])> {
-    results.rows.chunk_by(|a, b| a.workload == b.workload).map(|rows| (rows[0].workload.as_str(), rows))
-}
-
-/// Whether the section on compressed batches shows this workload.
-fn is_compressed(workload: &str) -> bool {
-    CODECS.iter().any(|codec| RECORD_COUNTS.iter().any(|&count| workload == compressed_share_fetch(codec, count)))
 }
