@@ -1,0 +1,20 @@
+# Copies the rates of `run`, and replaces its tables of CPU, memory and traffic with the range of their ratios.
+/^### CPU/ { is_past_rates = 1 }
+!is_past_rates { print; next }
+/^### / { table = $2 }
+
+match($0, /(best|worst): [0-9.]+/) {
+  split(substr($0, RSTART, RLENGTH), mark, ": ")
+  ratio[table, mark[1]] = mark[2]
+}
+
+function range(table) {
+  if (!((table, "best") in ratio)) { print "resources.awk: no ratios in the table " table >"/dev/stderr"; exit 1 }
+  return ratio[table, "best"] " to " ratio[table, "worst"]
+}
+
+END {
+  print "### CPU, memory and traffic\n"
+  print "Over all rows, kafka-view takes " range("CPU") " times the better peer's CPU per record, and " range("Peak") " times its memory."
+  print "Its consumers transfer " range("Bytes") " times the stored bytes."
+}
