@@ -8,7 +8,8 @@ use crate::platform::SIZES;
 use core::ops::RangeInclusive;
 use kafka_view::share::{AcknowledgeType, Acknowledgements};
 
-/// The most ranges of acknowledgements in a partition's queue.
+/// The most ranges of acknowledgements in a partition's queue. The consumer renews the locks of a partition's unread records only
+/// if their ranges fit into the queue.
 pub(super) const MAX_ACK_RANGES: usize = SIZES.ack_ranges;
 
 /// A partition's queued acknowledgements, and those that have been sent.

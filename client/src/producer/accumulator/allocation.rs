@@ -14,10 +14,14 @@ use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
 use crate::slot::{BatchSlot, PartitionSlot};
 
-/// A batch takes records for the delivery timeout divided by this number.
+/// A batch takes records for the delivery timeout divided by this number. Its records share one deadline, so the last of them
+/// normally gets 112 of the default 120 seconds. A record that waits for metadata passes through two batches, and gets 105.
 const BATCHES_PER_TIMEOUT: u64 = 16;
 
 /// Closing batches for their age adds at most one batch for this many bytes of memory. Their headers take a sixteenth of that.
+///
+/// With less than 16 KiB per partition, batches therefore stay open longer: for an eighth of the delivery timeout with 8 KiB, and
+/// for the whole timeout with 1 KiB.
 const MEMORY_PER_AGED_BATCH: usize = 1 << 10;
 
 /// When a record is appended, and where it comes from.
