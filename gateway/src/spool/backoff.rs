@@ -12,8 +12,11 @@ use tokio::time::Instant;
 const PAUSE_DIVISOR: u32 = 4;
 
 pub const MIN_PAUSE: Duration = Duration::from_millis(250);
+/// The longest pause while the link is down, so that forwarding resumes soon after it returns.
 const MAX_RECONNECT_PAUSE: Duration = Duration::from_secs(1);
+/// The longest pause after a retriable error, or while a leader stays unreachable.
 const MAX_TRANSIENT_PAUSE: Duration = Duration::from_secs(30);
+/// The longest pause of a blocked topic. Its fault may last for days, and every attempt costs traffic.
 const MAX_OPERATOR_PAUSE: Duration = Duration::from_secs(300);
 
 /// How long a leader may be unreachable before the pauses grow. An election takes less.

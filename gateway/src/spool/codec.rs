@@ -9,6 +9,9 @@ use tokio::time::Instant;
 
 /// How long a topic keeps its codec after the latest batch that used it. Each change reopens the outbox and its connections, so
 /// the topic must not flip between codecs when its producers use different ones.
+///
+/// A topic also keeps its codec while it has a backlog, unless a record fits only with another one. Batches from before a restart do not
+/// count as a use.
 const CODEC_RETENTION: Duration = Duration::from_secs(3600);
 
 /// Decides when a topic switches to the codec of an incoming batch.

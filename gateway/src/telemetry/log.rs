@@ -20,6 +20,7 @@ const SUMMARY_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a process that exits waits for the reader of its log.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Keeps the newest lines while nothing reads standard error, so that logging never blocks traffic.
 static QUEUE: Queue = Queue::new(256 << 10);
 static REPEATS: Repeats = Repeats::new();
 

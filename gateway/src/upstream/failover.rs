@@ -12,6 +12,7 @@ use tokio::time::Instant;
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(4);
 
+/// The longest head start that an attempt to connect gets before the next address is tried too.
 const MAX_STAGGER: Duration = Duration::from_secs(2);
 
 /// The addresses that one connection tries. The next connection starts with those that were left out.

@@ -8,6 +8,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// How old the view of an idle link may get, and that of a topic in use.
+///
+/// A new producer waits for a fresh description of its topic if the latest one is older than this. A description that would refuse a
+/// record is refreshed sooner, because the topic may have just gained partitions or a higher limit.
 pub const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The first pause after the cluster has not shown a topic.
