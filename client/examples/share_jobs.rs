@@ -1,7 +1,7 @@
 //! Runs eight jobs of a share group at a time, until Ctrl-C. A record is the number of seconds that its job takes, which may
 //! exceed the group's lock duration.
 //!
-//! The group needs a start offset: see "Set up the group" in `docs/reading.md`.
+//! The group needs a start offset: see "Set up the group" in `docs/share-groups.md`.
 //!
 //! `cargo run --example share_jobs -- localhost:9092 workers jobs`
 

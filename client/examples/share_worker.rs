@@ -1,6 +1,6 @@
 //! Prints jobs as a member of a share group, until Ctrl-C. Start several, and they share the work.
 //!
-//! The group needs a start offset: see "Set up the group" in `docs/reading.md`.
+//! The group needs a start offset: see "Set up the group" in `docs/share-groups.md`.
 //!
 //! `cargo run --example share_worker -- localhost:9092 workers jobs`
 

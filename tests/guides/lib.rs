@@ -145,6 +145,9 @@ mod proxies {}
 #[doc = include_str!("../../docs/reading.md")]
 mod reading {}
 
+#[doc = include_str!("../../docs/share-groups.md")]
+mod share_groups {}
+
 #[doc = include_str!("../../docs/wire-format.md")]
 mod wire_format {}
 

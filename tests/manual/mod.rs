@@ -24,7 +24,7 @@ macro_rules! program {
         #[test]
         fn is_in_the_manual() {
             let block = concat!("```rust\n", include_str!(concat!("programs/", $file)), "```");
-            assert!($crate::manual::read($page).contains(block), "copy the code from {} to {}", $page, $file);
+            assert!($crate::manual::shown($page).contains(block), "copy the code from {} to {}", $page, $file);
         }
     };
 }
@@ -36,6 +36,17 @@ mod share_fetch;
 /// Takes the lines that this thread has printed.
 fn printed() -> Vec<String> {
     PRINTED.take()
+}
+
+/// What a reader sees of a Markdown page, or of the reference in a Rust module, whose doctests can have hidden lines.
+fn shown(path: &str) -> String {
+    let text = read(path);
+    if path.ends_with(".md") {
+        return text;
+    }
+    let reference = text.lines().filter_map(|line| line.strip_prefix("//!"));
+    let lines = reference.map(|line| line.strip_prefix(' ').unwrap_or(line));
+    lines.filter(|line| !line.starts_with("# ")).flat_map(|line| [line, "\n"]).collect()
 }
 
 fn read(path: &str) -> String {

@@ -82,7 +82,7 @@ mod fetch_ten {
     use kafka_view::Decode;
     use kafka_view::messages::share_fetch::ShareFetchRequestView;
 
-    program!("fetch_ten.rs" in "docs/reading.md");
+    program!("fetch_ten.rs" in "src/share.rs");
 
     #[test]
     fn the_limit_is_strict_from_version_2() {
@@ -99,7 +99,7 @@ mod receive {
     use std::io::Read as _;
     use test_support::signals::Interrupting;
 
-    program!("receive.rs" in "docs/reading.md");
+    program!("receive.rs" in "src/share.rs");
 
     fn receive_len(mut socket: &[u8], buffer_size: usize) -> Result<usize, Failure<std::convert::Infallible>> {
         receive(&mut socket, &mut Window::new(&mut vec![0; buffer_size])).map(<[u8]>::len)
@@ -143,7 +143,7 @@ mod receive {
 }
 
 mod frame_size {
-    program!("frame_size.rs" in "docs/reading.md");
+    program!("frame_size.rs" in "src/share.rs");
 
     #[test]
     fn a_large_response_is_a_configuration_error_with_its_size() {
@@ -162,7 +162,7 @@ mod frame_size {
 mod heartbeat {
     use crate::records::share::encode;
 
-    program!("heartbeat.rs" in "docs/reading.md");
+    program!("heartbeat.rs" in "src/share.rs");
 
     #[test]
     fn joins_with_its_topics() {
