@@ -5,7 +5,7 @@
 use crate::limits;
 use crate::platform::IS_HOST;
 use core::fmt;
-use kafka_view::{ApiKey, ErrorCode, ReadError};
+use kafka_view::{ApiKey, ErrorCode, ReadError, Str};
 
 /// Why an operation failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -404,6 +404,9 @@ impl fmt::Display for Invalid {
 
 /// Explains [`Invalid::StartOffset`], with the command for this cluster and group.
 pub(crate) fn write_start_offset_advice(f: &mut fmt::Formatter<'_>, bootstrap: &str, group: &str) -> fmt::Result {
+    // The `Debug` of `str` contains a bounds check, which the panic proof rejects.
+    let bootstrap = Str::from(bootstrap);
+    let group = Str::from(group);
     write!(
         f,
         "the share group has not chosen a start offset; run `kafka-configs.sh --bootstrap-server {bootstrap:?} --alter \
