@@ -135,7 +135,7 @@ mod views {
 #[path = "../../../examples/share_fetch/work.rs"]
 mod example;
 
-/// The loop of the README.
+/// The manual's `work`.
 #[cfg(feature = "readme")]
 fn readme() {
     use kafka_view::compression::Decompressor;

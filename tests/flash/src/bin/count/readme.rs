@@ -1,4 +1,4 @@
-//! Runs the README's loop from its source.
+//! Runs the manual's `work` from its source.
 
 #[path = "../../../../../examples/share_fetch/work.rs"]
 mod example;
