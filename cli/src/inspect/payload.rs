@@ -59,6 +59,11 @@ impl<'a> Payload<'a> {
         Payload { batch, decompressed }
     }
 
+    /// The bytes of the records, if they were compressed.
+    pub(crate) fn decompressed(&self) -> Option<&[u8]> {
+        self.decompressed.as_deref()
+    }
+
     /// The records before the first invalid one. No checksum is verified.
     pub(crate) fn records(&self) -> impl Iterator<Item = Record<'_>> {
         let records = match &self.decompressed {

@@ -5,6 +5,7 @@ use crate::value::snake_case;
 use kafka_view::compression::Codec;
 use kafka_view::records::{ControlRecordView, ControlType, Record, RecordBatch, RecordHeaders, TimestampType};
 use serde_json::{Map, Value, json};
+use std::io::{self, Write};
 
 /// A format of the JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,10 +36,52 @@ impl Shape {
     }
 }
 
-/// A batch without its records, for `records --json`. `first_offset` is the offset of its first record, if known: the header
-/// of an old compressed message has only the last one.
-pub(crate) fn log_batch_json(batch: &RecordBatch<'_>, first_offset: Option<i64>) -> Map<String, Value> {
-    header_json(batch, first_offset, Shape::Log)
+/// Writes a batch with its records, as `records --json` prints it and a web page copies it. It takes the records one by
+/// one, because a small compressed batch may hold millions.
+pub(crate) struct BatchWriter<'b> {
+    batch: &'b RecordBatch<'b>,
+    is_begun: bool,
+}
+
+impl<'b> BatchWriter<'b> {
+    pub(crate) fn new(batch: &'b RecordBatch<'b>) -> Self {
+        BatchWriter { batch, is_begun: false }
+    }
+
+    /// Writes the next record. The members of `decoded` replace or follow the record's own.
+    pub(crate) fn record<'a>(
+        &mut self,
+        record: &Record<'a>,
+        decoded: Object<'a>,
+        out: &mut dyn Write,
+    ) -> io::Result<()> {
+        if self.is_begun {
+            write!(out, ",")?;
+        } else {
+            self.begin(Some(record.offset), out)?;
+        }
+        let mut json = record_json(record, self.batch.is_control(), Shape::Log);
+        json.append(decoded);
+        Json::from(json).write(out)
+    }
+
+    /// Ends the batch, with its error if it has one.
+    pub(crate) fn end(mut self, error: Option<&str>, out: &mut dyn Write) -> io::Result<()> {
+        if !self.is_begun {
+            self.begin(None, out)?;
+        }
+        match error {
+            Some(error) => write!(out, "],\"error\":{}}}", Json::of(error)),
+            None => write!(out, "]}}"),
+        }
+    }
+
+    /// Writes the header, which waits for the offset of the first record: an old compressed message states only the last one.
+    fn begin(&mut self, first_offset: Option<i64>, out: &mut dyn Write) -> io::Result<()> {
+        self.is_begun = true;
+        let header = Value::from(header_json(self.batch, first_offset, Shape::Log)).to_string();
+        write!(out, "{},\"records\":[", header.strip_suffix('}').unwrap_or(&header))
+    }
 }
 
 /// A batch without its records, for `json --lines`. `is_intact` is the result of verifying its checksum.

@@ -53,10 +53,7 @@ impl<'a> Json<'a> {
     /// # Errors
     /// Returns only the beginning if the text has more than `limit` bytes.
     pub(crate) fn text_within(&self, limit: usize) -> Result<String, String> {
-        let mut buffer = Bounded { bytes: Vec::new(), limit };
-        let written = self.write(&mut buffer);
-        let text = String::from_utf8_lossy(&buffer.bytes).into_owned();
-        if written.is_ok() { Ok(text) } else { Err(text) }
+        written_within(limit, |out| self.write(out))
     }
 
     /// Writes the value as one line.
@@ -108,16 +105,17 @@ pub(crate) struct Object<'a>(Vec<(Cow<'static, str>, Json<'a>)>);
 
 impl<'a> Object<'a> {
     /// Replaces the value of a key, or adds the key at the end.
-    pub(crate) fn put(&mut self, key: &'static str, value: Json<'a>) {
-        match self.0.iter_mut().find(|(name, _)| name == key) {
+    pub(crate) fn put(&mut self, key: impl Into<Cow<'static, str>>, value: Json<'a>) {
+        let key = key.into();
+        match self.0.iter_mut().find(|(name, _)| *name == key) {
             Some((_, old)) => *old = value,
-            None => self.0.push((key.into(), value)),
+            None => self.0.push((key, value)),
         }
     }
 
-    /// Adds the keys of another object, which must be new.
+    /// Like [`Object::put`], for each key of another object.
     pub(crate) fn append(&mut self, other: Object<'a>) {
-        self.0.extend(other.0);
+        other.0.into_iter().for_each(|(key, value)| self.put(key, value));
     }
 }
 
@@ -137,6 +135,20 @@ impl<'a> From<Object<'a>> for Json<'a> {
     fn from(object: Object<'a>) -> Self {
         Json::Object(object)
     }
+}
+
+/// Returns the text that `write` writes.
+///
+/// # Errors
+/// Returns only the beginning if the text has more than `limit` bytes.
+pub(crate) fn written_within(
+    limit: usize,
+    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Result<String, String> {
+    let mut buffer = Bounded { bytes: Vec::new(), limit };
+    let written = write(&mut buffer);
+    let text = String::from_utf8_lossy(&buffer.bytes).into_owned();
+    if written.is_ok() { Ok(text) } else { Err(text) }
 }
 
 /// A buffer that accepts no more than `limit` bytes.

@@ -5,7 +5,7 @@ mod stored;
 pub(super) mod table;
 mod tail;
 
-use super::batch_json::{Shape, log_batch_json, record_json};
+use super::batch_json::BatchWriter;
 use super::json::Json;
 use super::text::Text;
 use crate::error::{Error, Fault, Faults};
@@ -139,8 +139,12 @@ impl Printer<'_> {
         let options = self.options;
         let crc_fault = batch.verify_crc_with(|_| crc).err().map(Fault::from);
         self.batches = self.batches.saturating_add(1);
-        let mut row =
-            Row { batch, file: self.source.file, position: self.position, crc, wrong_size, options, is_begun: false };
+        let mut output = if options.json {
+            Output::Json(JsonLine::begin(batch, self.source.file, text)?)
+        } else {
+            let shows_records = options.records;
+            Output::Table(Row { batch, position: self.position, crc, wrong_size, shows_records, is_begun: false })
+        };
         let (mut offsets, mut printed, mut rest) = (Offsets::default(), Ok(()), 0);
         // If the checksum is wrong, the records are not checked. They are shown only if requested, and marked as
         // unverified.
@@ -163,7 +167,10 @@ impl Printer<'_> {
                     None
                 };
                 if printed.is_ok() {
-                    printed = row.record(record, stored, text);
+                    printed = match &mut output {
+                        Output::Table(row) => row.record(record, stored.as_ref(), text),
+                        Output::Json(line) => line.record(record, stored, text),
+                    };
                 }
             };
             // Records are printed one by one, as a small compressed batch may hold millions.
@@ -183,7 +190,10 @@ impl Printer<'_> {
             let (real, at) = (batch.size(), self.position);
             format!("wrong length: {declared} bytes are declared, but the checksum matches {real}, in the batch at byte {at}")
         });
-        row.end(fault.as_deref().or(length_fault.as_deref()), text)?;
+        match output {
+            Output::Table(row) => row.end(text)?,
+            Output::Json(line) => line.end(fault.as_deref().or(length_fault.as_deref()), text)?,
+        }
         for fault in length_fault.into_iter().chain(fault) {
             self.faults.add(|| fault);
         }
@@ -308,67 +318,67 @@ impl Printer<'_> {
     }
 }
 
-/// A batch that is being printed. Its line is written together with the first record, which may know more than the
-/// header.
+/// A batch that is being printed.
+enum Output<'b> {
+    Table(Row<'b>),
+    Json(JsonLine<'b>),
+}
+
+/// A batch in the table. Its line is written together with the first record, which may know more than the header.
 struct Row<'b> {
     batch: &'b RecordBatch<'b>,
-    file: Option<&'b str>,
     position: u64,
     /// The correct checksum.
     crc: u32,
     wrong_size: Option<i64>,
-    options: Options,
+    shows_records: bool,
     is_begun: bool,
 }
 
 impl Row<'_> {
     fn begin(&mut self, first: Option<&Record<'_>>, text: &mut Text<'_>) -> io::Result<()> {
         self.is_begun = true;
-        if !self.options.json {
-            return writeln!(
-                text.out,
-                "{}",
-                safe(&table::batch(self.batch, self.position, self.crc, self.wrong_size, first))
-            );
-        }
-        // The JSON of the batch stays open for its records.
-        let json = Value::from(log_batch_json(self.batch, first.map(|record| record.offset))).to_string();
-        let open = json.strip_suffix('}').unwrap_or(&json);
-        write!(text.out, "{{\"batches\":[{},\"records\":[", Safe(open))
+        writeln!(text.out, "{}", safe(&table::batch(self.batch, self.position, self.crc, self.wrong_size, first)))
     }
 
-    fn record(&mut self, record: &Record<'_>, stored: Option<Stored<'_>>, text: &mut Text<'_>) -> io::Result<()> {
-        let is_first = !self.is_begun;
-        if is_first {
+    fn record(&mut self, record: &Record<'_>, stored: Option<&Stored<'_>>, text: &mut Text<'_>) -> io::Result<()> {
+        if !self.is_begun {
             self.begin(Some(record), text)?;
         }
-        if self.options.json {
-            let mut json = record_json(record, self.batch.is_control(), Shape::Log);
-            if let Some(stored) = stored {
-                stored.replace(&mut json);
-            }
-            write!(text.out, "{}", if is_first { "" } else { "," })?;
-            return Json::from(json).write(text.out);
-        }
-        if self.options.records {
+        if self.shows_records {
             let is_verified = self.batch.crc() == self.crc;
-            for line in table::record(record, self.batch, is_verified, stored.as_ref()).split('\n') {
+            for line in table::record(record, self.batch, is_verified, stored).split('\n') {
                 writeln!(text.out, "{}", safe(line))?;
             }
         }
         Ok(())
     }
 
-    fn end(&mut self, fault: Option<&str>, text: &mut Text<'_>) -> io::Result<()> {
-        if !self.is_begun {
-            self.begin(None, text)?;
-        }
-        if self.options.json {
-            let error = fault.map_or_else(String::new, |fault| format!(",\"error\":{}", Value::from(fault)));
-            let file = self.file.map_or_else(String::new, |file| format!(",\"file\":{}", Value::from(file)));
-            writeln!(text.out, "]{}}}],\"trailing_bytes\":0{}}}", Safe(&error), Safe(&file))?;
-        }
-        Ok(())
+    fn end(mut self, text: &mut Text<'_>) -> io::Result<()> {
+        if self.is_begun { Ok(()) } else { self.begin(None, text) }
+    }
+}
+
+/// The line of JSON around a batch.
+struct JsonLine<'b> {
+    batch: BatchWriter<'b>,
+    file: Option<&'b str>,
+}
+
+impl<'b> JsonLine<'b> {
+    fn begin(batch: &'b RecordBatch<'b>, file: Option<&'b str>, text: &mut Text<'_>) -> io::Result<Self> {
+        write!(text.out, "{{\"batches\":[")?;
+        Ok(JsonLine { batch: BatchWriter::new(batch), file })
+    }
+
+    fn record(&mut self, record: &Record<'_>, stored: Option<Stored<'_>>, text: &mut Text<'_>) -> io::Result<()> {
+        self.batch.record(record, stored.map(Stored::json).unwrap_or_default(), text.out)
+    }
+
+    fn end(self, error: Option<&str>, text: &mut Text<'_>) -> io::Result<()> {
+        self.batch.end(error, text.out)?;
+        let file = self.file.map_or_else(String::new, |file| format!(",\"file\":{}", Json::of(file)));
+        writeln!(text.out, "],\"trailing_bytes\":0{file}}}")
     }
 }
 

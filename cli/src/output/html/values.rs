@@ -4,17 +4,17 @@
 use crate::inspect::Explained;
 use crate::inspect::body::Struct;
 use crate::inspect::budget::Budget;
-use crate::inspect::payload::decompress;
+use crate::inspect::payload::Payload;
 use crate::inspect::rows::{Role, Row};
 use crate::names::camel_case;
-use crate::output::batch_json::{Shape, log_batch_json, record_json};
+use crate::output::batch_json::BatchWriter;
 use crate::output::body_json::struct_json;
-use crate::output::json::{Json, Object};
+use crate::output::json::{Object, written_within};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kafka_view::compression::Codec;
 use kafka_view::messages::Message;
 use kafka_view::records::{Batches, RecordBatch};
 use serde_json::{Map, Value};
+use std::io::{self, Write};
 
 /// The limit on a page's JSON of headers and bodies, in bytes. Records have a separate limit of the same size.
 const ROOM: usize = 16 << 20;
@@ -84,11 +84,11 @@ impl Converter {
         if room.is_full {
             return (None, None);
         }
-        let payload = (batch.codec() != Codec::None).then(|| decompress(batch, &self.budget).0);
-        let payload = payload.as_deref();
-        let base64 = payload.and_then(|payload| room.keep(payload.len(), || Some(BASE64_STANDARD.encode(payload))));
-        let limit = room.left();
-        let json = room.keep(payload.unwrap_or(batch.payload()).len(), || whole_batch_json(batch, payload, limit));
+        let payload = Payload::of(batch, &self.budget);
+        let decompressed = payload.decompressed();
+        let base64 = decompressed.and_then(|bytes| room.keep(bytes.len(), || Some(BASE64_STANDARD.encode(bytes))));
+        let (size, limit) = (decompressed.unwrap_or(batch.payload()).len(), room.left());
+        let json = room.keep(size, || written_within(limit, |out| write_batch(batch, &payload, out)).ok());
         (json, base64)
     }
 }
@@ -137,17 +137,10 @@ fn part_json(message: Message, version: i16, bytes: &[u8], limit: usize) -> Opti
     struct_json(Struct::salvage(message, version, bytes, 0)).text_within(limit).ok()
 }
 
-/// What `records --json` prints for a batch, with the records before the first error. `payload` holds them if they were
-/// compressed. Returns `None` if that takes more than `limit` bytes.
-fn whole_batch_json(batch: &RecordBatch<'_>, payload: Option<&[u8]>, limit: usize) -> Option<String> {
-    // The page shows the records of a batch with a wrong checksum too.
-    let batch = &batch.assume_intact();
-    let records = payload.map_or_else(|| batch.records(), |payload| batch.records_in(payload));
-    let records = || records.clone().into_iter().flatten().map_while(Result::ok);
-    let mut json = Object::from(log_batch_json(batch, records().next().map(|record| record.offset)));
-    json.put(
-        "records",
-        Json::list(|add| records().for_each(|record| add(record_json(&record, batch.is_control(), Shape::Log).into()))),
-    );
-    Json::from(json).text_within(limit).ok()
+/// Writes what `records --json` prints for a batch. Unlike that, it has the records of a batch with a wrong checksum, because
+/// the page shows them.
+fn write_batch(batch: &RecordBatch<'_>, payload: &Payload<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut writer = BatchWriter::new(batch);
+    payload.records().try_for_each(|record| writer.record(&record, Object::default(), out))?;
+    writer.end(None, out)
 }

@@ -87,8 +87,9 @@ impl<'a> Stored<'a> {
         self.sides().map(Side::tree).collect()
     }
 
-    /// Replaces the hex of key and value in a record's JSON with their decoded content.
-    pub(super) fn replace(self, record: &mut Object<'a>) {
+    /// The decoded content of key and value, which replaces their hex in a record's JSON.
+    pub(super) fn json(self) -> Object<'a> {
+        let mut record = Object::default();
         let is_tombstone = self.is_tombstone();
         for side in [self.key, self.value].into_iter().flatten() {
             record.put(side.name, side.json().into());
@@ -96,6 +97,7 @@ impl<'a> Stored<'a> {
         if is_tombstone {
             record.put("tombstone", Json::of(true));
         }
+        record
     }
 
     /// The errors in key and value.
