@@ -273,7 +273,7 @@ pub(crate) struct Faults {
 }
 
 impl Faults {
-    const MAX_SHOWN: usize = 20;
+    pub(crate) const MAX_SHOWN: usize = 20;
 
     /// Adds an error. `text` is called only if the error will be shown.
     pub(crate) fn add(&mut self, text: impl FnOnce() -> String) {

@@ -21,6 +21,8 @@ pub(crate) mod rows;
 pub(crate) mod secrets;
 pub(crate) mod shape;
 pub(crate) mod strict;
+mod tree;
 
-pub(crate) use message::{Decoded, explain_intact, explain_stored};
-pub use message::{Explained, StartsWith, What, explain, explain_within};
+pub(crate) use message::{Decoded, Explained, Subject, check};
+pub use message::{StartsWith, What};
+pub(crate) use tree::Tree;

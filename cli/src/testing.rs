@@ -66,7 +66,39 @@ pub mod conversation {
 
 pub mod explain {
     pub use crate::inspect::rows::Row;
-    pub use crate::inspect::{Explained, StartsWith, What, explain};
+    pub use crate::inspect::{StartsWith, What};
+
+    use crate::error::Fault;
+    use crate::inspect::Tree;
+    use std::ops::Deref;
+
+    /// A message with all of its rows in memory. It dereferences to what [`super::Text::message`] prints.
+    #[derive(Debug)]
+    pub struct Explained {
+        pub start: usize,
+        pub end: usize,
+        pub rows: Vec<Row>,
+        pub faults: Vec<Fault>,
+        pub notes: Vec<String>,
+        tree: Tree,
+    }
+
+    impl Deref for Explained {
+        type Target = Tree;
+
+        fn deref(&self) -> &Tree {
+            &self.tree
+        }
+    }
+
+    /// Explains the message that begins at offset `start`, up to its first error.
+    #[must_use]
+    pub fn explain(input: &[u8], start: usize, what: What, starts_with: StartsWith) -> Explained {
+        let tree = Tree::at(input, start, what, starts_with);
+        let message = &tree.message;
+        let (faults, notes) = (message.faults.clone(), message.notes.clone());
+        Explained { start: message.start, end: message.end, rows: tree.to_rows(input), faults, notes, tree }
+    }
 }
 
 pub mod json {

@@ -6,7 +6,7 @@ use crate::input::{self, Form, Reading};
 use crate::inspect::budget::Budget;
 use crate::inspect::prefix::Layout;
 use crate::inspect::shape::{self, Advice};
-use crate::inspect::{Explained, StartsWith, What, explain_stored, explain_within, secrets::Mask, strict};
+use crate::inspect::{StartsWith, Subject, Tree, What, secrets::Mask, strict};
 use crate::limits;
 use crate::names;
 use crate::output::html::{Assets, Page};
@@ -99,15 +99,14 @@ pub(crate) fn run(
     let (mut at, mut faults) = (0, Faults::default());
     let mut page = args.html.then(|| Page::of_input(mask.take_masked()));
     loop {
-        let explained = match layout {
-            Some(layout) => explain_stored(&budget, &bytes, layout),
-            None => explain_within(&budget, &bytes, at, what, starts_with),
-        };
+        let subject = layout.map_or(Subject::Message { start: at, what, starts_with }, Subject::Stored);
+        let tree = Tree::new(&budget, &bytes, subject);
+        let explained = &tree.message;
         if page.is_none() {
             if at > 0 && !args.json {
                 writeln!(text.out)?;
             }
-            print(text, &bytes, &explained, args.json)?;
+            print(text, &bytes, &tree, args.json)?;
         }
         if args.json {
             for note in &explained.notes {
@@ -116,17 +115,16 @@ pub(crate) fn run(
         }
         at = explained.end;
         let known = bytes.get(..at).unwrap_or(&bytes);
-        let mut found = Faults::default();
-        explained.faults.iter().for_each(|fault| found.add(|| fault.report(known)));
+        let mut found = explained.errors(|fault| fault.report(known));
         if args.strict {
-            strict::check(&strict_budget, known, &explained, &mut found);
+            strict::check(&strict_budget, known, explained, &mut found);
         }
         if let Some(page) = &mut page {
-            rows += explained.rows.len();
+            rows += tree.extent.rows;
             if rows > limits::PAGE_ROWS.most {
                 return Err(Error::input(format_args!("the input exceeds {}", limits::PAGE_ROWS)));
             }
-            page.add(None, &bytes, &explained, found.texts(), &Markup::default())?;
+            page.add(None, &bytes, &tree, found.texts(), &Markup::default())?;
         }
         faults.append(found);
         if at >= bytes.len() {
@@ -235,12 +233,9 @@ pub(crate) fn what(args: &Explain) -> Result<What, Error> {
 }
 
 /// Prints a message as text, or each row of its tree as a line of JSON.
-pub(crate) fn print(text: &mut Text<'_>, input: &[u8], explained: &Explained, json: bool) -> io::Result<()> {
+pub(crate) fn print(text: &mut Text<'_>, input: &[u8], tree: &Tree, json: bool) -> io::Result<()> {
     if !json {
-        return text.message(input, explained);
+        return text.message(input, tree);
     }
-    for row in &explained.rows {
-        writeln!(text.out, "{}", Safe(row.json(&explained.name)))?;
-    }
-    Ok(())
+    tree.try_for_each(input, |row| writeln!(text.out, "{}", Safe(row.json(&tree.message.name))))
 }

@@ -1,7 +1,7 @@
 //! `sample`: shows the smallest valid request and response of an API.
 
 use crate::error::Error;
-use crate::inspect::{StartsWith, What, explain};
+use crate::inspect::{self, StartsWith, What};
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::schema;
@@ -19,7 +19,7 @@ pub(crate) fn run(name: &str, version: Option<i16>, json: bool, text: &mut Text<
         if i == 0 && !json {
             print_introduction(message, text)?;
         }
-        super::explain::print(text, &bytes, &explain(&bytes, 0, what, StartsWith::Frame), json)?;
+        super::explain::print(text, &bytes, &inspect::Tree::at(&bytes, 0, what, StartsWith::Frame), json)?;
         if !json {
             writeln!(text.out)?;
             text.title(&format!("{} in Kafka's schema JSON", message.name()))?;
@@ -44,9 +44,9 @@ pub(crate) fn write_page(name: &str, version: Option<i16>, out: &mut dyn Write) 
 /// Adds the smallest request or response of a version to a web page. `more` follows its facts.
 pub(crate) fn add_to_page(page: &mut Page, message: Message, version: i16, more: &Markup) -> Result<(), Error> {
     let (bytes, what) = frame(message, version)?;
-    let mut explained = explain(&bytes, 0, what, StartsWith::Frame);
-    explained.notes.push(format!("The smallest valid message. {}", SMALLEST.join(" ")));
-    page.add(Some(schema::kind(message)), &bytes, &explained, &[], more)
+    let mut tree = inspect::Tree::at(&bytes, 0, what, StartsWith::Frame);
+    tree.message.notes.push(format!("The smallest valid message. {}", SMALLEST.join(" ")));
+    page.add(Some(schema::kind(message)), &bytes, &tree, &[], more)
 }
 
 /// What the smallest messages have in common.

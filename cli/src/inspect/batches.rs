@@ -12,16 +12,21 @@ use kafka_view::records::{Batches, HEADER_LEN, RecordBatch, RecordIter, Timestam
 use kafka_view::{DecodeError, DecodeErrorKind, Records};
 use std::ops::Range;
 
-/// Adds the rows of a records field that begins at offset `at`, and returns the number of batches. `path` is the path
-/// of the field. `may_be_cut` means that the field may end inside its last batch.
-pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, path: &dyn Fn() -> String) -> usize {
+/// The number of batches in a records field whose headers can be read.
+pub fn count_readable(records: Records<'_>) -> usize {
+    records.batches().flatten().count()
+}
+
+/// Adds the rows of a records field that begins at offset `at`. `path` is the path of the field. `may_be_cut` means that the
+/// field may end inside its last batch.
+pub fn add(rows: &mut Rows<'_>, records: Records<'_>, at: usize, may_be_cut: bool, path: &dyn Fn() -> String) {
+    let has_several = records.batches().flatten().nth(1).is_some();
     let mut batches = records.batches();
-    let mut found = Vec::new();
-    let mut hidden = 0;
+    let mut index = 0;
     loop {
         let start = at.saturating_add(batches.consumed());
         if !batches.rest().is_empty() && !rows.admit_batch() {
-            hidden = check_hidden(rows, batches, found.len(), may_be_cut, FaultLocation { at, path, wrapper: None });
+            let hidden = check_hidden(rows, batches, index, may_be_cut, FaultLocation { at, path, wrapper: None });
             rows.add_hidden(hidden.max(1), "batches", start..at.saturating_add(records.len()), Region::Batch);
             break;
         }
@@ -30,46 +35,37 @@ pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, p
         let depth = rows.depth();
         match entry {
             Ok(batch) => {
-                let index = found.len();
-                let first_row = rows.rows.len();
-                let earlier_faults = rows.faults.len();
-                found.push(first_row);
+                let earlier_faults = rows.fault_count();
+                let name = |name: &str| if has_several { format!("{name}[{index}]") } else { name.to_owned() };
                 let path = || format!("{}, batch {index}", path());
                 let place = FaultLocation { at, path: &path, wrapper: None };
                 if batch.magic() < 2 {
-                    add_message(rows, &batch, Role::Batch, start..end, place);
+                    add_message(rows, &batch, &name("Message"), Role::Batch, start..end, place);
                 } else {
-                    add_batch(rows, &batch, start..end, place);
+                    add_batch(rows, &batch, &name("RecordBatch"), start..end, place);
                 }
-                rows.close_to(depth, end);
-                if rows.faults.len() > earlier_faults {
-                    for row in rows.rows.iter_mut().skip(first_row) {
-                        row.is_damaged = matches!(row.role, Role::Batch | Role::Compressed);
-                    }
+                // The rows of the batch and of its compressed records are still open.
+                if rows.fault_count() > earlier_faults {
+                    rows.break_off(depth, end);
+                } else {
+                    rows.close_to(depth, end);
                 }
+                index += 1;
             }
             Err(error) => {
                 add_unreadable(rows, error, start..end, batches.rest());
                 if !(error.is_incomplete() && may_be_cut) {
-                    rows.faults.push(FaultLocation { at, path, wrapper: None }.fault(error));
+                    rows.fault(FaultLocation { at, path, wrapper: None }.fault(error));
                 }
             }
         }
     }
-    if found.len() > 1 {
-        for (i, at) in found.iter().enumerate() {
-            if let Some(row) = rows.rows.get_mut(*at) {
-                row.name = format!("{}[{i}]", row.name);
-            }
-        }
-    }
-    found.len() + hidden
 }
 
 /// Checks the batches that get no rows, and returns their number. `first` is the index of the first one. Only the first
 /// error is reported in full, and the others are counted.
 fn check_hidden(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     batches: Batches<'_>,
     first: usize,
     may_be_cut: bool,
@@ -91,13 +87,15 @@ fn check_hidden(
             Err(error) => Some(place.fault(error)),
         };
         if let Some(fault) = fault {
-            rows.faults.extend((damaged == 0).then_some(fault));
+            if damaged == 0 {
+                rows.fault(fault);
+            }
             damaged += 1;
         }
     }
     if damaged > 1 {
         let more = count(damaged - 1, "more batch is", "more batches are");
-        rows.faults.push(Fault::new(format!("{more} damaged")).in_field((place.path)()));
+        rows.fault(Fault::new(format!("{more} damaged")).in_field((place.path)()));
     }
     index - first
 }
@@ -162,7 +160,7 @@ fn expected(kind: DecodeErrorKind) -> &'static str {
 }
 
 /// Adds a row for an entry that cannot be read. If its end is unknown, the row covers the remaining `bytes`.
-fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, bytes: &[u8]) {
+fn add_unreadable(rows: &mut Rows<'_>, error: DecodeError, entry: Range<usize>, bytes: &[u8]) {
     let rest = entry.start..entry.start.saturating_add(bytes.len());
     match error.kind {
         DecodeErrorKind::UnsupportedMagic(magic) => {
@@ -185,7 +183,7 @@ fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, byte
 }
 
 /// Adds the header of a batch whose records are cut off.
-fn add_cut(rows: &mut Rows, cut: &CutBatch, span: Range<usize>) {
+fn add_cut(rows: &mut Rows<'_>, cut: &CutBatch, span: Range<usize>) {
     let Some(header) = cut.header() else { return };
     add_header(rows, &header, span.start, cut.length, "crc32c of the bytes that follow: not checked.");
     if span.len() > HEADER_LEN {
@@ -194,7 +192,7 @@ fn add_cut(rows: &mut Rows, cut: &CutBatch, span: Range<usize>) {
 }
 
 /// Adds the batch of magic 2 that occupies `span` of the input.
-fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+fn add_batch(rows: &mut Rows<'_>, batch: &RecordBatch<'_>, name: &str, span: Range<usize>, place: FaultLocation<'_>) {
     let (codec, payload) = (batch.codec(), batch.payload());
     let records = batch.records_count().and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
     let value = match (codec, records) {
@@ -210,12 +208,12 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
             batch.last_offset()
         ),
     };
-    let row = Row::new("RecordBatch", format!("v{}", batch.magic()), span.clone(), Region::Batch);
+    let row = Row::new(name, format!("v{}", batch.magic()), span.clone(), Region::Batch);
     rows.open(row.value(value).about(about).role(Role::Batch));
     let crc = rows.checksum(batch);
     add_header(rows, batch, span.start, batch.batch_length(), &about_crc("crc32c", batch, crc));
     if let Err(error) = batch.verify_crc_with(|_| crc) {
-        rows.faults.push(place.wrong_crc(error, crc));
+        rows.fault(place.wrong_crc(error, crc));
     }
     let mut cursor = Cursor::new(payload, span.start.saturating_add(HEADER_LEN));
     let fault = match batch.assume_intact().records() {
@@ -230,13 +228,13 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
         if cursor.at < span.end {
             rows.add(Row::opaque("unread", "bytes", cursor.at..span.end));
         }
-        rows.faults.push(fault);
+        rows.fault(fault);
     }
 }
 
 /// Adds records and returns the first error in them.
 fn add_records(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     batch: &RecordBatch<'_>,
     records: RecordIter<'_>,
     cursor: &mut Cursor<'_>,
@@ -246,7 +244,7 @@ fn add_records(
     let mut fault = None;
     for (i, record) in records.enumerate() {
         match record {
-            Ok(record) if rows.has_room(i) => {
+            Ok(record) if rows.are_seen() && rows.has_room(i) => {
                 record::add(rows, batch, i, &record, cursor);
                 shown_to = cursor.at;
             }
@@ -264,18 +262,19 @@ fn add_records(
     fault
 }
 
-/// Adds the compressed records that occupy `span` of the input, with the decompressed records below them.
-fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+/// Adds the compressed records that occupy `span` of the input, with the decompressed records below them. The row
+/// stays open, because it ends with its batch.
+fn add_compressed(rows: &mut Rows<'_>, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
     let codec = batch.codec();
     let name = if batch.magic() < 2 { "value" } else { "records" };
     let size = count(batch.payload().len(), "byte", "bytes");
-    let row = Row::new(name, codec.to_string(), span.clone(), Region::Record).role(Role::Compressed);
+    let row = Row::new(name, codec.to_string(), span, Region::Record).role(Role::Compressed);
     let row = row.value(format!("compressed ({codec}), {size}"));
     let (payload, codec_fault) = decompress(batch, &rows.budget);
     let codec_fault = codec_fault.map(|fault| fault.shifted(place.at as u64).in_field((place.path)()));
     if payload.is_empty() {
-        rows.add(row.about("The records of the batch."));
-        rows.faults.extend(codec_fault);
+        rows.open(row.about("The records of the batch."));
+        codec_fault.into_iter().for_each(|fault| rows.fault(fault));
         return;
     }
     let size = count(payload.len(), "byte", "bytes");
@@ -298,13 +297,12 @@ fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, 
         rows.add(Row::opaque("unread", "bytes", end..payload.len()));
     }
     rows.decompressed = false;
-    rows.close(span.end);
     // If decompression fails, the missing records are not a second error.
-    rows.faults.extend(codec_fault.or(fault));
+    codec_fault.or(fault).into_iter().for_each(|fault| rows.fault(fault));
 }
 
 /// Adds the messages inside a decompressed message, and returns the offset at which they end.
-fn add_inner_messages(rows: &mut Rows, payload: &[u8], place: FaultLocation<'_>) -> usize {
+fn add_inner_messages(rows: &mut Rows<'_>, payload: &[u8], place: FaultLocation<'_>) -> usize {
     let depth = rows.depth();
     let (mut hidden, mut shown_to, mut end) = (0_usize, 0, 0);
     // A batch of magic 2 is invalid here and ends the messages.
@@ -312,7 +310,7 @@ fn add_inner_messages(rows: &mut Rows, payload: &[u8], place: FaultLocation<'_>)
     for (i, message) in messages.enumerate() {
         end = message.start().saturating_add(message.size());
         if rows.has_room(i) {
-            add_message(rows, &message, Role::Record(i), message.start()..end, place);
+            add_message(rows, &message, "Message", Role::Record(i), message.start()..end, place);
             rows.close_to(depth, end);
             shown_to = end;
         } else {
@@ -329,7 +327,7 @@ fn number(name: &str, kind: &str, size: usize, value: i64, about: &str) -> Row {
 }
 
 /// Adds the numbers of a header that begins at offset `at`, and returns the offset of its end.
-fn add_numbers(rows: &mut Rows, at: usize, numbers: impl IntoIterator<Item = Row>) -> usize {
+fn add_numbers(rows: &mut Rows<'_>, at: usize, numbers: impl IntoIterator<Item = Row>) -> usize {
     numbers.into_iter().fold(at, |offset, row| {
         let end = offset.saturating_add(row.size);
         rows.add(Row { offset, ..row });
@@ -347,7 +345,10 @@ fn about_crc(name: &str, batch: &RecordBatch<'_>, crc: u32) -> String {
 }
 
 /// Adds the header of a batch that declares `length`.
-fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, length: i32, about_crc: &str) {
+fn add_header(rows: &mut Rows<'_>, batch: &RecordBatch<'_>, at: usize, length: i32, about_crc: &str) {
+    if !rows.are_seen() {
+        return;
+    }
     let dated = |about: &str, time: i64| date(time).map_or_else(|| about.to_owned(), |date| format!("{about} {date}"));
     let base_timestamp = if batch.delete_horizon().is_some() {
         "The time from which tombstones may be deleted."
@@ -385,7 +386,14 @@ fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, length: i32, 
 }
 
 /// Adds the message of magic 0 or 1 that occupies `span` of the input. If it is compressed, it contains other messages.
-fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, role: Role, span: Range<usize>, place: FaultLocation<'_>) {
+fn add_message(
+    rows: &mut Rows<'_>,
+    batch: &RecordBatch<'_>,
+    name: &str,
+    role: Role,
+    span: Range<usize>,
+    place: FaultLocation<'_>,
+) {
     let (magic, codec, crc) = (batch.magic(), batch.codec(), rows.checksum(batch));
     let (about, about_offset) = match codec {
         Codec::None => ("A record in the format before Kafka 0.11.", "Offset of the record; a producer counts from 0."),
@@ -395,7 +403,7 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, role: Role, span: Range
         ),
     };
     rows.count_element();
-    let row = Row::new("Message", format!("v{magic}"), span.clone(), Region::Batch).role(role);
+    let row = Row::new(name, format!("v{magic}"), span.clone(), Region::Batch).role(role);
     rows.open(row.value(format!("offset {}", batch.base_offset())).about(about));
     let numbers = [
         number("offset", "int64", 8, batch.base_offset(), about_offset),
@@ -408,12 +416,12 @@ fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, role: Role, span: Range
     let timestamp = (magic == 1).then(|| number("timestamp", "int64", 8, batch.max_timestamp(), &about_time));
     let from = add_numbers(rows, span.start, numbers.into_iter().chain(timestamp));
     if let Err(error) = batch.verify_crc_with(|_| crc) {
-        rows.faults.push(place.wrong_crc(error, crc));
+        rows.fault(place.wrong_crc(error, crc));
     }
     match batch.assume_intact().records().and_then(|mut records| records.next().transpose()) {
         Err(error) if !matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
             rows.add(Row::opaque("unread", "bytes", from..span.end));
-            rows.faults.push(place.message_fault(batch, error));
+            rows.fault(place.message_fault(batch, error));
         }
         _ => {
             let bytes = batch.as_bytes().get(from.saturating_sub(span.start)..).unwrap_or_default();
@@ -461,7 +469,20 @@ fn about_attributes(batch: &RecordBatch<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::inspect::budget::Budget;
     use serde_json::Value;
+
+    /// The rows and the errors of a records field. Opened rows lack their sizes, so those come from their endings.
+    fn rows_of(bytes: &[u8]) -> (Vec<Row>, Vec<Fault>) {
+        let mut seen = Vec::new();
+        let mut see = |row, opened| seen.push((row, opened));
+        let mut rows = Rows::new(Budget::default(), &mut see);
+        add(&mut rows, Records::from(bytes), 0, true, &|| "records".to_owned());
+        let Rows { endings, faults, .. } = rows;
+        let sized =
+            |(row, opened): (Row, Option<usize>)| Row { size: opened.map_or(row.size, |at| endings[at].size), ..row };
+        (seen.into_iter().map(sized).collect(), faults)
+    }
 
     /// Compressed batches have their decompressed records below them, with offsets of their own.
     #[test]
@@ -475,32 +496,30 @@ mod tests {
                 continue;
             }
             let bytes = hex::decode(line["hex"].as_str().unwrap()).unwrap();
-            let mut rows = Rows::default();
-            add(&mut rows, Records::from(&bytes[..]), 0, true, &|| "records".to_owned());
-            assert!(rows.faults.is_empty(), "{:?}", rows.faults);
-            let piece = rows.rows.iter().position(|row| row.name == "records").unwrap();
-            assert_eq!(rows.rows[piece].offset + rows.rows[piece].size, bytes.len());
-            assert!(rows.rows[..=piece].iter().all(|row| !row.decompressed));
-            assert!(rows.rows[piece + 1..].iter().all(|row| row.decompressed));
-            let records: Vec<_> = rows.rows.iter().filter(|row| row.name.starts_with("Record[")).collect();
+            let (rows, faults) = rows_of(&bytes);
+            assert!(faults.is_empty(), "{:?}", faults);
+            let piece = rows.iter().position(|row| row.name == "records").unwrap();
+            assert_eq!(rows[piece].offset + rows[piece].size, bytes.len());
+            assert!(rows[..=piece].iter().all(|row| !row.decompressed));
+            assert!(rows[piece + 1..].iter().all(|row| row.decompressed));
+            let records: Vec<_> = rows.iter().filter(|row| row.name.starts_with("Record[")).collect();
             assert_eq!(u64::try_from(records.len()).unwrap(), batches[0]["count"].as_u64().unwrap());
             let mut end = 0;
             for record in records {
                 assert_eq!(record.offset, end, "{record:?}");
                 end += record.size;
             }
-            assert!(rows.rows[piece].about.contains(&format!("to {end} bytes")), "{:?}", rows.rows[piece]);
-            assert_eq!(rows.rows[piece + 1].json("")["decompressed"], true);
+            assert!(rows[piece].about.contains(&format!("to {end} bytes")), "{:?}", rows[piece]);
+            assert_eq!(rows[piece + 1].json("")["decompressed"], true);
 
             // Cut the payload, and shorten the length of the batch to match.
             let mut cut = bytes[..bytes.len() - 3].to_vec();
             let length = u32::try_from(cut.len() - 12).unwrap();
             cut[8..12].copy_from_slice(&length.to_be_bytes());
-            let mut rows = Rows::default();
-            add(&mut rows, Records::from(&cut[..]), 0, true, &|| "records".to_owned());
+            let (_, faults) = rows_of(&cut);
             let wanted = format!("compressed data ends too early at byte {} of the compressed", cut.len() - 61);
-            let fault = rows.faults.iter().map(ToString::to_string).find(|fault| fault.contains(&wanted));
-            assert!(fault.is_some(), "{}: {:?}", line["name"], rows.faults);
+            let fault = faults.iter().map(ToString::to_string).find(|fault| fault.contains(&wanted));
+            assert!(fault.is_some(), "{}: {:?}", line["name"], faults);
             codecs.insert(batches[0]["codec"].as_str().unwrap().to_owned());
         }
         assert_eq!(codecs.len(), 4);

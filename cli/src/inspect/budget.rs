@@ -38,6 +38,11 @@ impl Budget {
         budget
     }
 
+    /// Copies the remaining budget, without sharing it.
+    pub(crate) fn fork(&self) -> Self {
+        Budget { limit: self.limit, bytes: Rc::new(Cell::new(self.bytes.get())), rows: Rc::new(Cell::new(self.rows())) }
+    }
+
     /// Extends the budget for `size` more bytes of input.
     pub(crate) fn earn(&self, size: usize) {
         self.bytes.set(self.bytes.get().saturating_add(size.saturating_mul(BYTES_EACH)));

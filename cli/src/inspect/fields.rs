@@ -14,7 +14,7 @@ use std::ops::Range;
 ///
 /// # Errors
 /// Returns the offset at which the valid bytes end. The error itself is added to `rows`.
-pub fn add(rows: &mut Rows, part: &Part<'_>) -> Result<usize, usize> {
+pub fn add(rows: &mut Rows<'_>, part: &Part<'_>) -> Result<usize, usize> {
     let depth = rows.depth();
     let mut end = part.at;
     let mut walk = match Walk::new(part.message.schema(), part.bytes, part.version) {
@@ -22,7 +22,7 @@ pub fn add(rows: &mut Rows, part: &Part<'_>) -> Result<usize, usize> {
         Err(error) => {
             let versions = part.message.schema().versions();
             let expected = format!("a version from {} to {}", versions.start(), versions.end());
-            rows.faults.push(part.fault(error).expected(expected));
+            rows.fault(part.fault(error).expected(expected));
             return Err(end);
         }
     };
@@ -74,7 +74,7 @@ pub fn add(rows: &mut Rows, part: &Part<'_>) -> Result<usize, usize> {
                     end = add_cut_records(rows, part, last, end, &path);
                 }
                 Hidden::add_row(hidden, rows, part, end);
-                rows.faults.push(part.fault(error).in_field(path).expected(expected));
+                rows.fault(part.fault(error).in_field(path).expected(expected));
                 rows.break_off(depth, end);
                 return Err(end);
             }
@@ -124,7 +124,14 @@ impl Hidden {
         self.depth == 0 && matches!(event, Event::EndArray | Event::EndStruct { .. })
     }
 
-    fn add(&mut self, rows: &mut Rows, part: &Part<'_>, step: &Step<'_>, is_element: bool, path: &dyn Fn() -> String) {
+    fn add(
+        &mut self,
+        rows: &mut Rows<'_>,
+        part: &Part<'_>,
+        step: &Step<'_>,
+        is_element: bool,
+        path: &dyn Fn() -> String,
+    ) {
         if is_element && self.depth == 0 {
             self.elements = self.elements.saturating_add(1);
         }
@@ -133,16 +140,14 @@ impl Hidden {
             Event::EndStruct { .. } | Event::EndArray => self.depth = self.depth.saturating_sub(1),
             // Hidden records are still checked.
             Event::Value(Value::Records(records)) => {
-                let mut others = rows.for_hidden();
-                let end = part.at.saturating_add(step.end as usize);
-                batches::add(&mut others, records, end.saturating_sub(records.len()), part.may_cut_batches(), path);
-                rows.faults.append(&mut others.faults);
+                let at = part.at.saturating_add(step.end as usize).saturating_sub(records.len());
+                rows.hide(|rows| batches::add(rows, records, at, part.may_cut_batches(), path));
             }
             _ => {}
         }
     }
 
-    fn add_row(hidden: Option<Self>, rows: &mut Rows, part: &Part<'_>, end: usize) {
+    fn add_row(hidden: Option<Self>, rows: &mut Rows<'_>, part: &Part<'_>, end: usize) {
         if let Some(Hidden { from, elements, .. }) = hidden {
             rows.add_hidden(elements, "elements", from..end, part.region());
         }
@@ -150,7 +155,7 @@ impl Hidden {
 }
 
 /// Adds a records field that is cut off by the end of the input. Its first batches may be complete.
-fn add_cut_records(rows: &mut Rows, part: &Part<'_>, field: Option<Segment>, from: usize, path: &str) -> usize {
+fn add_cut_records(rows: &mut Rows<'_>, part: &Part<'_>, field: Option<Segment>, from: usize, path: &str) -> usize {
     let info = field.and_then(|of| {
         let is_records = part.message.schema().field(of.field)?.field_type() == FieldType::Records;
         part.message.names().field_info(of.field).filter(|_| is_records)
@@ -167,7 +172,7 @@ fn add_cut_records(rows: &mut Rows, part: &Part<'_>, field: Option<Segment>, fro
 }
 
 /// Adds the rows of a step.
-fn add_step(rows: &mut Rows, part: &Part<'_>, step: &Step<'_>, is_element: bool, path: &dyn Fn() -> String) {
+fn add_step(rows: &mut Rows<'_>, part: &Part<'_>, step: &Step<'_>, is_element: bool, path: &dyn Fn() -> String) {
     let span = part.at.saturating_add(step.start as usize)..part.at.saturating_add(step.end as usize);
     let end = span.end;
     let (schema, names) = (part.message.schema(), part.message.names());
@@ -178,7 +183,7 @@ fn add_step(rows: &mut Rows, part: &Part<'_>, step: &Step<'_>, is_element: bool,
     match step.event {
         Event::BeginStruct { struct_id: node } => begin_struct(rows, part, step, node, field, span),
         Event::EndStruct { .. } => {
-            if rows.innermost().is_some_and(|row| row.region == Region::Tags) {
+            if rows.innermost_region() == Some(Region::Tags) {
                 rows.close(end);
             }
             rows.close(end);
@@ -230,7 +235,7 @@ fn add_step(rows: &mut Rows, part: &Part<'_>, step: &Step<'_>, is_element: bool,
 
 /// Adds a records field with its batches.
 fn add_records(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     part: &Part<'_>,
     info: &FieldInfo,
     records: Records<'_>,
@@ -238,18 +243,16 @@ fn add_records(
     path: &dyn Fn() -> String,
 ) {
     let from = span.end.saturating_sub(records.len());
-    rows.open(field_row(part, info, "records".to_owned(), span.clone()));
+    let batches = count(batches::count_readable(records), "RecordBatch", "RecordBatches");
+    rows.open(field_row(part, info, "records".to_owned(), span.clone()).value(batches));
     rows.add(length_row(part, records.len(), span.start..from).about("Size of the records in bytes."));
-    let batches = batches::add(rows, records, from, part.may_cut_batches(), path);
-    if let Some(row) = rows.innermost() {
-        row.value = Some(count(batches, "RecordBatch", "RecordBatches"));
-    }
+    batches::add(rows, records, from, part.may_cut_batches(), path);
     rows.close(span.end);
 }
 
 /// Adds a bytes field that holds a message of its own, after the version of that message.
 fn add_embedded(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     part: &Part<'_>,
     info: &FieldInfo,
     message: Message,
@@ -260,16 +263,14 @@ fn add_embedded(
     let from = span.end.saturating_sub(bytes.len());
     let at = from.saturating_add(embedded::VERSION_SIZE);
     rows.open(field_row(part, info, "bytes".to_owned(), span.clone()).value(count(bytes.len(), "byte", "bytes")));
-    let first = rows.rows.len();
+    let outer_region = rows.region.replace(part.region());
     rows.add(length_row(part, bytes.len(), span.start..from).about("Size in bytes."));
     let stated = bytes.first_chunk().map_or(version, |bytes| i16::from_be_bytes(*bytes));
     rows.add(Row::new("version", "int16", from..at, part.region()).value(stated).about("Version of what follows."));
     let bytes = bytes.get(embedded::VERSION_SIZE..).unwrap_or_default();
     // There is no error, because the message was found by decoding it.
     let (Ok(end) | Err(end)) = add(rows, &Part { message, version, bytes, at, in_frame: true });
-    for row in rows.rows.iter_mut().skip(first) {
-        row.region = part.region();
-    }
+    rows.region = outer_region;
     if end < span.end {
         let rest = Row::opaque("trailing", "bytes", end..span.end);
         rows.add(rest.about("Bytes after the message, which Kafka ignores."));
@@ -279,7 +280,7 @@ fn add_embedded(
 
 /// Opens the row of a struct. `span` covers the marker of a nullable struct; otherwise it is empty.
 fn begin_struct(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     part: &Part<'_>,
     step: &Step<'_>,
     node: u8,

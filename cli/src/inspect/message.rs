@@ -4,8 +4,8 @@ use super::budget::Budget;
 use super::fields;
 use super::part::Part;
 use super::prefix::{Layout, Prefix};
-use super::rows::{Region, Row, Rows};
-use crate::error::Fault;
+use super::rows::{Ending, Region, Row, Rows};
+use crate::error::{Fault, Faults};
 use crate::value::{count, first_sentence};
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::RequestHeaderView};
@@ -49,11 +49,24 @@ pub enum StartsWith {
     Body,
 }
 
-/// A message and its rows.
+/// What to explain in an input.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Subject {
+    /// The message that begins at offset `start`.
+    Message { start: usize, what: What, starts_with: StartsWith },
+    /// The frame that begins at offset `start`, whose batches have been verified.
+    IntactFrame { start: usize, what: What },
+    /// The whole input, which is one stored or embedded message.
+    Stored(Layout),
+}
+
+/// What a walk through a message has found, apart from its rows.
 #[derive(Debug)]
-pub struct Explained {
+pub(crate) struct Explained {
     /// Kafka's name for the message, or `request` or `message` if it is unknown.
     pub name: String,
+    /// What it is for.
+    pub about: &'static str,
     /// Its version.
     pub version: Option<i16>,
     /// The version of its header.
@@ -62,10 +75,10 @@ pub struct Explained {
     pub start: usize,
     /// The offset of its end.
     pub end: usize,
-    /// The object tree.
-    pub rows: Vec<Row>,
-    /// The errors in it.
+    /// The first errors in it.
     pub faults: Vec<Fault>,
+    /// The number of other errors.
+    more_faults: usize,
     /// Findings that are unusual but valid.
     pub notes: Vec<String>,
     /// The header and the body, as far as they could be decoded.
@@ -74,18 +87,27 @@ pub struct Explained {
 
 impl Explained {
     /// Bytes that are not a message.
-    pub(crate) fn opaque(span: Range<usize>) -> Self {
+    pub(super) fn opaque(span: Range<usize>) -> Self {
         Explained {
             name: "bytes".to_owned(),
+            about: "",
             version: None,
             header_version: None,
             start: span.start,
             end: span.end,
-            rows: vec![Row::opaque("bytes", "bytes", span)],
             faults: Vec::new(),
+            more_faults: 0,
             notes: Vec::new(),
             parts: Vec::new(),
         }
+    }
+
+    /// The errors for standard error. `describe` returns the text of one.
+    pub(crate) fn errors(&self, describe: impl Fn(&Fault) -> String) -> Faults {
+        let mut errors = Faults::default();
+        self.faults.iter().for_each(|fault| errors.add(|| describe(fault)));
+        errors.add_hidden(self.more_faults);
+        errors
     }
 }
 
@@ -100,46 +122,37 @@ pub(crate) struct Decoded {
     pub(crate) end: usize,
 }
 
-/// Explains the message that begins at offset `start`, up to its first error.
-#[must_use]
-pub fn explain(input: &[u8], start: usize, what: What, starts_with: StartsWith) -> Explained {
-    explain_within(&Budget::of(input.len()), input, start, what, starts_with)
+/// Checks the message at the start of the input, without making a tree.
+pub(crate) fn check(input: &[u8], what: What, starts_with: StartsWith) -> Explained {
+    let rows = Rows::unseen(Budget::of(input.len()));
+    let (explained, _) = walk(rows, input, Subject::Message { start: 0, what, starts_with });
+    explained
 }
 
-/// Like [`explain`], for one of several messages that share a budget.
-#[must_use]
-pub fn explain_within(budget: &Budget, input: &[u8], start: usize, what: What, starts_with: StartsWith) -> Explained {
-    let mut it = Explaining::new(budget, input, start);
+/// Adds the rows of a message, up to its first error.
+pub(super) fn walk(mut rows: Rows<'_>, input: &[u8], subject: Subject) -> (Explained, Vec<Ending>) {
+    let (start, what, starts_with) = match subject {
+        Subject::Message { start, what, starts_with } => (start, what, starts_with),
+        Subject::IntactFrame { start, what } => {
+            rows.assume_intact();
+            (start, what, StartsWith::Frame)
+        }
+        Subject::Stored(layout) => {
+            let mut it = Explaining::new(rows, input, 0);
+            let is_complete = it.stored(layout).is_ok();
+            return it.finish(0, is_complete);
+        }
+    };
+    let mut it = Explaining::new(rows, input, start);
     let is_complete = it.message(what, starts_with).is_ok();
     it.finish(start, is_complete)
-}
-
-/// Like [`explain_within`], for a message whose batches have been verified.
-pub(crate) fn explain_intact(
-    budget: &Budget,
-    input: &[u8],
-    start: usize,
-    what: What,
-    starts_with: StartsWith,
-) -> Explained {
-    let mut it = Explaining::new(budget, input, start);
-    it.rows.assume_intact();
-    let is_complete = it.message(what, starts_with).is_ok();
-    it.finish(start, is_complete)
-}
-
-/// Explains an input that is one stored or embedded message.
-pub(crate) fn explain_stored(budget: &Budget, input: &[u8], layout: Layout) -> Explained {
-    let mut it = Explaining::new(budget, input, 0);
-    let is_complete = it.stored(layout).is_ok();
-    it.finish(0, is_complete)
 }
 
 /// Decoding stopped at an error, which was added to the faults.
 struct Failed;
 
-struct Explaining<'a> {
-    rows: Rows,
+struct Explaining<'a, 's> {
+    rows: Rows<'s>,
     input: &'a [u8],
     /// The offset of the next byte.
     at: usize,
@@ -154,9 +167,9 @@ struct Explaining<'a> {
     parts: Vec<Decoded>,
 }
 
-impl<'a> Explaining<'a> {
-    fn new(budget: &Budget, input: &'a [u8], start: usize) -> Self {
-        let mut rows = Rows::within(budget.clone());
+impl<'a, 's> Explaining<'a, 's> {
+    fn new(mut rows: Rows<'s>, input: &'a [u8], start: usize) -> Self {
+        // The message's name is not known yet.
         rows.open(Row::new("", "message", start..start, Region::Rest));
         Explaining {
             rows,
@@ -177,7 +190,7 @@ impl<'a> Explaining<'a> {
     }
 
     fn fail(&mut self, fault: Fault) -> Failed {
-        self.rows.faults.push(if self.in_frame { fault.in_whole_frame() } else { fault });
+        self.rows.fault(if self.in_frame { fault.in_whole_frame() } else { fault });
         Failed
     }
 
@@ -313,7 +326,7 @@ impl<'a> Explaining<'a> {
         added.map(|_| ()).map_err(|_| Failed)
     }
 
-    fn finish(mut self, start: usize, is_complete: bool) -> Explained {
+    fn finish(mut self, start: usize, is_complete: bool) -> (Explained, Vec<Ending>) {
         let (at, end) = (self.at, self.end);
         if at < end && is_complete {
             let bytes = count(end.saturating_sub(at), "byte", "bytes");
@@ -324,14 +337,9 @@ impl<'a> Explaining<'a> {
             self.rows.add(Row::opaque("unread", "bytes", at..end));
         }
         self.rows.close_to(0, end);
-        let Explaining {
-            rows: Rows { mut rows, faults, notes, .. }, name, about, version, header_version, parts, ..
-        } = self;
-        if let Some(row) = rows.first_mut() {
-            row.name.clone_from(&name);
-            row.about = about.to_owned();
-        }
-        Explained { name, version, header_version, start, end, rows, faults, notes, parts }
+        let Explaining { rows, name, about, version, header_version, parts, .. } = self;
+        let Rows { endings, faults, more_faults, notes, .. } = rows;
+        (Explained { name, about, version, header_version, start, end, faults, more_faults, notes, parts }, endings)
     }
 }
 

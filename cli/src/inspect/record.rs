@@ -89,7 +89,7 @@ type ReadText = for<'a, 'b> fn(&'b mut Cursor<'a>) -> String;
 
 /// Adds the record that begins at the cursor.
 pub(super) fn add(
-    rows: &mut Rows,
+    rows: &mut Rows<'_>,
     batch: &RecordBatch<'_>,
     index: usize,
     record: &Record<'_>,
@@ -120,7 +120,7 @@ pub(super) fn add(
     rows.close(cursor.at);
 }
 
-fn add_headers(rows: &mut Rows, record: &Record<'_>, cursor: &mut Cursor<'_>) {
+fn add_headers(rows: &mut Rows<'_>, record: &Record<'_>, cursor: &mut Cursor<'_>) {
     let from = cursor.at;
     let headers = count(record.headers.len(), "element", "elements");
     let row = Row::new("headers", "[]header", from..from, Region::Record).value(headers).role(Role::Field("headers"));

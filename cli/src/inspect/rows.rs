@@ -1,7 +1,7 @@
-//! The object tree as a list of rows, in the order of the bytes.
+//! The object tree as a sequence of rows, in the order of the bytes.
 
 use super::budget::Budget;
-use crate::error::Fault;
+use crate::error::{Fault, Faults};
 use crate::value::count;
 use kafka_view::messages::Message;
 use kafka_view::records::RecordBatch;
@@ -140,17 +140,40 @@ const MAX_IN_MESSAGE: usize = 20_000;
 /// Maximum number of batches to show per message. A fetch may have a batch for each record.
 const MAX_BATCHES: usize = 10_000;
 
-/// Collects the rows, errors and notes of a message.
-#[derive(Debug, Default)]
-pub struct Rows {
-    /// The rows so far.
-    pub rows: Vec<Row>,
-    /// The errors in the bytes.
-    pub faults: Vec<Fault>,
+/// What is known about an opened row only when it is closed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Ending {
+    pub(super) size: usize,
+    pub(super) is_damaged: bool,
+}
+
+/// Receives each row as it is added. An opened row comes with the index that its [`Ending`] will have.
+pub(crate) type SeeRow<'s> = dyn FnMut(Row, Option<usize>) + 's;
+
+/// A row that later rows go below.
+struct Open {
+    /// The index of its [`Ending`].
+    number: usize,
+    offset: usize,
+    region: Region,
+}
+
+/// Passes on the rows of a message, and collects its errors and notes. By default it only checks, and drops all rows.
+#[derive(Default)]
+pub struct Rows<'s> {
+    see: Option<&'s mut SeeRow<'s>>,
+    /// One for each row that was opened.
+    pub(super) endings: Vec<Ending>,
+    /// The first errors in the bytes.
+    pub(super) faults: Vec<Fault>,
+    /// The number of other errors.
+    pub(super) more_faults: usize,
     /// Findings that are unusual but valid.
     pub notes: Vec<String>,
     /// Whether the next rows are in decompressed records.
     pub decompressed: bool,
+    /// The region that the next rows get instead of their own.
+    pub(super) region: Option<Region>,
     /// Limits the work for compressed records.
     pub budget: Budget,
     /// The number of array elements and records that have rows.
@@ -159,15 +182,38 @@ pub struct Rows {
     batches: usize,
     /// Whether the checksums of all batches are known to be correct.
     are_batches_intact: bool,
-    /// The indices of the open rows, outermost first.
-    open: Vec<usize>,
+    /// The open rows, outermost first.
+    open: Vec<Open>,
 }
 
-impl Rows {
-    /// Creates an empty list of rows with a budget, which may be shared.
-    #[must_use]
-    pub fn within(budget: Budget) -> Self {
+impl<'s> Rows<'s> {
+    /// Passes the rows to `see`. The budget may be shared.
+    pub(crate) fn new(budget: Budget, see: &'s mut SeeRow<'s>) -> Self {
+        Rows { see: Some(see), budget, ..Rows::default() }
+    }
+
+    /// Only checks, and drops the rows. The budget may be shared.
+    pub(super) fn unseen(budget: Budget) -> Self {
         Rows { budget, ..Rows::default() }
+    }
+
+    /// Whether the rows go anywhere. If not, those that need no check can be left out.
+    pub(super) fn are_seen(&self) -> bool {
+        self.see.is_some()
+    }
+
+    /// Adds an error.
+    pub(super) fn fault(&mut self, fault: Fault) {
+        if self.faults.len() < Faults::MAX_SHOWN {
+            self.faults.push(fault);
+        } else {
+            self.more_faults += 1;
+        }
+    }
+
+    /// The number of errors so far.
+    pub(super) fn fault_count(&self) -> usize {
+        self.faults.len() + self.more_faults
     }
 
     /// Trusts the checksums of the batches that follow, because they have been verified.
@@ -175,9 +221,12 @@ impl Rows {
         self.are_batches_intact = true;
     }
 
-    /// Creates a list for the parts of the same message that are checked, but not shown.
-    pub(super) fn for_hidden(&self) -> Self {
-        Rows { are_batches_intact: self.are_batches_intact, ..Rows::within(self.budget.clone()) }
+    /// Runs `check` for a part of the message that is not shown, and keeps only its errors.
+    pub(super) fn hide(&mut self, check: impl FnOnce(&mut Rows<'_>)) {
+        let mut hidden = Rows { are_batches_intact: self.are_batches_intact, ..Rows::unseen(self.budget.clone()) };
+        check(&mut hidden);
+        hidden.faults.into_iter().for_each(|fault| self.fault(fault));
+        self.more_faults += hidden.more_faults;
     }
 
     /// The checksum that a batch should have. It is not computed again if the batch has been verified.
@@ -193,19 +242,27 @@ impl Rows {
 
     /// Adds a row below the innermost open one.
     pub fn add(&mut self, row: Row) {
-        self.rows.push(Row { depth: self.open.len(), decompressed: self.decompressed, ..row });
+        self.pass_on(row, None);
     }
 
     /// Adds a row and opens it: later rows go below it until it is closed.
     pub fn open(&mut self, row: Row) {
-        let at = self.rows.len();
-        self.add(row);
-        self.open.push(at);
+        let open = Open { number: self.endings.len(), offset: row.offset, region: row.region };
+        self.pass_on(row, Some(open.number));
+        self.endings.push(Ending::default());
+        self.open.push(open);
     }
 
-    /// The innermost open row.
-    pub fn innermost(&mut self) -> Option<&mut Row> {
-        self.rows.get_mut(*self.open.last()?)
+    fn pass_on(&mut self, row: Row, opened: Option<usize>) {
+        if let Some(see) = &mut self.see {
+            let region = self.region.unwrap_or(row.region);
+            see(Row { depth: self.open.len(), decompressed: self.decompressed, region, ..row }, opened);
+        }
+    }
+
+    /// The region with which the innermost open row was made.
+    pub fn innermost_region(&self) -> Option<Region> {
+        self.open.last().map(|open| open.region)
     }
 
     /// The number of open rows.
@@ -216,18 +273,18 @@ impl Rows {
 
     /// Closes rows until only `depth` are open. The closed rows end at offset `end`.
     pub fn close_to(&mut self, depth: usize, end: usize) {
-        for at in self.open.drain(depth.min(self.open.len())..) {
-            if let Some(row) = self.rows.get_mut(at) {
-                row.size = end.saturating_sub(row.offset);
+        for open in self.open.drain(depth.min(self.open.len())..) {
+            if let Some(ending) = self.endings.get_mut(open.number) {
+                ending.size = end.saturating_sub(open.offset);
             }
         }
     }
 
     /// Like [`Rows::close_to`], for rows that an error interrupts.
     pub fn break_off(&mut self, depth: usize, end: usize) {
-        for at in self.open.iter().skip(depth) {
-            if let Some(row) = self.rows.get_mut(*at) {
-                row.is_damaged = true;
+        for open in self.open.iter().skip(depth) {
+            if let Some(ending) = self.endings.get_mut(open.number) {
+                ending.is_damaged = true;
             }
         }
         self.close_to(depth, end);

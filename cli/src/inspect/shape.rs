@@ -1,7 +1,7 @@
 //! Checks whether bytes are what the command line says, and suggests what else they are.
 
 use super::cut::CutBatch;
-use super::message::{Explained, StartsWith, What, explain};
+use super::message::{Explained, StartsWith, What, check};
 use super::prefix::Layout;
 use kafka_view::ApiKey;
 use kafka_view::frame::{self, FrameKind};
@@ -35,7 +35,7 @@ fn is_body(bytes: &[u8], message: Message, version: i16) -> bool {
 
 /// Whether the bytes begin with a valid message that has no trailing bytes.
 pub(crate) fn is_message(bytes: &[u8], what: What, starts_with: StartsWith) -> bool {
-    is_exact(&explain(bytes, 0, what, starts_with))
+    is_exact(&check(bytes, what, starts_with))
 }
 
 fn is_exact(message: &Explained) -> bool {
@@ -60,7 +60,7 @@ pub(crate) fn body_hint(bytes: &[u8], message: Message, version: i16) -> Option<
     let starts =
         [(StartsWith::Frame, "a frame length and a header", ""), (StartsWith::Header, "a header", " --unframed")];
     starts.into_iter().find_map(|(starts_with, front, flag)| {
-        let explained = Some(explain(bytes, 0, What::Known { kind, api, version }, starts_with)).filter(is_exact)?;
+        let explained = Some(check(bytes, What::Known { kind, api, version }, starts_with)).filter(is_exact)?;
         let (start, api) = (explained.parts.last()?.start, api.name()?);
         Some(format!(
             "the input seems to begin with {front}: remove its first {start} bytes, or use `explain {option} {api} \
@@ -153,7 +153,7 @@ fn is_response(bytes: &[u8], api: ApiKey, version: i16, starts_with: StartsWith)
 }
 
 fn has_faults(bytes: &[u8], what: What, starts_with: StartsWith) -> bool {
-    !explain(bytes, 0, what, starts_with).faults.is_empty()
+    !check(bytes, what, starts_with).faults.is_empty()
 }
 
 /// Whether the bytes begin with a frame whose header and body can be decoded. It does not look into records.
@@ -179,7 +179,7 @@ fn frame_advice(bytes: &[u8], what: What) -> Option<Advice> {
     }
     let is_request = what.frame_kind() == FrameKind::Request;
     let has_header = is_request && RequestHeaderView::split(bytes).is_ok();
-    let unframed = explain(bytes, 0, what, StartsWith::Header);
+    let unframed = check(bytes, what, StartsWith::Header);
     if is_exact(&unframed) {
         let advice = format!("{} v{} without its length prefix: add --unframed", unframed.name, unframed.version?);
         // The header of a response is any number, so a damaged frame may pass for one.

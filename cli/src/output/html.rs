@@ -10,7 +10,8 @@ use super::notes::{self, CURRENT_KAFKA};
 use super::schema;
 use super::text::Text;
 use crate::error::Error;
-use crate::inspect::Explained;
+use crate::inspect::rows::Row;
+use crate::inspect::{Explained, Tree};
 use crate::value::count;
 use kafka_view::messages::Message;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -77,29 +78,30 @@ impl Page {
         &mut self,
         id: Option<&str>,
         input: &[u8],
-        message: &Explained,
+        tree: &Tree,
         errors: &[String],
         more: &Markup,
     ) -> Result<(), Error> {
+        let message = &tree.message;
         let (id, name) = match id {
             Some(id) => (id.to_owned(), id.to_owned()),
             None => (self.links.len().saturating_add(1).to_string(), name(message)),
         };
         let mut plain = Vec::new();
-        Text { out: &mut plain, colour: false, width: None }.message(input, message)?;
-        let about = message.rows.first().map_or("", |row| &row.about);
-        let values = self.converter.convert(input, message);
-        let data = data::to_script(input, message, values, &self.masked);
+        Text { out: &mut plain, colour: false, width: None }.message(input, tree)?;
+        let rows = tree.to_rows(input);
+        let values = self.converter.convert(input, message, &rows);
+        let data = data::to_script(input, message, &rows, values, &self.masked);
         self.sections.push(html! {
             section.message id=(id) data-name=(message.name) data-start=(message.start) data-end=(message.end) {
                 header {
                     div {
                         h1 { (message.name) @if let Some(version) = message.version { " " span { "v" (version) } } }
-                        p { (about) }
+                        p { (message.about) }
                         (version_notes(message))
                         @for note in &message.notes { p.note { (note) } }
                     }
-                    (facts(message))
+                    (facts(message, &rows))
                 }
                 @for error in errors { pre.error { (error) } }
                 (more)
@@ -268,10 +270,10 @@ fn version_notes(message: &Explained) -> Markup {
 }
 
 /// What is known about a message as a whole.
-fn facts(message: &Explained) -> Markup {
+fn facts(message: &Explained, rows: &[Row]) -> Markup {
     let table = Message::from_name(&message.name).map(Message::schema);
     let api = table.and_then(|table| table.api_key);
-    let records_counts = || message.rows.iter().filter(|row| row.name == "recordsCount");
+    let records_counts = || rows.iter().filter(|row| row.name == "recordsCount");
     let records: i64 =
         records_counts().filter_map(|row| row.value.as_ref()?.parse::<i64>().ok()).filter(|count| *count > 0).sum();
     let facts = [

@@ -1,12 +1,13 @@
 //! Prints a message as text: its bytes as a grid, and its object tree.
 
 use super::text::{Line, Text};
-use crate::inspect::Explained;
+use crate::inspect::Tree;
 use crate::inspect::rows::{Region, Row};
 use crate::value::{count, graphic};
 use anstyle::{AnsiColor, Style};
 use std::collections::BTreeSet;
 use std::io;
+use std::iter::repeat_n;
 
 /// The bytes in a group of the grid. A row has two groups, or one on a narrow terminal.
 const GROUP_LEN: usize = 8;
@@ -18,7 +19,8 @@ impl Text<'_> {
     ///
     /// # Errors
     /// Fails if the output cannot be written.
-    pub fn message(&mut self, input: &[u8], message: &Explained) -> io::Result<()> {
+    pub fn message(&mut self, input: &[u8], tree: &Tree) -> io::Result<()> {
+        let message = &tree.message;
         let size = message.end.saturating_sub(message.start);
         let mut title = message.name.clone();
         if let Some(version) = message.version {
@@ -36,39 +38,32 @@ impl Text<'_> {
             self.note(&format!("note: {note}"))?;
         }
         writeln!(self.out)?;
-        self.layout(input, message)?;
+        self.layout(input, tree)?;
         writeln!(self.out)?;
-        self.rows(message)
+        self.rows(input, tree, &|_| None)
     }
 
-    /// Writes the object tree of a message.
+    /// Writes the object tree of a message. `remark` returns what follows the value of a row in parentheses.
     ///
     /// # Errors
     /// Fails if the output cannot be written.
-    pub fn rows(&mut self, message: &Explained) -> io::Result<()> {
-        let lines = || message.rows.iter().map(|row| line(row, message.version));
+    pub fn rows(&mut self, input: &[u8], tree: &Tree, remark: &dyn Fn(&Row) -> Option<String>) -> io::Result<()> {
+        let line = |row: &Row| line(row, tree.message.version, remark(row));
         let mut outline = self.outline();
-        lines().for_each(|line| outline.add(&line));
-        let mut tree = self.begin_tree(["at     size  ", "name", "type", "value", "meaning"], outline)?;
-        lines().try_for_each(|line| tree.write(&line))
+        tree.for_each(input, &mut |row| outline.add(&line(row)));
+        let mut writer = self.begin_tree(["at     size  ", "name", "type", "value", "meaning"], outline)?;
+        tree.try_for_each(input, |row| writer.write(&line(row)))
     }
 
     /// Writes the bytes of a message as a grid, coloured by the part they belong to.
     ///
     /// # Errors
     /// Fails if the output cannot be written.
-    pub fn layout(&mut self, input: &[u8], message: &Explained) -> io::Result<()> {
+    pub fn layout(&mut self, input: &[u8], tree: &Tree) -> io::Result<()> {
+        let message = &tree.message;
         let bytes = input.get(message.start..message.end).unwrap_or(&[]);
-        // Inner rows come later and paint over outer ones.
-        let mut regions = vec![Region::Rest; bytes.len()];
-        for row in message.rows.iter().filter(|row| !row.decompressed) {
-            let from = row.offset.saturating_sub(message.start);
-            if let Some(piece) = regions.get_mut(from..from.saturating_add(row.size)) {
-                piece.fill(row.region);
-            }
-        }
         if self.colour {
-            self.legend(&regions)?;
+            self.legend(tree.regions().map(|(region, _)| region).collect())?;
         }
         let offset_columns = format!("{:04x}", message.end).len();
         let is_wide = self.line_width().holds(offset_columns + WIDE_ROW_COLUMNS);
@@ -78,22 +73,24 @@ impl Text<'_> {
         let headings: String = (0..row_len).map(|i| format!("{}{i:2X}", gap(i))).collect();
         self.styled(Style::new().dimmed(), &format!("     {headings}"))?;
         writeln!(self.out)?;
-        for (i, (bytes, regions)) in bytes.chunks(row_len).zip(regions.chunks(row_len)).enumerate() {
+        let mut all_regions = tree.regions().flat_map(|(region, len)| repeat_n(region, len));
+        for (i, bytes) in bytes.chunks(row_len).enumerate() {
+            let regions: Vec<_> = all_regions.by_ref().take(bytes.len()).collect();
             let at = message.start.saturating_add(i.saturating_mul(row_len));
             self.styled(Style::new().dimmed(), &format!("{at:04x} "))?;
-            self.cells(bytes, regions, |i, byte| format!("{}{byte:02x}", gap(i)))?;
+            self.cells(bytes, &regions, |i, byte| format!("{}{byte:02x}", gap(i)))?;
             write!(self.out, "{:1$}  ", "", hex_columns(row_len) - hex_columns(bytes.len()))?;
-            self.cells(bytes, regions, |_, byte| graphic(byte).to_string())?;
+            self.cells(bytes, &regions, |_, byte| graphic(byte).to_string())?;
             writeln!(self.out)?;
         }
         Ok(())
     }
 
     /// Writes the names of the regions in their colours.
-    fn legend(&mut self, regions: &[Region]) -> io::Result<()> {
+    fn legend(&mut self, regions: BTreeSet<Region>) -> io::Result<()> {
         let width = self.line_width();
         let mut used = 0;
-        for region in regions.iter().collect::<BTreeSet<_>>() {
+        for region in regions {
             let entry = format!("■ {}  ", region.name());
             if !width.holds(used + width.measure(&entry)) {
                 writeln!(self.out)?;
@@ -151,7 +148,8 @@ impl Region {
 }
 
 /// Formats a row as a line of the tree.
-fn line(row: &Row, version: Option<i16>) -> Line {
+fn line(row: &Row, version: Option<i16>, remark: Option<String>) -> Line {
+    let value = row.value.as_deref().unwrap_or_default();
     let kind = match version {
         Some(version) if row.depth == 0 => format!("{} v{version}", row.kind),
         _ => row.kind.clone(),
@@ -166,7 +164,7 @@ fn line(row: &Row, version: Option<i16>) -> Line {
         name: row.name.clone(),
         style: if row.depth == 0 { Style::new().bold() } else { row.region.style() },
         kind,
-        value: row.value.clone().unwrap_or_default(),
+        value: remark.map_or_else(|| value.to_owned(), |remark| format!("{value} ({remark})")),
         about: row.about.clone(),
     }
 }

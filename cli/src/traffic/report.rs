@@ -10,7 +10,7 @@ use super::topics::Topics;
 use crate::error::{Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::secrets::Mask;
-use crate::inspect::{self, Explained, StartsWith, explain_intact, explain_within};
+use crate::inspect::{self, StartsWith, Subject, Tree};
 use crate::names::api_and_version;
 use crate::output::json::Object;
 use crate::output::text::Text;
@@ -266,22 +266,25 @@ pub(super) fn print_details(
 ) -> io::Result<()> {
     let (bytes, at) = (&*masked.bytes, masked.start);
     let kind = if entry.dir == Dir::C2s { MessageKind::Request } else { MessageKind::Response };
-    let mut explained = match contents.preamble {
+    let tree = match contents.preamble {
         Some(preamble) => {
             let what = inspect::What::Known { kind, api: preamble.api_key, version: preamble.api_version };
             // `contents` has verified all checksums.
-            let explain = if contents.faults.is_empty() { explain_intact } else { explain_within };
-            explain(budget, bytes, at, what, StartsWith::Frame)
+            let subject = if contents.faults.is_empty() {
+                Subject::IntactFrame { start: at, what }
+            } else {
+                Subject::Message { start: at, what, starts_with: StartsWith::Frame }
+            };
+            Tree::new(budget, bytes, subject)
         }
-        None => Explained::opaque(at..bytes.len()),
+        None => Tree::opaque(at..bytes.len()),
     };
-    topics.annotate(&mut explained.rows);
     if detail > 1 {
-        text.layout(bytes, &explained)?;
+        text.layout(bytes, &tree)?;
         writeln!(text.out)?;
     }
     if contents.preamble.is_some() {
-        text.rows(&explained)?;
+        text.rows(bytes, &tree, &|row| topics.name_for(row))?;
         writeln!(text.out)?;
     }
     Ok(())

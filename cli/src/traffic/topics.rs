@@ -43,14 +43,10 @@ impl Topics {
         Learning { topics: self, open: Vec::new(), has_wanted: false }
     }
 
-    /// Adds the names of topics to the topic IDs in a tree.
-    pub(crate) fn annotate(&self, rows: &mut [Row]) {
-        for row in rows.iter_mut().filter(|row| row.name == TOPIC_ID) {
-            let id = row.value.as_deref().and_then(|id| hex::decode(id.replace('-', "")).ok()?.try_into().ok());
-            if let (Some(name), Some(value)) = (id.and_then(|id| self.names.get(&Uuid(id))), &mut row.value) {
-                *value += &format!(" ({})", quoted(name.as_bytes()));
-            }
-        }
+    /// The name of the topic in quotes, if the row has a known topic ID.
+    pub(crate) fn name_for(&self, row: &Row) -> Option<String> {
+        let id = parse_uuid(row.value.as_deref().filter(|_| row.name == TOPIC_ID)?)?;
+        self.names.get(&id).map(|name| quoted(name.as_bytes()))
     }
 }
 

@@ -3,10 +3,10 @@
 use super::args::Diff;
 use super::leaf::Leaf;
 use crate::commands::explain::{self, Explain};
-use crate::error::{Error, Faults};
+use crate::error::Error;
 use crate::input;
 use crate::inspect::secrets::{Mask, Secrets};
-use crate::inspect::{Decoded, explain};
+use crate::inspect::{Decoded, check};
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::hash::BuildHasher;
@@ -96,10 +96,8 @@ impl Reader<'_> {
         let (what, starts_with) = (explain::what(&how)?, explain::starts_with(&how));
         let masked = self.mask.stream(&bytes, what, starts_with);
         self.mask.report(notes)?;
-        let explained = explain(&masked, 0, what, starts_with);
-        let mut faults = Faults::default();
-        explained.faults.iter().for_each(|fault| faults.add(|| format!("{input}: {}", fault.report(&masked))));
-        faults.into_result()?;
+        let explained = check(&masked, what, starts_with);
+        explained.errors(|fault| format!("{input}: {}", fault.report(&masked))).into_result()?;
         if explained.end < bytes.len() {
             let end = explained.end;
             return Err(Error::input(format_args!(

@@ -2,30 +2,26 @@
 
 use super::values::Values;
 use crate::inspect::Explained;
-use crate::inspect::rows::Region;
-use base64::prelude::{BASE64_STANDARD, Engine};
+use crate::inspect::rows::{Region, Row};
+use crate::output::json::{Json, Object};
 use maud::PreEscaped;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::HashMap;
 use std::ops::Range;
 
 /// The data of a message, as the content of a `script` element. `masked` lists the masked parts of the whole input.
+///
+/// `Message` in `message.js` reads the numbers of a row in this order. A row's strings are stored as indices into `texts`,
+/// because most strings occur many times.
 pub(super) fn to_script(
     input: &[u8],
     message: &Explained,
+    rows: &[Row],
     values: Values,
     masked: &[Range<usize>],
 ) -> PreEscaped<String> {
-    // The element would end at the first `</script`, even within a string.
-    PreEscaped(data(input, message, values, masked).to_string().replace('<', "\\u003c"))
-}
-
-/// `Message` in `message.js` reads the numbers of a row in this order. A row's strings are stored as indices into `texts`,
-/// because most strings occur many times.
-fn data(input: &[u8], message: &Explained, values: Values, masked: &[Range<usize>]) -> Value {
     let mut texts = Texts::default();
-    let rows: Vec<_> = message
-        .rows
+    let numbers: Vec<_> = rows
         .iter()
         .zip(&values.pointers)
         .map(|(row, pointer)| {
@@ -37,21 +33,20 @@ fn data(input: &[u8], message: &Explained, values: Values, masked: &[Range<usize
             [row.depth, name, kind, value, about, region, row.offset, row.size, is_inner, pointer]
         })
         .collect();
-    let bytes = BASE64_STANDARD.encode(input.get(message.start..message.end).unwrap_or(&[]));
     let masked = within(masked, message.start..message.end);
-    let damaged: Vec<_> = message.rows.iter().enumerate().filter_map(|(i, row)| row.is_damaged.then_some(i)).collect();
-    let mut data = json!({ "start": message.start, "masked": masked, "texts": texts.all, "damaged": damaged });
-    // `json!` would copy these, which can be large.
-    let large = [
-        ("bytes", bytes.into()),
-        ("rows", rows.into()),
-        ("documents", values.documents.into()),
-        ("decompressed", values.decompressed.into()),
+    let damaged: Vec<_> = rows.iter().enumerate().filter_map(|(i, row)| row.is_damaged.then_some(i)).collect();
+    let members = [
+        ("start", Json::of(message.start)),
+        ("masked", Json::of(json!(masked))),
+        ("texts", Json::list(move |add| texts.all.iter().for_each(|&text| add(Json::Text(text.into()))))),
+        ("damaged", Json::of(damaged)),
+        ("bytes", Json::Base64(input.get(message.start..message.end).unwrap_or(&[]))),
+        ("rows", Json::list(move |add| numbers.iter().for_each(|row| add(Json::of(row.as_slice()))))),
+        ("documents", Json::of(values.documents)),
+        ("decompressed", Json::of(values.decompressed)),
     ];
-    if let Value::Object(fields) = &mut data {
-        fields.extend(large.map(|(name, value): (_, Value)| (name.to_owned(), value)));
-    }
-    data
+    // The element would end at the first `</script`, even within a string.
+    PreEscaped(Json::from(Object::from_iter(members)).to_string().replace('<', "\\u003c"))
 }
 
 /// The starts and ends of ascending ranges, clipped to a span.

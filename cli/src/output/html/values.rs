@@ -40,14 +40,14 @@ pub(super) struct Converter {
 }
 
 impl Converter {
-    pub(super) fn convert(&mut self, input: &[u8], message: &Explained) -> Values {
+    pub(super) fn convert(&mut self, input: &[u8], message: &Explained, rows: &[Row]) -> Values {
         self.budget.earn(message.end.saturating_sub(message.start));
         let mut values = Values::default();
         // Holds the decompressed records of the last batch until the loop reaches their row.
         let mut decompressed = None;
         // The roles of the next row's ancestors.
         let mut open = Vec::new();
-        for (index, row) in message.rows.iter().enumerate() {
+        for (index, row) in rows.iter().enumerate() {
             open.truncate(row.depth);
             values.pointers.push(pointer(row, open.last().copied()));
             open.push(row.role);

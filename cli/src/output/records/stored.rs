@@ -2,7 +2,8 @@
 
 use crate::error::Fault;
 use crate::inspect::body::Body;
-use crate::inspect::rows::Rows;
+use crate::inspect::budget::Budget;
+use crate::inspect::rows::{Row, Rows};
 use crate::inspect::{fields, part::Part};
 use crate::output::body_json::{struct_json, unknown_json};
 use crate::output::json::{Json, Object};
@@ -150,17 +151,18 @@ impl<'a> Side<'a> {
         let Ok(storage::Stored { message: Some(message), version, body_start, body, .. }) = self.read else {
             return String::new();
         };
-        let (mut text, mut rows) = (String::new(), Rows::default());
-        // `self.fault()` has the error, if there is one.
-        let _ = fields::add(&mut rows, &Part { message, version, bytes: body, at: body_start, in_frame: true });
-        for row in &rows.rows {
+        let mut text = String::new();
+        let mut add_line = |row: Row, _| {
             let indent = row.depth.saturating_mul(2).saturating_add(14);
             let kind = if row.depth == 0 { "" } else { row.kind.as_str() };
             let value = row.value.as_deref().unwrap_or_default();
             let line = format!("{:indent$}{:<28} {kind:<10} {value}", "", row.name);
             text.push('\n');
             text.push_str(line.trim_end());
-        }
+        };
+        let part = Part { message, version, bytes: body, at: body_start, in_frame: true };
+        // `self.fault()` has the error, if there is one.
+        let _ = fields::add(&mut Rows::new(Budget::default(), &mut add_line), &part);
         if let Some(fault) = self.fault() {
             text += &format!("\n{:14}{fault}", "");
         }
