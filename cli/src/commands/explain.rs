@@ -17,6 +17,7 @@ use kafka_view::frame::FrameKind;
 use kafka_view::messages::Message;
 use kafka_view::schema::MessageKind;
 use maud::Markup;
+use std::borrow::Cow;
 use std::io::{self, BufRead, Write};
 use std::path::Path;
 
@@ -120,11 +121,11 @@ pub(crate) fn run(
             strict::check(&strict_budget, known, explained, &mut found);
         }
         if let Some(page) = &mut page {
-            rows += tree.extent.rows;
+            rows += tree.row_count;
             if rows > limits::PAGE_ROWS.most {
                 return Err(Error::input(format_args!("the input exceeds {}", limits::PAGE_ROWS)));
             }
-            page.add(None, &bytes, &tree, found.texts(), &Markup::default())?;
+            page.add(None, Cow::Borrowed(&bytes), tree, found.texts(), &Markup::default());
         }
         faults.append(found);
         if at >= bytes.len() {

@@ -42,11 +42,12 @@ pub(crate) fn write_page(name: &str, version: Option<i16>, out: &mut dyn Write) 
 }
 
 /// Adds the smallest request or response of a version to a web page. `more` follows its facts.
-pub(crate) fn add_to_page(page: &mut Page, message: Message, version: i16, more: &Markup) -> Result<(), Error> {
+pub(crate) fn add_to_page(page: &mut Page<'_>, message: Message, version: i16, more: &Markup) -> Result<(), Error> {
     let (bytes, what) = frame(message, version)?;
     let mut tree = inspect::Tree::at(&bytes, 0, what, StartsWith::Frame);
     tree.message.notes.push(format!("The smallest valid message. {}", SMALLEST.join(" ")));
-    page.add(Some(schema::kind(message)), &bytes, &tree, &[], more)
+    page.add(Some(schema::kind(message)), bytes.into(), tree, &[], more);
+    Ok(())
 }
 
 /// What the smallest messages have in common.

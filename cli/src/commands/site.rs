@@ -180,7 +180,7 @@ fn write_index(apis: &[Api], out: &mut Vec<u8>) -> Result<(), Error> {
         }
         (headers())
     };
-    write_document("The Kafka protocol", Assets::Beside, &bar, [&main], out)
+    write_document("The Kafka protocol", Assets::Beside, &bar, out, |out| out.write_all(main.0.as_bytes()))
 }
 
 /// The fields of each header version.

@@ -16,29 +16,10 @@ const KEPT: usize = 4 << 20;
 #[derive(Debug)]
 pub struct Tree {
     pub(crate) message: Explained,
-    pub(crate) extent: Extent,
+    pub(crate) row_count: usize,
     /// The offsets at which the region changes. Rows come in the order of their bytes, and leave no gaps.
     regions: Vec<(usize, Region)>,
     source: Source,
-}
-
-/// How large all rows of a tree are.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Extent {
-    pub(crate) rows: usize,
-    /// The bytes of their texts.
-    pub(crate) text: usize,
-}
-
-impl Extent {
-    fn add(&mut self, row: &Row) {
-        self.rows += 1;
-        self.text += row.name.len() + row.kind.len() + row.value.as_ref().map_or(0, String::len) + row.about.len();
-    }
-
-    fn can_be_kept(self) -> bool {
-        self.rows * size_of::<Row>() + self.text <= KEPT
-    }
 }
 
 /// Where the rows come from.
@@ -57,23 +38,25 @@ impl Tree {
     /// Explains a message up to its first error. Several messages may share the budget.
     pub(crate) fn new(budget: &Budget, input: &[u8], subject: Subject) -> Self {
         let unspent = budget.fork();
-        let (mut extent, mut kept, mut regions) = (Extent::default(), Vec::new(), Vec::new());
+        let (mut row_count, mut memory) = (0, 0);
+        let (mut kept, mut regions) = (Vec::new(), Vec::new());
         let mut see = |row: Row, opened| {
             if !row.decompressed && regions.last().is_none_or(|&(_, region)| region != row.region) {
                 regions.push((row.offset, row.region));
             }
-            extent.add(&row);
-            if extent.can_be_kept() {
+            row_count += 1;
+            memory += memory_of(&row);
+            if memory <= KEPT {
                 kept.push((row, opened));
             }
         };
         let (message, endings) = message::walk(Rows::new(budget.clone(), &mut see), input, subject);
-        let source = if extent.can_be_kept() {
+        let source = if memory <= KEPT {
             Source::Kept(kept.into_iter().map(|(row, opened)| complete(row, opened, &endings, &message)).collect())
         } else {
             Source::Walk { subject, budget: unspent, endings }
         };
-        Tree { message, extent, regions, source }
+        Tree { message, row_count, regions, source }
     }
 
     /// Explains the message that begins at offset `start`, with a budget of its own.
@@ -84,10 +67,8 @@ impl Tree {
     /// Bytes that are not a message.
     pub(crate) fn opaque(span: Range<usize>) -> Self {
         let row = Row::opaque("bytes", "bytes", span.clone());
-        let mut extent = Extent::default();
-        extent.add(&row);
         let regions = vec![(row.offset, row.region)];
-        Tree { message: Explained::opaque(span), extent, regions, source: Source::Kept(vec![row]) }
+        Tree { message: Explained::opaque(span), row_count: 1, regions, source: Source::Kept(vec![row]) }
     }
 
     /// Passes the rows to `see`, up to its first error. `input` is the one that the tree was made from.
@@ -112,9 +93,9 @@ impl Tree {
         }
     }
 
-    /// All rows at once, which takes memory in proportion to the tree's [`Extent`].
+    /// All rows at once. The caller limits their number.
     pub(crate) fn to_rows(&self, input: &[u8]) -> Vec<Row> {
-        let mut rows = Vec::with_capacity(self.extent.rows);
+        let mut rows = Vec::with_capacity(self.row_count);
         self.for_each(input, &mut |row| rows.push(row.clone()));
         rows
     }
@@ -125,6 +106,11 @@ impl Tree {
         let runs = self.regions.iter().zip(ends).map(|(&(start, region), end)| (region, end.saturating_sub(start)));
         runs.filter(|&(_, len)| len > 0)
     }
+}
+
+/// Roughly how many bytes a row takes.
+fn memory_of(row: &Row) -> usize {
+    size_of::<Row>() + row.name.len() + row.kind.len() + row.value.as_ref().map_or(0, String::len) + row.about.len()
 }
 
 /// Adds to a row what the walk has found after it.

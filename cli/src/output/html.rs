@@ -4,6 +4,7 @@
 //! Without it, the page shows the same text as a terminal.
 
 mod data;
+mod escape;
 mod values;
 
 use super::notes::{self, CURRENT_KAFKA};
@@ -13,11 +14,13 @@ use crate::error::Error;
 use crate::inspect::rows::Row;
 use crate::inspect::{Explained, Tree};
 use crate::value::count;
+use escape::Escaping;
 use kafka_view::messages::Message;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use std::io::Write;
+use std::borrow::Cow;
+use std::io::{self, Write};
 use std::ops::Range;
-use values::Converter;
+use values::{Converter, Values};
 
 /// The styles of all pages.
 pub(crate) const STYLES: &str = include_str!("html/page.css");
@@ -50,9 +53,9 @@ pub(crate) enum Assets {
 
 /// A page under construction.
 #[derive(Default)]
-pub(crate) struct Page {
+pub(crate) struct Page<'a> {
     links: Vec<Link>,
-    sections: Vec<Markup>,
+    sections: Vec<Section<'a>>,
     /// The declarations of the messages, each once.
     schemas: Vec<Message>,
     /// The parts of the input that are masked, in ascending order.
@@ -67,55 +70,64 @@ struct Link {
     has_errors: bool,
 }
 
-impl Page {
+/// A message on a page. Its data and its text are many times larger than the message, so they are made while they are written.
+struct Section<'a> {
+    input: Cow<'a, [u8]>,
+    tree: Tree,
+    values: Values,
+    /// What stands above the bytes.
+    heading: Markup,
+}
+
+impl Section<'_> {
+    fn write(self, id: &str, masked: &[Range<usize>], out: &mut dyn Write) -> io::Result<()> {
+        let Section { input, tree, values, heading } = self;
+        let Explained { name, start, end, .. } = &tree.message;
+        let [id, name] = [id, name].map(|text| html! { (text) }.0);
+        write!(out, r#"<section class="message" id="{id}" data-name="{name}" data-start="{start}" data-end="{end}">"#)?;
+        write!(out, r#"{}<script class="data" type="application/json">"#, heading.0)?;
+        data::write(&input, &tree, values, masked, &mut Escaping::json(out))?;
+        write!(out, r#"</script><pre class="plain">"#)?;
+        Text { out: &mut Escaping::text(out), colour: false, width: None }.message(&input, &tree)?;
+        write!(out, "</pre></section>")
+    }
+}
+
+impl<'a> Page<'a> {
     /// Creates a page for the messages of one input. `masked` lists its masked parts, which ascend and do not overlap.
     pub(crate) fn of_input(masked: Vec<Range<usize>>) -> Self {
         Page { masked, ..Page::default() }
     }
 
     /// Adds a message. `id` is its name in links, or `None` for its number. `errors` are shown above the bytes, and `more` after them.
-    pub(crate) fn add(
-        &mut self,
-        id: Option<&str>,
-        input: &[u8],
-        tree: &Tree,
-        errors: &[String],
-        more: &Markup,
-    ) -> Result<(), Error> {
+    pub(crate) fn add(&mut self, id: Option<&str>, input: Cow<'a, [u8]>, tree: Tree, errors: &[String], more: &Markup) {
         let message = &tree.message;
         let (id, name) = match id {
             Some(id) => (id.to_owned(), id.to_owned()),
             None => (self.links.len().saturating_add(1).to_string(), name(message)),
         };
-        let mut plain = Vec::new();
-        Text { out: &mut plain, colour: false, width: None }.message(input, tree)?;
-        let rows = tree.to_rows(input);
-        let values = self.converter.convert(input, message, &rows);
-        let data = data::to_script(input, message, &rows, values, &self.masked);
-        self.sections.push(html! {
-            section.message id=(id) data-name=(message.name) data-start=(message.start) data-end=(message.end) {
-                header {
-                    div {
-                        h1 { (message.name) @if let Some(version) = message.version { " " span { "v" (version) } } }
-                        p { (message.about) }
-                        (version_notes(message))
-                        @for note in &message.notes { p.note { (note) } }
-                    }
-                    (facts(message, &rows))
+        let rows = tree.to_rows(&input);
+        let values = self.converter.convert(&input, message, &rows);
+        let heading = html! {
+            header {
+                div {
+                    h1 { (message.name) @if let Some(version) = message.version { " " span { "v" (version) } } }
+                    p { (message.about) }
+                    (version_notes(message))
+                    @for note in &message.notes { p.note { (note) } }
                 }
-                @for error in errors { pre.error { (error) } }
-                (more)
-                script.data type="application/json" { (data) }
-                pre.plain { (String::from_utf8_lossy(&plain)) }
+                (facts(message, &rows))
             }
-        });
+            @for error in errors { pre.error { (error) } }
+            (more)
+        };
         self.links.push(Link { id, name, has_errors: !errors.is_empty() });
         if let Some(declaration) = Message::from_name(&message.name) {
             if !self.schemas.contains(&declaration) {
                 self.schemas.push(declaration);
             }
         }
-        Ok(())
+        self.sections.push(Section { input, tree, values, heading });
     }
 
     /// Writes the page. `title` is its name, and `more` follows the links to its messages.
@@ -150,7 +162,13 @@ impl Page {
                 }
             }
         };
-        write_document(title, assets, &bar, [&self.findings()].into_iter().chain(&self.sections).chain([&schemas]), out)
+        write_document(title, assets, &bar, out, |out| {
+            write!(out, "{}", self.findings().0)?;
+            for (link, section) in self.links.iter().zip(self.sections) {
+                section.write(&link.id, &self.masked, out)?;
+            }
+            write!(out, "{}", schemas.0)
+        })
     }
 
     /// The notices that appear above every message of the page.
@@ -180,21 +198,19 @@ impl Page {
     }
 }
 
-/// Writes a whole document, from the content of the bar at its top and the parts of the content below it.
+/// Writes a whole document, from the content of the bar at its top and a function that writes the content below it.
 ///
-/// The parts can be large, so they go straight to the output. `html!` would copy them, and cannot leave an element open.
-pub(crate) fn write_document<'a>(
+/// That content can be large, so it goes straight to the output. `html!` would copy it, and cannot leave an element open.
+pub(crate) fn write_document(
     title: &str,
     assets: Assets,
     bar: &Markup,
-    main: impl IntoIterator<Item = &'a Markup>,
     out: &mut dyn Write,
+    write_main: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> Result<(), Error> {
     write!(out, r#"{}<html lang="en">{}"#, DOCTYPE.0, head(title, assets).0)?;
     write!(out, "<body>{}<main>", top_bar(assets, bar).0)?;
-    for part in main {
-        out.write_all(part.0.as_bytes())?;
-    }
+    write_main(out)?;
     write!(out, "</main>{}</body></html>", script(assets).0)?;
     Ok(())
 }

@@ -1,25 +1,26 @@
 //! Writes the bytes and rows of a message as JSON for the script of a page.
 
 use super::values::Values;
-use crate::inspect::Explained;
-use crate::inspect::rows::{Region, Row};
+use crate::inspect::Tree;
+use crate::inspect::rows::Region;
 use crate::output::json::{Json, Object};
-use maud::PreEscaped;
 use serde_json::json;
 use std::collections::HashMap;
+use std::io::{self, Write};
 use std::ops::Range;
 
-/// The data of a message, as the content of a `script` element. `masked` lists the masked parts of the whole input.
+/// Writes the data of a message. `masked` lists the masked parts of the whole input.
 ///
 /// `Message` in `message.js` reads the numbers of a row in this order. A row's strings are stored as indices into `texts`,
 /// because most strings occur many times.
-pub(super) fn to_script(
+pub(super) fn write(
     input: &[u8],
-    message: &Explained,
-    rows: &[Row],
+    tree: &Tree,
     values: Values,
     masked: &[Range<usize>],
-) -> PreEscaped<String> {
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let (message, rows) = (&tree.message, tree.to_rows(input));
     let mut texts = Texts::default();
     let numbers: Vec<_> = rows
         .iter()
@@ -45,8 +46,7 @@ pub(super) fn to_script(
         ("documents", Json::of(values.documents)),
         ("decompressed", Json::of(values.decompressed)),
     ];
-    // The element would end at the first `</script`, even within a string.
-    PreEscaped(Json::from(Object::from_iter(members)).to_string().replace('<', "\\u003c"))
+    Json::from(Object::from_iter(members)).write(out)
 }
 
 /// The starts and ends of ascending ranges, clipped to a span.
