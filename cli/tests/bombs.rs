@@ -222,11 +222,7 @@ fn many_headers_are_few_rows() {
     let len = u32::try_from(record.len()).unwrap() * 2;
     let mut bytes = vec![(len & 0x7f) as u8 | 0x80, (len >> 7 & 0x7f) as u8 | 0x80, (len >> 14) as u8];
     bytes.extend(record);
-    let mut records = batch(1, &bytes);
-    records[22] = 0;
-    let crc = crc32c(&records[21..]);
-    records[17..21].copy_from_slice(&crc.to_be_bytes());
-    let request = produce(&records);
+    let request = produce(&plain_batch(1, &bytes));
     let explained = explain(&request, 0, What::Requests, StartsWith::Frame);
     assert!(explained.faults.is_empty(), "{:?}", explained.faults);
     assert_eq!(named(&explained.rows, "header[").len(), 100);
@@ -265,6 +261,80 @@ fn little_memory_is_enough() {
     });
 }
 
+/// Runs a command line, in which `FILE` stands for the input, with this much memory for data.
+fn within(mebibytes: usize, command: &str, input: &[u8]) -> Output {
+    let file = Temporary::new(input);
+    let args = command.split(' ').map(|arg| if arg == "FILE" { file.path() } else { arg });
+    let limit = format!("-d {}", mebibytes << 10);
+    let output = under_ulimit(&limit, env!("CARGO_BIN_EXE_kafka-view")).args(args).output().unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    Output {
+        status: output.status.code().unwrap_or_else(|| panic!("{command}: {stderr}")),
+        stdout: output.stdout,
+        stderr,
+    }
+}
+
+/// A batch without compression.
+fn plain_batch(count: u32, records: &[u8]) -> Vec<u8> {
+    let mut batch = batch(count, records);
+    batch[22] = 0;
+    let crc = crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    batch
+}
+
+/// The rows of each tree would take more than 25 MB.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn a_large_tree_is_printed_in_full_without_its_rows_in_memory() {
+    // A record of 207 bytes with 100 headers, whose names are empty and whose values are null.
+    let record = [&[0x9e, 3, 0, 0, 0, 1, 1, 0xc8, 1], &[0, 1].repeat(100)[..]].concat();
+    let headers = produce(&plain_batch(1000, &record.repeat(1000)));
+    // Every walk through these needs most of the budget for decompressed records.
+    let compressed = produce(&bomb(1).repeat(12));
+    for (command, input, word, count) in [
+        ("explain FILE", &headers, "header[", 100_000),
+        ("explain --json FILE", &headers, "header[", 100_000),
+        ("conversation -vv FILE /dev/null", &compressed, "Record[", 12_000),
+        ("diff FILE FILE", &headers, "\n", 0),
+    ] {
+        let output = within(16, command, input);
+        assert_eq!((output.status, output.text().matches(word).count()), (0, count), "{command}: {}", output.stderr);
+    }
+}
+
+/// A row's size, and whether it is damaged, are known only after the rows below it.
+#[test]
+fn a_large_tree_begins_like_a_small_one() {
+    let mut damaged = bomb(1);
+    damaged[20] ^= 1;
+    let [small, large] = [1, 4].map(|more| {
+        let request = produce(&[damaged.clone(), bomb(1).repeat(more)].concat());
+        explain(&request, 0, What::Requests, StartsWith::Frame).rows
+    });
+    let start_of = |name| small.iter().position(|row| row.name == name).unwrap();
+    let batches = start_of("RecordBatch[0]")..small.len();
+    assert!(small[batches.clone()] == large[batches]);
+    let damaged: Vec<_> = large.iter().filter(|row| row.is_damaged).map(|row| row.name.as_str()).collect();
+    assert_eq!(damaged, ["RecordBatch[0]", "records"]);
+    assert_eq!((large[0].name.as_str(), &large[0].about), ("ProduceRequest", &small[0].about));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn errors_that_are_not_shown_are_only_counted() {
+    let mut damaged = plain_batch(0, &[]);
+    damaged[20] ^= 1;
+    let partition = [&[0; 4], &framed(&damaged)[..]].concat();
+    // A `ProduceRequest` of version 3 with one topic.
+    let topic = [0xff, 0xff, 0, 1, 0, 0, 0, 9, 0, 0, 0, 1, 0, 1, b't'];
+    let body = [&topic[..], &50_000_u32.to_be_bytes(), &partition.repeat(50_000)].concat();
+    let output = within(12, "diff --body --request Produce --version 3 FILE FILE", &body);
+    assert_eq!((output.status, output.stderr.matches("checksum of the bytes").count()), (1, 20));
+    assert!(output.stderr.contains("and 49980 more errors"), "{}", output.stderr);
+}
+
 /// Each limit has room for the input and its tree of values, but not for copies of the output.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
@@ -279,12 +349,10 @@ fn large_output_is_not_copied() {
         ("conversation --json FILE /dev/null", request(&large), 24),
         ("encode PushTelemetryRequest --version 0 --hex FILE", json(6 << 20).to_string().into_bytes(), 30),
         ("explain --html FILE", request(&body(16 << 10)).repeat(64), 24),
+        ("explain --html FILE", request(&body(2 << 20)), 20),
     ] {
-        let file = Temporary::new(&input);
-        let args = command.split(' ').map(|arg| if arg == "FILE" { file.path() } else { arg });
-        let limit = format!("-d {}", limit_mib << 10);
-        let output = under_ulimit(&limit, env!("CARGO_BIN_EXE_kafka-view")).args(args).output().unwrap();
-        assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+        let output = within(limit_mib, command, &input);
+        assert_eq!(output.status, 0, "{command}: {}", output.stderr);
         assert!(output.stdout.len() > input.len(), "{command}");
     }
 }
