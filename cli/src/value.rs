@@ -11,7 +11,9 @@ const SHOWN: usize = 40;
 /// Escapes a text by the library's rule, so that it stays on one line and cannot steer a terminal.
 #[must_use]
 pub fn safe(text: &str) -> Cow<'_, str> {
-    if text.contains(is_unprintable) { Escaped(text).to_string().into() } else { text.into() }
+    // Without an early exit, the compiler vectorizes this check, which settles nearly every line.
+    let is_plain_ascii = text.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'));
+    if !is_plain_ascii && text.contains(is_unprintable) { Escaped(text).to_string().into() } else { text.into() }
 }
 
 /// Displays JSON in which the characters that [`safe`] escapes have JSON's escapes. It keeps its meaning, because such
