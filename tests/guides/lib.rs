@@ -130,9 +130,6 @@ mod performance_links {}
 #[doc = include_str!("../../docs/performance/outbox.md")]
 mod performance_outbox {}
 
-#[doc = include_str!("../../docs/performance/peers.md")]
-mod performance_peers {}
-
 #[doc = include_str!("../../docs/performance/sizes.md")]
 mod performance_sizes {}
 
