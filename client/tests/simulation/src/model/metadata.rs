@@ -62,7 +62,8 @@ impl Cluster {
             brokers: (&brokers).into(),
             cluster_id: Some(self.id.into()),
             topics: (&topics).into(),
-            error_code: code(&request.check()),
+            // Before version 13, only the topics have error codes.
+            error_code: if request.version >= 13 { code(&request.check()) } else { ErrorCode::NONE },
             ..Default::default()
         })
     }
