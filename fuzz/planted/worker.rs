@@ -1,4 +1,4 @@
-//! A share worker with one bug. `run` appends the manual's `work`, whose imports this file also uses.
+//! A share worker with one bug. `run` appends the example's `work`, whose imports this file also uses.
 
 use std::hint::black_box;
 

@@ -62,7 +62,7 @@ struct Outcome {
     reports: usize,
 }
 
-/// Runs the manual's `work`, which must deliver these records, and may report only configuration errors.
+/// Runs the example's `work`, which must deliver these records, and may report only configuration errors.
 fn deliver<'a>(response: &[u8], memory_len: usize, mut expected: impl Iterator<Item = Record<'a>>) -> Outcome {
     let mut memory = vec![0; memory_len];
     let mut outcome = Outcome::default();

@@ -1,4 +1,4 @@
-//! The manual's `work` on responses that fail in part, and the `ShareDelivery` that it is built on.
+//! The example's `work` on responses that fail in part, and the `ShareDelivery` that it is built on.
 
 use super::share::{TOPIC, batch, encode, response, three_batches, with_partitions};
 use crate::readme::work;

@@ -20,7 +20,7 @@ fn body() -> Vec<u8> {
     response(&[large_window_batch(), batch(&[RECORD_COUNT], Codec::None)].concat(), &[(0, RECORD_COUNT)])
 }
 
-/// Returns the offsets that the manual's `work` has processed, and its result.
+/// Returns the offsets that the example's `work` has processed, and its result.
 fn run_readme() -> (Vec<i64>, Result<(), ShareError>) {
     let content = [&[0; 5], &body()[..]].concat(); // a correlation ID and an empty tag section
     let mut memory = vec![0; MEMORY];

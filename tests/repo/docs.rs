@@ -43,13 +43,10 @@ fn every_page_is_a_doctest() {
 }
 
 #[test]
-fn the_page_on_share_groups_shows_the_code_that_the_tests_run() {
-    let page = read("docs/share-groups.md");
-    for path in ["client/examples/share_member.rs", "examples/share_fetch/work.rs"] {
-        let example = read(path);
-        let (_module_docs, code) = example.split_once("\n\n").unwrap();
-        assert!(code.contains("fn ") && page.contains(&format!("\n{code}```")), "copy the code from {path}");
-    }
+fn the_page_on_share_groups_shows_the_member_that_the_tests_run() {
+    let example = read("client/examples/share_member.rs");
+    let (_module_docs, code) = example.split_once("\n\n").unwrap();
+    assert!(code.contains("fn main(") && read("docs/share-groups.md").contains(&format!("\n{code}```")));
 }
 
 /// A comment, script or manifest names a page by its path from the root, or from its own folder.

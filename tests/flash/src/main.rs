@@ -135,7 +135,7 @@ mod views {
 #[path = "../../../examples/share_fetch/work.rs"]
 mod example;
 
-/// The manual's `work`.
+/// The example's `work`.
 #[cfg(feature = "readme")]
 fn readme() {
     use kafka_view::compression::Decompressor;

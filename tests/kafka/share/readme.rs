@@ -1,4 +1,4 @@
-//! Runs the manual's `work` on topics that kcat has written. The broker needs an authorizer.
+//! Runs the example's `work` on topics that kcat has written. The broker needs an authorizer.
 
 use super::connection::{Connection, eventually};
 use super::group::{self, MEMBER};

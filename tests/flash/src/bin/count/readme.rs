@@ -1,4 +1,4 @@
-//! Runs the manual's `work` from its source.
+//! Runs the example's `work` from its source.
 
 #[path = "../../../../../examples/share_fetch/work.rs"]
 mod example;
