@@ -218,6 +218,19 @@ limits = { connect_seconds = 10, handshake_seconds = 40, spool_idle_seconds = 12
 compress = "none"
 "#;
 
+/// The keys that declare a network trusted.
+const TRUSTED_NETWORKS: &str = r#"
+[upstream]
+bootstrap = ["broker.test:9092"]
+allow_plaintext_secrets = true
+login = { mechanism = "PLAIN", user = "gateway", password_env = "PASSWORD" }
+
+[[listener]]
+listen = "0.0.0.0:9092"
+advertise = "gateway.test:9092"
+allow_anonymous = true
+"#;
+
 /// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
 fn check(args: &str, status: i32) -> String {
     run(&format!("--check {args}"), status)
@@ -319,6 +332,19 @@ fn options_of_spooled_topics() {
     let output = check("--config options.toml", 0);
     let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
     assert!(extends(&current, &toml::from_str(EFFECTIVE_TOPIC_OPTIONS).unwrap()), "{output}");
+}
+
+#[test]
+fn keys_for_trusted_networks() {
+    write("trusted.toml", TRUSTED_NETWORKS);
+    let output = check("--config trusted.toml", 0);
+    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+    assert!(extends(&current, &toml::from_str(TRUSTED_NETWORKS).unwrap()), "{output}");
+
+    for key in ["allow_plaintext_secrets", "allow_anonymous"] {
+        write("trusted.toml", &TRUSTED_NETWORKS.replace(&format!("{key} = true"), ""));
+        check("--config trusted.toml", 1);
+    }
 }
 
 #[test]
