@@ -7,6 +7,7 @@ use kafka_view::messages::{header::RequestHeaderView, offset_fetch::*, share_fet
 use kafka_view::mutator::{Input, mutate};
 use kafka_view::{ApiKey, Decode, Encode, EncodeErrorKind, ErrorCode, array_from_fn, array_from_iter};
 use kafka_view_fuzz::encode_checked;
+use kafka_view_fuzz_models::share_fetch::repeats_partition;
 use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target, fuzzer_mutate};
 
 fuzz_target!(|data: &[u8]| -> Corpus { check(data).map_or(Corpus::Reject, |()| Corpus::Keep) });
@@ -98,14 +99,4 @@ fn check_generated(request: ShareFetchRequestView<'_>, version: i16) {
     assert_eq!(ShareFetchRequest::from(decoded), request.into());
     let renews = |topics| ShareFetchRequest::new("g", "m", 1, topics).is_renew_ack;
     assert_eq!(renews(generated.topics), renews(request.topics.into()));
-}
-
-/// Whether a partition follows itself, with no other topic between the two.
-fn repeats_partition(request: &ShareFetchRequestView<'_>) -> bool {
-    let topics = Vec::from_iter(request.topics);
-    topics.chunk_by(|a, b| a.topic_id == b.topic_id).any(|same_topic| {
-        let partitions = same_topic.iter().flat_map(|topic| topic.partitions);
-        let indexes = Vec::from_iter(partitions.map(|partition| partition.partition_index));
-        indexes.windows(2).any(|pair| pair[0] == pair[1])
-    })
 }

@@ -35,13 +35,17 @@ fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
         Vec::from_iter(listed.iter().map(|topic| Vec::from_iter(topic.partitions.iter().map(FetchPartition::from))));
     let topics =
         Vec::from_iter(listed.iter().zip(&partitions).map(|(topic, list)| FetchTopic::new(topic.topic_id, &list[..])));
+    let error = ShareFetchRequest { topics: topics[..].into(), ..(*view).into() }.encoded_len(version).err();
+    assert_eq!(error.map(|error| error.kind), repeats_partition(view).then_some(EncodeErrorKind::DuplicatePartition));
+}
+
+/// Whether a partition follows itself. A topic without partitions does not separate the two.
+pub fn repeats_partition(request: &ShareFetchRequestView<'_>) -> bool {
     let mut keys = Vec::new();
-    for topic in &listed {
+    for topic in request.topics {
         keys.extend(topic.partitions.iter().map(|partition| (topic.topic_id, partition.partition_index)));
     }
-    let has_duplicate = keys.windows(2).any(|pair| pair[0] == pair[1]);
-    let error = ShareFetchRequest { topics: topics[..].into(), ..(*view).into() }.encoded_len(version).err();
-    assert_eq!(error.map(|error| error.kind), has_duplicate.then_some(EncodeErrorKind::DuplicatePartition));
+    keys.windows(2).any(|pair| pair[0] == pair[1])
 }
 
 fn check_acks<const N: usize>(mut input: Input<'_>) {
