@@ -236,6 +236,14 @@ fn check(args: &str, status: i32) -> String {
     run(&format!("--check {args}"), status)
 }
 
+/// Asserts that a file is valid, and that its effective configuration has all of the expected keys and values.
+#[track_caller]
+fn assert_effective(file: &str, expected: &str) {
+    let output = check(&format!("--config {file}"), 0);
+    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+    assert!(extends(&current, &toml::from_str(expected).unwrap()), "{output}");
+}
+
 fn run(args: &str, status: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
         .current_dir(env!("CARGO_TARGET_TMPDIR"))
@@ -305,9 +313,7 @@ fn typed_forms_tunnels_and_tokens() {
     for password in [r#"key_password_file = "forms.secret""#, r#"key_password_env = "PASSWORD""#] {
         let with_password = |text: &str| text.replace(r#"key_password_file = "forms.secret""#, password);
         write("forms.toml", &with_password(TYPED_FORMS));
-        let output = check("--config forms.toml", 0);
-        let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-        assert!(extends(&current, &toml::from_str(&with_password(EFFECTIVE_TYPED_FORMS)).unwrap()), "{output}");
+        assert_effective("forms.toml", &with_password(EFFECTIVE_TYPED_FORMS));
     }
 }
 
@@ -320,26 +326,20 @@ fn keys_of_a_spool_with_mtls() {
 
     for subjects in [r#""CN=*,O=Acme""#, r#"["CN=*,O=Acme"]"#] {
         write("mtls.toml", &SPOOL_WITH_MTLS.replace(r#""CN=*,O=Acme""#, subjects));
-        let output = check("--config mtls.toml", 0);
-        let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-        assert!(extends(&current, &toml::from_str(EFFECTIVE_SPOOL_WITH_MTLS).unwrap()), "{output}");
+        assert_effective("mtls.toml", EFFECTIVE_SPOOL_WITH_MTLS);
     }
 }
 
 #[test]
 fn options_of_spooled_topics() {
     write("options.toml", TOPIC_OPTIONS);
-    let output = check("--config options.toml", 0);
-    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-    assert!(extends(&current, &toml::from_str(EFFECTIVE_TOPIC_OPTIONS).unwrap()), "{output}");
+    assert_effective("options.toml", EFFECTIVE_TOPIC_OPTIONS);
 }
 
 #[test]
 fn keys_for_trusted_networks() {
     write("trusted.toml", TRUSTED_NETWORKS);
-    let output = check("--config trusted.toml", 0);
-    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-    assert!(extends(&current, &toml::from_str(TRUSTED_NETWORKS).unwrap()), "{output}");
+    assert_effective("trusted.toml", TRUSTED_NETWORKS);
 
     for key in ["allow_plaintext_secrets", "allow_anonymous"] {
         write("trusted.toml", &TRUSTED_NETWORKS.replace(&format!("{key} = true"), ""));
@@ -350,9 +350,7 @@ fn keys_for_trusted_networks() {
 #[test]
 fn timeouts_and_no_compression() {
     write("timeouts.toml", TIMEOUTS);
-    let output = check("--config timeouts.toml", 0);
-    let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
-    assert!(extends(&current, &toml::from_str(EFFECTIVE_TIMEOUTS).unwrap()), "{output}");
+    assert_effective("timeouts.toml", EFFECTIVE_TIMEOUTS);
 }
 
 #[test]
