@@ -8,7 +8,7 @@ use crate::error::DecodeErrorKind as Kind;
 use crate::events::{ChunkedEvents, Next};
 use crate::message::Part;
 use crate::messages::share_fetch::{
-    AcknowledgeType, PartitionDataView, ShareFetchResponseEvent as Event, ShareFetchResponseView, check_outcome,
+    AcknowledgeType, PartitionDataView, ShareFetchResponseEvent as Event, ShareFetchResponseView, check_throttle,
 };
 use crate::read_error::ReadError;
 use crate::records::{BatchEvent, BatchHeader};
@@ -105,6 +105,8 @@ use core::ops::RangeInclusive;
 pub struct ChunkedAcquiredReader<const N: usize> {
     topic_id: Uuid,
     partition_index: i32,
+    /// The response's throttle time, until an acquired range shows that the broker has dropped nothing.
+    throttle_time_ms: i32,
     /// Candidates as `ACCEPT`, and offsets without a record as `GAP`. Nothing is known about other offsets.
     runs: Acknowledgements<N>,
     /// The last offset that has passed.
@@ -146,6 +148,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         ChunkedAcquiredReader {
             topic_id: Uuid::ZERO,
             partition_index: -1,
+            throttle_time_ms: 0,
             runs: Acknowledgements::new(),
             seen: -1,
             complete: -1,
@@ -177,6 +180,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// # Errors
     /// Any [`ShareError`] but `Full` and `Decode`. You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
+    /// [`Throttled`](ShareError::Throttled) comes with the response's last event before [`Next::End`].
     #[cfg_attr(kafka_view_small, inline(never))]
     #[cfg_attr(not(kafka_view_small), inline(always))]
     pub fn observe<'x>(
@@ -185,18 +189,13 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         next: &Next<'x, Event<'x>>,
     ) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match next {
-            Next::Event(Event::ShareFetchResponse(response)) => {
-                if let (Some(code), Some(throttle_time_ms), Some(topic_count)) =
-                    (response.error_code(), response.throttle_time_ms(), response.responses())
-                {
-                    check_outcome(code, throttle_time_ms, topic_count)?;
-                }
-            }
+            Next::Event(Event::ShareFetchResponse(response)) => self.response_event(response)?,
             Next::Event(Event::ShareFetchableTopicResponse(topic)) => {
                 self.topic_id = topic.topic_id().unwrap_or(self.topic_id);
             }
             Next::Event(Event::PartitionData(partition)) => self.partition_event(partition)?,
             Next::Event(Event::AcquiredRecords(range)) => {
+                self.throttle_time_ms = 0;
                 self.rewind(self.verified);
                 self.range.start(&range.fields)?;
             }
@@ -235,6 +234,19 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         }
     }
 
+    /// Checks the error code in the response's first part, and the throttle time in its last.
+    #[inline]
+    fn response_event(&mut self, response: &Part<ShareFetchResponseView<'_>>) -> Result<(), ShareError> {
+        if let (Some(error_code), Some(throttle_time_ms)) = (response.error_code(), response.throttle_time_ms()) {
+            ErrorScope::Request.check(error_code).map_err(ShareError::Broker)?;
+            self.throttle_time_ms = throttle_time_ms;
+        }
+        if response.is_end() {
+            check_throttle(core::mem::take(&mut self.throttle_time_ms), false)?;
+        }
+        Ok(())
+    }
+
     /// Starts a partition, if this is its first event.
     #[inline]
     fn partition_event(&mut self, partition: &Part<PartitionDataView<'_>>) -> Result<(), ShareError> {
@@ -243,7 +255,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         else {
             return Ok(());
         };
-        *self = ChunkedAcquiredReader { topic_id: self.topic_id, partition_index, ..Self::new() };
+        let ChunkedAcquiredReader { topic_id, throttle_time_ms, .. } = *self;
+        *self = ChunkedAcquiredReader { topic_id, partition_index, throttle_time_ms, ..Self::new() };
         if !error_code.is_ok() && !acknowledge_error_code.is_ok() {
             return Err(ShareError::FetchAndAcknowledge { partition_index, error_code, acknowledge_error_code });
         }

@@ -6,7 +6,7 @@ use super::share_error::ShareError;
 use super::unsent_acks::UnsentAcks;
 use crate::broker_error::{BrokerError, ErrorScope};
 use crate::compression::Decompressor;
-use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView, check_outcome};
+use crate::messages::share_fetch::{AcknowledgeType, Partitions, ShareFetchResponseView};
 use crate::wire::{Array, Uuid};
 use core::mem;
 
@@ -89,8 +89,11 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
         #[must_use]
         pub fn new(response: &ShareFetchResponseView<'a>, decompressor: &'a mut Decompressor<'w>) -> Self {
             const { assert!(N >= 2, "a record and the gap before it take two ranges") };
-            let failure = check_outcome(response.error_code, response.throttle_time_ms, response.responses.len()).err();
-            let topics = if failure.is_none() { response.responses } else { Array::default() };
+            // A throttled response still has the results of the request's acknowledgements.
+            let (topics, failure) = match ErrorScope::Request.check(response.error_code) {
+                Ok(()) => (response.responses, response.check_throttle().err()),
+                Err(error) => (Array::default(), Some(error)),
+            };
             ShareDelivery {
                 partitions: Partitions::new(topics),
                 topic_id: Uuid::ZERO,

@@ -38,8 +38,11 @@ pub enum ShareError {
         /// The error of the acknowledgements.
         acknowledge_error_code: ErrorCode,
     },
-    /// The fetch exceeded a quota. Kafka has acquired records and counted their delivery, but has sent only a throttle time. The
-    /// acknowledgements that the fetch carried may or may not have succeeded.
+    /// The fetch exceeded a quota: the response has a throttle time, but no acquired range. Kafka drops the records of such a fetch
+    /// after it has counted their delivery. The response does not show whether there were any, so an idle fetch fails too.
+    ///
+    /// Kafka still handles the acknowledgements that the fetch carried, and the readers report their errors before this one. To
+    /// acknowledge or renew without fetching, use ShareAcknowledge.
     ///
     /// This is a [configuration error](Self::is_configuration). Waiting for the throttle time does not help, because the next
     /// fetch exceeds the quota again. Raise the quota, or use the share consumer of `kafka-view-client`, which paces its fetches.

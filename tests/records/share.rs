@@ -5,6 +5,7 @@
 
 use crate::support::boundaries::numbers;
 use crate::support::chunks::{Chunks, Peer};
+use crate::support::project;
 use crate::support::rng::Rng;
 use crate::support::vectors::{bytes_of, record_json, rows, version_of};
 use kafka_view::compression::{Codec, Decompressor};
@@ -15,7 +16,9 @@ use kafka_view::messages::share_fetch::{
     ShareFetchResponse, ShareFetchResponseEvent as Event, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder};
-use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareDelivery, ShareError};
+use kafka_view::share::{
+    AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareDelivery, ShareError, Step,
+};
 use kafka_view::{ApiKey, Decode, Encode, ErrorAction, ErrorCode, Request, Uuid, Window};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -526,22 +529,79 @@ fn errors_of_the_broker_do_not_look_like_no_records() {
     assert_eq!(outcome.errors[0].to_string(), "partition 4 failed with NOT_LEADER_OR_FOLLOWER");
 }
 
-#[test]
-fn a_throttled_response_without_topics_stops_every_reader() {
-    let throttled = ShareError::Throttled { throttle_time_ms: 900 };
+/// Checks that every reader reports these errors of acknowledgements, and then the throttle.
+fn assert_throttled(body: &[u8], version: i16, reports: &[&str]) {
+    let response = ShareFetchResponseView::decode(body, version).unwrap();
+    let throttled = ShareError::Throttled { throttle_time_ms: response.throttle_time_ms };
     assert!(throttled.is_configuration());
-    for version in 0..=2 {
-        let body = encode(&ShareFetchResponse { throttle_time_ms: 900, ..Default::default() }, version);
-        let response = ShareFetchResponseView::decode(&body, version).unwrap();
-        let error = response.partitions().err().unwrap();
-        assert_eq!(ShareError::from(error), throttled);
-        assert_eq!(error.code.action_for(ApiKey::SHARE_FETCH), ErrorAction::GiveUp);
-        assert_eq!(error.to_string(), throttled.to_string());
-        assert!(error.to_string().contains("900 ms"));
-        assert_eq!(Chunked { version, ..CHUNKED }.read::<1>(&body).errors, [throttled]);
-        let mut decompressor = Decompressor::new(&mut [], 0);
-        assert_eq!(ShareDelivery::<2>::new(&response, &mut decompressor).next_step().err(), Some(throttled));
+    assert!(
+        throttled
+            .to_string()
+            .contains(&format!("may have dropped its records, and throttles it for {} ms", response.throttle_time_ms))
+    );
+
+    let error = response.partitions().err().unwrap();
+    assert_eq!(ShareError::from(error), throttled);
+    assert_eq!(error.code.action_for(ApiKey::SHARE_FETCH), ErrorAction::GiveUp);
+    assert_eq!(error.to_string(), throttled.to_string());
+
+    let mut errors = Chunked { version, ..CHUNKED }.read::<1>(body).errors;
+    assert_eq!(errors.pop(), Some(throttled));
+    assert_eq!(Vec::from_iter(errors.iter().map(ShareError::to_string)), reports);
+
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    let mut delivery = ShareDelivery::<2>::new(&response, &mut decompressor);
+    for error in errors {
+        assert!(matches!(delivery.next_step(), Ok(Some((_, _, Step::Report(reported)))) if reported == error));
     }
+    assert_eq!(delivery.next_step().err(), Some(throttled));
+}
+
+#[test]
+fn the_throttled_responses_of_real_brokers_stop_every_reader() {
+    for (release, version) in [("4.1.1", 1), ("4.4.0", 2)] {
+        let refused = ["acknowledging partition 0 failed with INVALID_RECORD_STATE"];
+        for (acknowledgements, reports) in [("none", &[][..]), ("accepted", &[]), ("refused", &refused)] {
+            let path = project(format!("tests/data/throttled/{release}-{acknowledgements}.bin"));
+            assert_throttled(&std::fs::read(path).unwrap(), version, reports);
+        }
+    }
+}
+
+#[test]
+fn only_an_acquired_range_shows_that_a_throttle_has_dropped_nothing() {
+    let body = response(&batch(&[0, 1], Codec::None), &[(0, 1)]);
+    let (_, acquired) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
+    let unacquired = PartitionData { records: acquired.records.map(Into::into), ..Default::default() };
+    let throttled = |partitions: &[PartitionData<'_>], version| {
+        let body = with_partitions(partitions);
+        let response = ShareFetchResponseView::decode(&body, 1).unwrap();
+        let response = ShareFetchResponse { throttle_time_ms: 900, acquisition_lock_timeout_ms: 0, ..response.into() };
+        encode(&response, version)
+    };
+    for version in 0..=2 {
+        assert_throttled(&throttled(&[], version), version, &[]);
+        assert_throttled(&throttled(&[unacquired, unacquired], version), version, &[]);
+    }
+    for partitions in [[acquired.into(), unacquired], [unacquired, acquired.into()]] {
+        let outcome = read(&throttled(&partitions, 1));
+        assert_eq!((outcome.delivered(), outcome.errors), (vec![0, 1], vec![]));
+    }
+}
+
+#[test]
+fn a_chunked_reader_reports_a_throttle_before_the_end() {
+    let body = std::fs::read(project("tests/data/throttled/4.4.0-accepted.bin")).unwrap();
+    let mut memory = body.clone();
+    let mut window = Window::new(&mut memory);
+    window.filled(body.len());
+    let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), 2).unwrap();
+    let mut acquired = ChunkedAcquiredReader::<1>::new();
+    let mut errors = Vec::new();
+    while let next @ Next::Event(_) = events.next(&mut window).unwrap() {
+        errors.extend(acquired.observe(&events, &next).err());
+    }
+    assert!(matches!(errors[..], [ShareError::Throttled { .. }]), "{errors:?}");
 }
 
 #[test]

@@ -13,6 +13,7 @@ use std::time::Duration;
 pub struct Connection {
     socket: TcpStream,
     versions: ApiVersionsResponseView<'static>,
+    pub client_id: &'static str,
     /// The last response with its header. Responses are leaked, so that a test can keep several views.
     pub response: &'static [u8],
 }
@@ -21,7 +22,7 @@ impl Connection {
     pub fn open() -> Self {
         let socket = TcpStream::connect(java::broker()).unwrap();
         socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-        let mut connection = Connection { socket, versions: Default::default(), response: &[] };
+        let mut connection = Connection { socket, versions: Default::default(), client_id: "tests", response: &[] };
         connection.versions = connection.call_in(3, &ApiVersionsRequest::new("kafka-view", "0.1"));
         assert_eq!(connection.versions.error_code, ErrorCode::NONE);
         connection
@@ -34,7 +35,7 @@ impl Connection {
     /// Sends a request, and returns the socket on which its response arrives.
     pub fn send(&mut self, version: i16, request: &impl Request) -> &TcpStream {
         let mut out = Vec::new();
-        frame::append_request(request, version, 1, Some("tests".into()), &mut out).unwrap();
+        frame::append_request(request, version, 1, Some(self.client_id.into()), &mut out).unwrap();
         self.socket.write_all(&out).unwrap();
         &self.socket
     }

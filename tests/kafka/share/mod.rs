@@ -4,5 +4,6 @@ mod connection;
 mod constructors;
 mod consume;
 mod group;
+mod quota;
 mod readme;
 mod transactions;

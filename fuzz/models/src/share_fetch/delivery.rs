@@ -34,7 +34,7 @@ fn check_steps<const N: usize>(
 ) {
     let mut delivery = ShareDelivery::<N>::new(view, decompressor);
     let mut failure = view.partitions().err().map(ShareError::from);
-    let mut expected = Expected::new(if failure.is_none() { models } else { &[] }, N);
+    let mut expected = Expected::new(if view.error_code.is_ok() { models } else { &[] }, N);
     let mut unacknowledged = None;
     for (step_count, action) in settings.actions.iter().cycle().enumerate() {
         if settings.stop_after == Some(step_count) {

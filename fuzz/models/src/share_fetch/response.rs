@@ -37,8 +37,7 @@ impl<'a> Response<'a> {
             body.int32(); // AcquisitionLockTimeoutMs
         }
         let mut partitions = Vec::new();
-        let topic_count = body.count();
-        for _ in 0..topic_count {
+        for _ in 0..body.count() {
             let topic_id = body.uuid();
             for _ in 0..body.count() {
                 partitions.push(Partition::read(body, version, topic_id));
@@ -47,7 +46,8 @@ impl<'a> Response<'a> {
         }
         node_endpoints(body);
         body.tags();
-        let failure = match (error_code, throttle_time_ms, topic_count) {
+        let range_count: usize = partitions.iter().map(|partition| partition.ranges.len()).sum();
+        let failure = match (error_code, throttle_time_ms, range_count) {
             (0, 1.., 0) => Some(Fault::Throttled(throttle_time_ms)),
             (0, _, _) => None,
             _ => Some(Fault::Broker(ErrorScope::Request, error_code)),
