@@ -5,8 +5,6 @@ mod index;
 
 use super::batch::RecordBatch;
 use super::batch_header::BatchHeader;
-use super::control::ControlType;
-use super::record::Record;
 use crate::error::DecodeError;
 use crate::messages::fetch::{AbortedTransaction, AbortedTransactionView};
 use crate::show::padded;
@@ -21,9 +19,9 @@ const MAX_LEN_WITHOUT_INDEX: usize = 256;
 /// Filters the batches of a fetched partition for a consumer with the isolation level `read_committed` (KIP-98).
 ///
 /// A Fetch response contains all batches up to the last stable offset, and a list of aborted transactions with their producer
-/// and first offset. All batches of that producer are void from there up to the marker that aborts the transaction (Kafka's
-/// `CompletedFetch`). The filter keeps a sorted index of the list in a table that you provide, and notes there which markers it has
-/// read. Each transactional batch takes one binary search.
+/// and first offset. All batches of that producer are void from there up to its next control batch, which ends the
+/// transaction. The filter keeps a sorted index of the list in a table that you provide, and notes there which transactions have
+/// ended. Each transactional batch takes one binary search.
 ///
 /// Use one filter for each partition of a response, and pass it all batches in order.
 ///
@@ -58,14 +56,12 @@ const MAX_LEN_WITHOUT_INDEX: usize = 256;
 /// ```
 ///
 /// When reading in chunks, collect the list from its events. Call [`admits_header`](Self::admits_header) when a batch begins,
-/// and [`read_marker`](Self::read_marker) for the records of control batches.
+/// and skip the batches that it refuses.
 pub struct ReadCommitted<'a, 't> {
     aborted: AbortedList<'a, 't>,
     index: Option<Index<'t>>,
     /// One bit per transaction, in the order of the index if there is one: whether the transaction has ended.
     ended: &'t mut [u8],
-    /// The producer and last offset of the current control batch, until its marker is read.
-    marker: Option<Key>,
 }
 
 impl<'a, 't> ReadCommitted<'a, 't> {
@@ -96,7 +92,7 @@ impl<'a, 't> ReadCommitted<'a, 't> {
         let entries = rest.as_chunks_mut().0.get_mut(..items.len());
         let index = entries.map(|entries| Index::new(&aborted, entries).ok_or(too_small)).transpose()?;
         ended.fill(0);
-        Ok(ReadCommitted { aborted, index, ended, marker: None })
+        Ok(ReadCommitted { aborted, index, ended })
     }
 
     /// Returns the length in bytes of the table for these aborted transactions.
@@ -110,44 +106,24 @@ impl<'a, 't> ReadCommitted<'a, 't> {
     /// It verifies the checksum of each batch that it leaves out. The others are verified when you read their records.
     ///
     /// # Errors
-    /// If such a batch is damaged, or its marker is invalid. Stop reading the partition then, because the filter needs every
-    /// marker for the batches after it.
+    /// If such a batch is damaged. Stop reading the partition then, because the filter needs the header of every control batch for
+    /// the batches after it.
     pub fn admits(&mut self, batch: &RecordBatch<'_>) -> Result<bool, DecodeError> {
         if self.admits_header(batch) {
             return Ok(true);
         }
         batch.ensure_intact()?;
-        if self.marker.is_some() {
-            if let Some(record) = batch.assume_intact().records()?.next() {
-                self.read_marker(&record?)?;
-            }
-        }
         Ok(false)
     }
 
-    /// Same as [`admits`](Self::admits), before the records are available. Pass the records of a control batch to
-    /// [`read_marker`](Self::read_marker).
-    ///
-    /// Do not skip a control batch, although this returns `false` for it. Without its marker, later committed batches of the same
-    /// producer are left out as well.
+    /// Same as [`admits`](Self::admits), before the records are available. It cannot verify a checksum.
     pub fn admits_header(&mut self, batch: &BatchHeader<'_>) -> bool {
         let key = Key { producer_id: batch.producer_id(), offset: batch.last_offset() };
-        self.marker = (batch.is_control() && key.producer_id >= 0).then_some(key);
-        let is_void = || batch.is_transactional() && self.is_aborted(key);
-        !batch.is_control() && !is_void()
-    }
-
-    /// Reads a record of the current control batch. The first record may be a marker that aborts a transaction; others are
-    /// ignored.
-    ///
-    /// # Errors
-    /// [`ControlKey`](crate::DecodeErrorKind::ControlKey) if the key of the record has no control type.
-    pub fn read_marker(&mut self, record: &Record<'_>) -> Result<(), DecodeError> {
-        let Some(marker) = self.marker.take() else { return Ok(()) };
-        if ControlType::of_key(record.key)?.0 == ControlType::ABORT {
-            self.end_transactions(marker);
+        if batch.is_control() {
+            self.end_transactions(key);
+            return false;
         }
-        Ok(())
+        !(batch.is_transactional() && self.is_aborted(key))
     }
 
     /// Whether the producer has a transaction that began at or before the offset, and has not ended.

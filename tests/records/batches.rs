@@ -1299,9 +1299,10 @@ fn faults_in_a_message() {
 /// A fetched partition: batches of three producers with markers here and there, and a list of aborted transactions.
 fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>)> {
     static TAGS: [TaggedField<'_>; 2] = [TaggedField { tag: 1, bytes: b"a" }, TaggedField { tag: 2, bytes: &[7; 20] }];
-    let batch = (0..8, 0..3_u8, 0..4, -1..3_i64);
+    let batch = (0..8, 0..2_u8, 0..4, -1..3_i64);
     (0..100_i64, vec(batch, 0..30), vec((0..3_i64, any::<Index>()), 0..20)).prop_map(|(first, batches, aborted)| {
         let (mut field, mut offset) = (Vec::new(), first);
+        let mut markers = Vec::new();
         for (kind, marker, last_offset_delta, producer_id) in batches {
             let (attributes, payload) = match kind {
                 0 | 1 => (0x30, [&[0, 0, 0, 8][..], &[0, 0, 0, marker], &[0xc, 0, 0, 0, 0, 0, 3, 0]].concat()),
@@ -1310,6 +1311,9 @@ fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>
             };
             let batch = Batch { base_offset: offset, attributes, last_offset_delta, ..Batch::of(&payload) };
             offset += i64::from(last_offset_delta) + 1;
+            if kind < 2 {
+                markers.push((producer_id, offset - 1, ControlType(marker.into())));
+            }
             let mut bytes = batch.bytes();
             set_producer_id(&mut bytes, producer_id);
             field.extend(bytes);
@@ -1320,7 +1324,15 @@ fn fetched() -> impl Strategy<Value = (Vec<u8>, Vec<AbortedTransaction<'static>>
             // The elements get different lengths.
             unknown_tagged_fields: TAGS[..at.index(3)].into(),
         });
-        (field, aborted.collect())
+        // A producer's next marker ends its transaction, so Kafka lists a transaction only if that marker aborts it.
+        let is_aborted = |transaction: &AbortedTransaction<'_>| {
+            let mut markers = markers.iter();
+            let end = markers.find(|(producer_id, offset, _)| {
+                *producer_id == transaction.producer_id && *offset >= transaction.first_offset
+            });
+            end.is_none_or(|(_, _, kind)| *kind == ControlType::ABORT)
+        };
+        (field, aborted.filter(is_aborted).collect())
     })
 }
 
@@ -1351,7 +1363,7 @@ fn read_committed() {
             assert_eq!(error.to_string(), format!("table too small: {needed} bytes are needed"));
         }
         let mut filter = ReadCommitted::new(list, &mut table).unwrap();
-        // The same with a slice, fed as in chunks: the header, then the records.
+        // The same with a slice, fed as by a chunked reader that sees only the headers.
         let mut other_table = [0xff; 3];
         let mut in_parts = ReadCommitted::new(&aborted[..], &mut other_table).unwrap();
         let mut tables = [(); 2].map(|()| vec![0xff; ReadCommitted::table_len(list)]);
@@ -1382,9 +1394,6 @@ fn read_committed() {
                 assert_eq!(filter.admits(&batch), Ok(visible));
             }
             assert_eq!(in_parts.admits_header(&batch), visible);
-            for record in batch.records().unwrap() {
-                assert_eq!(in_parts.read_marker(&record.unwrap()), Ok(()));
-            }
             let count = if visible { &shown } else { &hidden };
             count.set(count.get() + 1);
         }
@@ -1426,17 +1435,20 @@ fn set_producer_id(batch: &mut [u8], producer_id: i64) {
 }
 
 #[test]
-fn a_marker_without_a_type_is_an_error() {
-    let bytes = Batch { attributes: 0x30, ..Batch::of(&[0, 0, 0, 1, 1, 0]) }.bytes();
-    let mut of_producer = bytes.clone();
-    set_producer_id(&mut of_producer, 7);
-    let bytes = [of_producer, bytes].concat();
-    let batches: Vec<_> = Batches::new(&bytes).map(Result::unwrap).collect();
-    let none: [AbortedTransaction<'_>; 0] = [];
-    let mut filter = ReadCommitted::new(&none, &mut []).unwrap();
-    assert_eq!(filter.admits(&batches[0]), Err(error(Kind::ControlKey, 0)));
-    // Without a producer, the marker belongs to no transaction.
-    assert_eq!(filter.admits(&batches[1]), Ok(false));
+fn a_reader_that_skips_the_refused_batches_gets_the_committed_ones() {
+    const DATA: i16 = 0x10;
+    const MARKER: i16 = 0x30;
+    let mut log = Vec::new();
+    for (base_offset, attributes) in (0..).zip([DATA, MARKER, DATA, MARKER, DATA, MARKER]) {
+        let mut bytes = Batch { base_offset, attributes, ..Batch::of(&[0, 0, 0, 1, 1, 0]) }.bytes();
+        set_producer_id(&mut bytes, 9);
+        log.extend(bytes);
+    }
+    let aborted = [AbortedTransaction { producer_id: 9, first_offset: 2, ..Default::default() }];
+    let mut table = [0];
+    let mut filter = ReadCommitted::new(&aborted, &mut table).unwrap();
+    let admitted = Batches::new(&log).map(Result::unwrap).filter(|batch| filter.admits_header(batch));
+    assert_eq!(Vec::from_iter(admitted.map(|batch| batch.base_offset())), [0, 4]);
 }
 
 #[test]

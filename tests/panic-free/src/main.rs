@@ -286,9 +286,6 @@ fn committed(response: FetchResponseView<'_>) {
                 show(&filter);
                 for batch in partition.records.unwrap_or_default().batches().flatten() {
                     output((filter.admits(&batch), filter.admits_header(&batch)));
-                    for record in batch.records().into_iter().flatten().flatten() {
-                        output(filter.read_marker(&record));
-                    }
                 }
             }
             Err(error) => output(write!(Text, "{error} {error:?}")),
