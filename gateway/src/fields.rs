@@ -2,7 +2,7 @@
 
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Names, Select, Selected, Value, Walk};
+use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Names, Select, Value, Walk};
 use kafka_view::{ApiKey, DecodeError, ErrorCode, FieldId};
 use std::ops::Range;
 
@@ -98,32 +98,17 @@ fn replace(content: &mut [u8], start: usize, found: Option<Found>, change: impl 
     }
 }
 
-/// The error codes other than 0 in the part of a response that has arrived.
+/// The error codes other than 0 in the part of a response that has arrived and decodes.
 pub fn errors(api: ApiKey, version: i16, content: &[u8]) -> impl Iterator<Item = ErrorCode> {
-    select_in_response(api, version, content, &[Entity::ErrorCode]).filter_map(|code| match code.value {
-        Value::Int(code) if code != 0 => i16::try_from(code).ok().map(ErrorCode),
-        _ => None,
-    })
-}
-
-/// Whether the part of a response that has arrived has a topic ID.
-pub fn has_topic_id(api: ApiKey, version: i16, content: &[u8]) -> bool {
-    select_in_response(api, version, content, &[Entity::TopicId]).next().is_some()
-}
-
-/// The fields with these entities, as far as the response has arrived and decodes.
-fn select_in_response<'a>(
-    api: ApiKey,
-    version: i16,
-    content: &'a [u8],
-    entities: &[Entity],
-) -> impl Iterator<Item = Selected<'a>> + use<'a> {
     let select = || {
         let (_, body) = ResponseHeaderView::split(content, api, version).ok()?;
         let schema = Message::of(api, MessageKind::Response)?.schema();
-        Select::new(schema, body, version, entities).ok()
+        Select::new(schema, body, version, &[Entity::ErrorCode]).ok()
     };
-    select().into_iter().flatten().map_while(Result::ok)
+    select().into_iter().flatten().map_while(Result::ok).filter_map(|code| match code.value {
+        Value::Int(code) if code != 0 => i16::try_from(code).ok().map(ErrorCode),
+        _ => None,
+    })
 }
 
 /// An unsigned varint.

@@ -3,14 +3,20 @@
 use crate::fields::{self, field};
 use crate::sync::lock;
 use crate::telemetry::metrics::Traffic;
-use kafka_view::ApiKey;
+use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::fetch::FetchResponse;
+use kafka_view::messages::header::ResponseHeaderView;
+use kafka_view::messages::share_fetch::ShareFetchResponseView;
+use kafka_view::{ApiKey, Window};
 use std::sync::Mutex;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// After a pause, the bytes of this much time may pass at once.
 const BURST: Duration = Duration::from_secs(1);
+
+/// The longest body that the length of a frame can announce.
+const MAX_BODY_LEN: usize = i32::MAX as usize;
 
 /// A limit that all connections of a listener share.
 pub struct Quota {
@@ -80,11 +86,11 @@ impl Pause {
 
     /// Raises the throttle time in a response to what is left of the pause.
     ///
-    /// A ShareFetch response without topics stays as it is. With a throttle time, such a response would mean that the broker has
-    /// dropped records that it had acquired for the client.
+    /// A ShareFetch response stays as it is unless it evidently has records. Without any, a throttle time would mean that the broker
+    /// has dropped records that it had acquired for the client.
     pub fn announce(&self, response: &mut [u8], api: ApiKey, version: i16) {
         if let Some(left) = self.left()
-            && (api != ApiKey::SHARE_FETCH || fields::has_topic_id(api, version, response))
+            && (api != ApiKey::SHARE_FETCH || has_share_records(response, version))
         {
             let left = i32::try_from(left.as_millis()).unwrap_or(i32::MAX).into();
             fields::change_response(response, api, version, field!(FetchResponse.throttle_time_ms), |time| {
@@ -103,6 +109,23 @@ impl Pause {
     fn left(&self) -> Option<Duration> {
         lock(&self.0).map(|until| until.saturating_duration_since(Instant::now())).filter(|left| !left.is_zero())
     }
+}
+
+/// Whether a non-empty records field begins in the part of a ShareFetch response that has arrived. The acquired ranges follow
+/// the records, so waiting for one would take a buffer for a whole partition.
+fn has_share_records(content: &mut [u8], version: i16) -> bool {
+    let Ok((_, body)) = ResponseHeaderView::split(content, ApiKey::SHARE_FETCH, version) else { return false };
+    let header_len = content.len() - body.len();
+    let Ok(mut events) = ChunkedEvents::<ShareFetchResponseView<'_>>::new(MAX_BODY_LEN, version) else { return false };
+    let mut window = Window::new(content);
+    window.filled(window.capacity());
+    window.consume(header_len);
+    while let Ok((Next::Event(_), records_len)) = events.next_part(&mut window) {
+        if records_len > 0 {
+            return true;
+        }
+    }
+    false
 }
 
 #[cfg(test)]

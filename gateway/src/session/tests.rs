@@ -11,7 +11,7 @@ use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicRes
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
-use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
+use kafka_view::messages::share_fetch::{self, ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
 use kafka_view::{ErrorCode, Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
@@ -368,10 +368,20 @@ async fn a_quota_announces_its_pause_and_enforces_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_quota_does_not_make_an_idle_share_fetch_look_like_dropped_records() {
-    let topic = [ShareFetchableTopicResponse::default()];
+    let acknowledged = share_fetch::PartitionData::default();
+    let fetched = share_fetch::PartitionData { records: Some([7; 10][..].into()), ..Default::default() };
+    let partitions = [acknowledged, fetched];
+    let [only_acknowledged, with_records] = [&partitions[..1], &partitions]
+        .map(|partitions| [ShareFetchableTopicResponse { partitions: partitions.into(), ..Default::default() }]);
     for version in 0..=2 {
         // The broker's own throttle time has to reach the client.
-        for (topics, from_broker, expected) in [(&[][..], 0, 0..1), (&[], 5, 5..6), (&topic, 0, 8000..8200)] {
+        for (topics, from_broker, expected) in [
+            (&[][..], 0, 0..1),
+            (&[], 5, 5..6),
+            (&only_acknowledged, 0, 0..1),
+            (&only_acknowledged, 5, 5..6),
+            (&with_records, 0, 8000..8200),
+        ] {
             let listener = listener("bytes_per_second = 1000");
             let (mut client, mut broker, _) = start(&listener);
             let since = Instant::now();
@@ -398,6 +408,21 @@ async fn a_quota_does_not_make_an_idle_share_fetch_look_like_dropped_records() {
             assert_eq!(seconds_until_frame(&mut broker, since).await, 8);
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_announces_its_pause_in_a_share_fetch_response_that_streams() {
+    let (mut client, mut broker, _) = start(&listener("bytes_per_second = 10000"));
+    let records = vec![7; 1_000_000];
+    let partitions = [share_fetch::PartitionData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    client.send(&request(&ShareFetchRequest::default(), 2)).await;
+    broker.receive().await.unwrap();
+    let answer = response(&ShareFetchResponse { responses: (&topics).into(), ..Default::default() }, 2);
+    let ((), answer) = tokio::join!(broker.send(&answer), client.receive());
+    let answer = answer.unwrap();
+    let (_, answer) = frame::decode_response::<ShareFetchRequest>(&answer[PREFIX..], 2).unwrap();
+    assert!((99_000..99_100).contains(&answer.throttle_time_ms), "{}", answer.throttle_time_ms);
 }
 
 #[tokio::test(start_paused = true)]
