@@ -3,18 +3,23 @@
 use super::application::ApplicationState;
 use super::long_poll;
 use super::ranges::AcquiredRange;
-use super::receipt::THROTTLED;
 use super::sessions::ShareSessions;
 use crate::cluster::Brokers;
+use crate::error::Error;
 use crate::platform::HostOnly;
 use crate::slot::SocketSlot;
+use kafka_view::{ApiKey, ErrorCode};
+
+/// The key under which the warnings about dropped records are limited.
+const THROTTLED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
 
 /// What a ShareFetch response has supplied.
 pub(super) struct FetchSupply {
     /// The number of acquired offsets.
     pub offset_count: u32,
     pub throttle_ms: u32,
-    pub has_topics: bool,
+    /// Whether the response has an acquired range, even one that the consumer has ignored.
+    pub has_range: bool,
     pub has_partition_error: bool,
     has_redelivery: bool,
 }
@@ -23,7 +28,7 @@ impl FetchSupply {
     pub const NONE: Self = FetchSupply {
         offset_count: 0,
         throttle_ms: 0,
-        has_topics: false,
+        has_range: false,
         has_partition_error: false,
         has_redelivery: false,
     };
@@ -33,10 +38,10 @@ impl FetchSupply {
         self.has_redelivery |= range.is_redelivered();
     }
 
-    /// Whether the broker has replaced the response with an empty one, because of a quota. A gateway also adds a throttle
-    /// time to a complete response, which has topics.
-    pub fn is_dropped(&self) -> bool {
-        self.throttle_ms > 0 && !self.has_topics
+    /// Whether the broker may have left out acquired records, because of a quota. A gateway also adds a throttle time to a
+    /// complete response.
+    fn is_dropped(&self) -> bool {
+        self.throttle_ms > 0 && !self.has_range
     }
 }
 

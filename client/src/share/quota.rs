@@ -1,7 +1,7 @@
 //! Keeps the fetches from one broker below its quota.
 //!
-//! Kafka acquires records before it checks the quota. If the response exceeds the quota, Kafka sends an empty one instead, and
-//! the records lose a delivery. Obeying the throttle time is thus not enough: the consumer has to avoid the next throttle.
+//! Kafka acquires records before it checks the quota. If the response exceeds the quota, Kafka leaves the records out, and
+//! they lose a delivery. Obeying the throttle time is thus not enough: the consumer has to avoid the next throttle.
 //!
 //! A broker does not state its quota. The pacer estimates it from the bytes before a throttle, stays below that estimate until
 //! the dropped records have come back, and then raises the rate slowly.

@@ -15,9 +15,6 @@ pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorC
 /// The broker's error for a record whose lock has expired.
 pub(super) const LOCK_EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
 
-/// The result of an acknowledgement whose response a quota has emptied. The broker has probably applied the acknowledgement.
-pub(super) const THROTTLED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
-
 /// The error for an invalid response, such as one that leaves out the result of an acknowledgement.
 pub(super) const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(ApiKey::SHARE_FETCH));
 

@@ -6,7 +6,7 @@
 use super::application::ApplicationState;
 use super::feedback;
 use super::idle_poll;
-use super::receipt::{MALFORMED, SESSION_LOST, THROTTLED, error_code_to_result};
+use super::receipt::{MALFORMED, SESSION_LOST, error_code_to_result};
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
 use super::share_fetch_reader::{RESPONSES_PER_LOCK_DURATION, ShareFetchReader};
@@ -53,7 +53,6 @@ pub(super) fn receive_session_response(
     if is_share_fetch && matches!(outcome, Ok(ErrorCode::NONE)) {
         feedback::on_share_fetch_response(brokers, sessions, app, socket, reader.supply(), response_len.unwrap_or(0));
     }
-    let missing_result = if is_share_fetch && reader.supply().is_dropped() { THROTTLED } else { MALFORMED };
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
         BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);
         brokers.request_metadata_refresh(); // a topic may have been deleted
@@ -68,7 +67,7 @@ pub(super) fn receive_session_response(
     match outcome.and_then(error_code_to_result) {
         Err(error) => sessions.end_session(&mut brokers.context, socket, error),
         Ok(()) if kind == ShareRequestKind::Close => sessions.end_session(&mut brokers.context, socket, SESSION_LOST),
-        Ok(()) => finish_request(brokers, sessions, socket, missing_result),
+        Ok(()) => finish_request(brokers, sessions, socket),
     }
 }
 
@@ -163,13 +162,8 @@ fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, 
 }
 
 /// Ends a request after which the session continues, and logs the acknowledgements that have failed. Acknowledgements that
-/// the response has left out fail with `missing_result`.
-fn finish_request(
-    brokers: &mut Brokers<'_>,
-    sessions: &mut ShareSessions<'_>,
-    socket: SocketSlot,
-    missing_result: Error,
-) {
+/// the response has left out fail too.
+fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) {
     let session = &mut sessions.sockets[socket];
     // Keep the socket until all partitions have been added. If another broker took it now, each new session would start with the
     // same partitions, and the others would never be fetched.
@@ -183,7 +177,7 @@ fn finish_request(
         if !partition.is_attached_to(socket) {
             continue;
         }
-        partition.on_ack_result(Err(missing_result));
+        partition.on_ack_result(Err(MALFORMED));
         if let Some(Err(error)) = partition.acks.unreported_result() {
             // `renew` and `serve` report a failed renewal themselves.
             warn_if!(

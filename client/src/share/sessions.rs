@@ -77,8 +77,7 @@ impl<'m> ShareSessions<'m> {
         self.lock_ms
     }
 
-    /// Stores the lock duration that a response states. A throttled response states none. Until one does, the request timeout is
-    /// used instead.
+    /// Stores the lock duration that a response states. Until one does, the request timeout is used instead.
     pub fn set_lock_ms(&mut self, lock_ms: i32) {
         if lock_ms > 0 {
             self.lock_ms = lock_ms.unsigned_abs();

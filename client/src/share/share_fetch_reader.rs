@@ -197,7 +197,6 @@ impl ShareFetchReader {
                     sessions.sockets[socket].is_socket_contended = brokers.sockets[socket].is_draining();
                 }
                 Event::ShareFetchableTopicResponse(part) => {
-                    self.summary.supply.has_topics = true;
                     self.topic_id = part.topic_id().unwrap_or(self.topic_id);
                 }
                 Event::PartitionData(part) => {
@@ -221,6 +220,7 @@ impl ShareFetchReader {
                 }
                 // Ranges are ignored if their partition is not being stored. The locks on those records are left to expire.
                 Event::AcquiredRecords(part) => {
+                    self.summary.supply.has_range = true;
                     if let (Some(slot), Some(acquired)) = (sessions.fetcher.response(socket).partition(), part.whole())
                     {
                         let range = AcquiredRange {

@@ -20,7 +20,7 @@ pub enum Fault {
     /// The response pauses in the middle.
     Stall(u64),
     Throttle(i32),
-    /// Answers a ShareFetch with only this throttle time, as Kafka does over a quota.
+    /// Answers a ShareFetch with this throttle time and without its records, as Kafka does over a quota.
     ThrottleAndDrop(i32),
     /// The request fails without effect.
     Error(ErrorCode),

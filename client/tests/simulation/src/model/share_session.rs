@@ -111,12 +111,10 @@ impl Cluster {
             }
         }
         let len = reads.values().map(|read: &Read| read.records.len()).sum();
-        if let Some(Err(throttle_time_ms)) = self.fetch_quota.as_mut().map(|quota| quota.admit(len, self.now)) {
-            // The records stay acquired.
-            return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
-        }
-        if let Fault::ThrottleAndDrop(throttle_time_ms) = request.fault {
-            return request.reply(&ShareFetchResponse { throttle_time_ms, ..Default::default() });
+        let over_quota = self.fetch_quota.as_mut().and_then(|quota| quota.admit(len, self.now).err());
+        if over_quota.is_some() || matches!(request.fault, Fault::ThrottleAndDrop(_)) {
+            // The records stay acquired, and the response keeps the results of the acknowledgements.
+            reads.clear();
         }
         for at in results.keys() {
             reads.entry(*at).or_default();
@@ -142,7 +140,7 @@ impl Cluster {
             ..Default::default()
         });
         request.reply(&ShareFetchResponse {
-            throttle_time_ms: request.throttle_ms(),
+            throttle_time_ms: over_quota.unwrap_or(request.throttle_ms()),
             acquisition_lock_timeout_ms: self.partitions[0].share.lock_ms as i32,
             responses: (&topics).into(),
             ..Default::default()

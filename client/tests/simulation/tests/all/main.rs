@@ -7,3 +7,4 @@ mod images;
 mod kafka;
 mod ordinary;
 mod schedules;
+mod throttled;
