@@ -269,7 +269,14 @@ fn chunks<M: WithLifetime>(bytes: &[u8], version: i16, memory: &mut [u8], size: 
 /// Puts a prefix before all names. Then leaves out every second element with one, if `removes`.
 fn rewrite<'a, M: Decode<'a>>(bytes: &'a [u8], version: i16, buffers: &mut Buffers, removes: bool) -> usize {
     let mut names = 0;
-    let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey, Entity::Host];
+    let entities = [
+        Entity::TopicName,
+        Entity::GroupId,
+        Entity::TransactionalId,
+        Entity::CoordinatorKey,
+        Entity::UncheckedTopicId,
+        Entity::Host,
+    ];
     let mut rewriter = Rewriter::new(&entities, |field| {
         let Value::String(name) = field.value() else { return };
         field.replace_pieces(&[b"tenant.", name.as_bytes()]);
@@ -289,7 +296,7 @@ fn rewrite_in_chunks(bytes: &[u8], buffers: &mut Buffers) -> usize {
     window.space()[..9].copy_from_slice(&frame[..9]);
     window.filled(9);
     let mut rest = frame[9..].iter();
-    let mut rewriter = Rewriter::new(Entity::NAMES, |field| field.replace("t"));
+    let mut rewriter = Rewriter::new(Entity::RENAMING, |field| field.replace("t"));
     let mut rewrite = ChunkedRewrite::response(ApiKey::METADATA, 12, window.unread(), usize::MAX).unwrap();
     loop {
         match rewrite.next(&mut rewriter, &mut window, &mut buffers.out).unwrap() {

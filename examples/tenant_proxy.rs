@@ -180,7 +180,7 @@ impl Tenant {
     fn request_rewriter(&self) -> Rewriter<impl Editor> {
         let patterns = [Entity::TopicPattern, Entity::TransactionalIdPattern];
         let prefix = self.prefix.as_bytes();
-        Rewriter::new(&[Entity::NAMES, &patterns].concat(), move |field| {
+        Rewriter::new(&[Entity::RENAMING, &patterns].concat(), move |field| {
             let Value::String(name) = field.value() else { return };
             if name.is_empty() && field.entity() != Entity::GroupId {
                 // It identifies nothing.
@@ -197,7 +197,7 @@ impl Tenant {
         let others = [Entity::ErrorMessage, Entity::Host, Entity::Port, Entity::TopicPattern];
         let prefix = self.prefix.as_str();
         let pattern_start = format!(r"\Q{prefix}\E(?:");
-        Rewriter::new(&[Entity::NAMES, &others].concat(), move |field| match (field.entity(), field.value()) {
+        Rewriter::new(&[Entity::RENAMING, &others].concat(), move |field| match (field.entity(), field.value()) {
             (Entity::Host | Entity::Port, _) => {
                 let Some(address) = field.address() else { return };
                 let port = address.broker_id.and_then(|id| self.port.checked_add(id.try_into().ok()?));

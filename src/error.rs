@@ -73,7 +73,8 @@ pub enum DecodeErrorKind {
     /// A control record whose key is too short for a type, or has a negative version.
     ControlKey,
     /// A valid message identifies a topic by its ID, but the selection has [`TopicName`](crate::schema::Entity::TopicName) without
-    /// [`TopicId`](crate::schema::Entity::TopicId). A rule on names would miss that topic.
+    /// [`TopicId`](crate::schema::Entity::TopicId). A rule on names would miss that topic. If you only rename or observe, select
+    /// [`UncheckedTopicId`](crate::schema::Entity::UncheckedTopicId).
     UnselectedTopicId,
 }
 
@@ -169,7 +170,7 @@ impl fmt::Display for DecodeErrorKind {
                 }
                 DecodeErrorKind::ControlKey => "invalid key of a control record",
                 DecodeErrorKind::UnselectedTopicId => {
-                    "a topic is identified by its ID, but Entity::TopicId is not selected"
+                    "topic ID outside the selection (select Entity::TopicId to check it, or Entity::UncheckedTopicId to let it pass)"
                 }
                 DecodeErrorKind::UnsupportedMagic(magic) => {
                     return write!(f, "unsupported record format (magic {magic})");

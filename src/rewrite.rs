@@ -8,7 +8,7 @@
 //! use kafka_view::{Encode, Str, messages::metadata::*, rewrite::Rewriter, schema::{Entity, Value}};
 //!
 //! // Puts "tenant." before the names of topics, groups and transactions.
-//! let mut rewriter = Rewriter::new(Entity::NAMES, |field| {
+//! let mut rewriter = Rewriter::new(Entity::RENAMING, |field| {
 //!     if let Value::String(name) = field.value() {
 //!         field.replace_pieces(&[b"tenant.", name.as_bytes()]);
 //!     }
@@ -66,8 +66,8 @@ use pass::Pass;
 ///
 /// The [module](self) has an example. An editor is called once for each selected field, in wire order.
 ///
-/// To rename topics, select [`Entity::NAMES`]. A rule on [`Entity::TopicName`] alone fails for a message that identifies a topic by
-/// its ID.
+/// To rename topics, select [`Entity::RENAMING`]. A rule on [`Entity::TopicName`] fails for a message that identifies a topic by its
+/// ID, unless the selection says how to treat IDs.
 pub struct Rewriter<E> {
     entities: Entities,
     editor: E,

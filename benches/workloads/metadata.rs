@@ -140,7 +140,7 @@ pub fn prefixed_len(bytes: &[u8]) -> usize {
 
 /// Puts the prefix before each topic name, as in any other message.
 fn prefix_by_rewriter(bytes: &[u8], buf: &mut [u8]) -> u64 {
-    let mut rewriter = Rewriter::new(Entity::NAMES, |field| {
+    let mut rewriter = Rewriter::new(Entity::RENAMING, |field| {
         if let Value::String(name) = field.value() {
             field.replace_pieces(&[TOPIC_PREFIX.as_bytes(), name.as_bytes()]);
         }

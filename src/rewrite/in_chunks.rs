@@ -47,7 +47,7 @@ use core::fmt;
 /// # };
 /// # let records = vec![7; 100_000];
 /// # let (mut received, mut sent) = (&data("orders".into(), records[..].into())[..], Vec::<u8>::new());
-/// let mut rewriter = Rewriter::new(Entity::NAMES, |field| {
+/// let mut rewriter = Rewriter::new(Entity::RENAMING, |field| {
 ///     if let Value::String(name) = field.value() {
 ///         field.replace_pieces(&[b"tenant.", name.as_bytes()]);
 ///     }

@@ -42,7 +42,7 @@ entities! {
     /// The name of a topic.
     ///
     /// Newer versions of many APIs identify topics by ID, which a rule on names would miss. So unless you also select
-    /// [`TopicId`](Self::TopicId), or all of [`NAMES`](Self::NAMES), a topic with an ID and no name is the error
+    /// [`TopicId`](Self::TopicId) or [`UncheckedTopicId`](Self::UncheckedTopicId), a topic with an ID and no name is the error
     /// [`UnselectedTopicId`](crate::DecodeErrorKind::UnselectedTopicId). In a request, a name beside an ID does not count,
     /// because the broker goes by the ID.
     TopicName topicName;
@@ -103,16 +103,31 @@ entities! {
     OtherString otherString;
     /// Any bool. [`schema::Field::entity`](super::Field::entity) returns `None` for such a field.
     Bool bool;
+
+    /// Lets topic IDs pass unseen in a selection with [`TopicName`](Self::TopicName). No field has this entity.
+    ///
+    /// Select it only to rename or observe topics. A client can then reach any topic by its ID, whatever your rule on names says.
+    /// Unlike [`TopicId`](Self::TopicId), it does not make a [`ChunkedRewrite`](crate::rewrite::ChunkedRewrite) wait for the IDs.
+    UncheckedTopicId uncheckedTopicId;
 }
 
 impl Entity {
-    /// The selection for renaming, such as giving each tenant a prefix. It has the names that clients choose: topics, groups,
-    /// transactional IDs, and the coordinator keys that repeat them in responses. Patterns and ACLs for all resources need more than
-    /// a prefix.
+    /// The names that clients choose: topics, groups, transactional IDs, and the coordinator keys that repeat them in responses.
     ///
-    /// Topic IDs need no renaming, so they pass unseen. To restrict access to topics, select [`TopicId`](Self::TopicId) too.
+    /// To restrict access by these names, also select [`TopicId`](Self::TopicId), and check the IDs.
     pub const NAMES: &'static [Entity] =
         &[Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey];
+
+    /// The selection for renaming, such as giving each tenant a prefix: [`NAMES`](Self::NAMES), and
+    /// [`UncheckedTopicId`](Self::UncheckedTopicId), because IDs need no renaming. Patterns and ACLs for all resources need more than
+    /// a prefix.
+    pub const RENAMING: &'static [Entity] = &[
+        Entity::TopicName,
+        Entity::GroupId,
+        Entity::TransactionalId,
+        Entity::CoordinatorKey,
+        Entity::UncheckedTopicId,
+    ];
 
     /// The two fields of a broker's address, which [`Field::address`](crate::rewrite::Field::address) pairs.
     pub const ADDRESSES: &'static [Entity] = &[Entity::Host, Entity::Port];
@@ -186,8 +201,10 @@ impl Entities {
 
     /// Adds `TopicId` if these entities are a rule on topic names, so that the selector can refuse topics that the rule would miss.
     pub(crate) fn with_refused(self) -> Self {
-        let is_renaming = Entities::of(Entity::NAMES).0 & !self.0 == 0;
-        if is_renaming { self } else { self.implying(Entity::TopicName, Entity::TopicId.bit()) }
+        if self.contains(Entity::UncheckedTopicId) {
+            return self;
+        }
+        self.implying(Entity::TopicName, Entity::TopicId.bit())
     }
 
     /// These entities, and the names whose [type](Entity::of_type) may make them one of these.

@@ -12,8 +12,9 @@ use core::iter::FusedIterator;
 
 /// The fields of a message that identify certain [entities](Entity): an iterator in wire order.
 ///
-/// It works for every message, and skips parts without such fields. An error ends it. A topic ID is an error if you select only
-/// [`TopicName`](Entity::TopicName).
+/// It works for every message, and skips parts without such fields. An error ends it. If you select
+/// [`TopicName`](Entity::TopicName), a topic ID is an error unless you also select [`TopicId`](Entity::TopicId) or
+/// [`UncheckedTopicId`](Entity::UncheckedTopicId).
 ///
 /// Some bytes contain another message with topic names: select [`ConsumerSubscription`](Entity::ConsumerSubscription) and
 /// [`ConsumerAssignment`](Entity::ConsumerAssignment), too, and read these messages.

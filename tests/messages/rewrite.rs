@@ -332,7 +332,7 @@ fn chunks_give_the_same_frames() {
         };
         let content = [&header[..], &body, b"after"].concat();
         let bytes = [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], &content].concat();
-        let mut rewriter = Rewriter::new(Entity::NAMES, |field| {
+        let mut rewriter = Rewriter::new(Entity::RENAMING, |field| {
             if let Value::String(name) = field.value() {
                 field.replace_pieces(&[b"tenant.", name.as_bytes()]);
             }

@@ -90,7 +90,8 @@ fn no_view_value_event_or_step_prints_a_secret() {
             found += usize::from(has_secret);
         }
         assert!(found == planted && found > 0, "{message:?}");
-        let strings = Select::new(schema, &body, version, Entity::STRINGS).unwrap();
+        let strings =
+            Select::new(schema, &body, version, &[Entity::STRINGS, &[Entity::UncheckedTopicId]].concat()).unwrap();
         shown.extend(strings.map(|field| format!("{field:?}")));
         assert_eq!(shown.iter().find(|text| leaks(text)), None, "{message:?}");
         messages += 1;

@@ -46,7 +46,9 @@ fn all_strings_and_bools_can_be_selected() {
             let Event::Value(value @ (Value::String(_) | Value::Bool(_))) = step.event else { return None };
             Some(value)
         });
-        let selected = Select::new(schema, &body, version, &[Entity::STRINGS, &[Entity::Bool]].concat()).unwrap();
+        let selected =
+            Select::new(schema, &body, version, &[Entity::STRINGS, &[Entity::Bool, Entity::UncheckedTopicId]].concat())
+                .unwrap();
         let values =
             selected.map(|field| field.unwrap().value).filter(|value| !matches!(value, Value::Null | Value::Int(_)));
         assert!(values.eq(expected), "{message:?} v{version}");

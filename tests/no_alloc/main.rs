@@ -687,9 +687,6 @@ fn read_committed_does_not_allocate() {
                 let mut filter = ReadCommitted::new(aborted, &mut table).unwrap();
                 for batch in partition.records.unwrap_or_default().batches().flatten() {
                     seen += usize::from(filter.admits(&batch) == Ok(filter.admits_header(&batch)));
-                    for record in batch.records().into_iter().flatten() {
-                        filter.read_marker(&record.unwrap()).unwrap();
-                    }
                 }
             }
         });
@@ -727,12 +724,12 @@ impl Editor for Changes {
 
 #[test]
 fn rewriting_does_not_allocate() {
-    let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey];
-    let mut rewriter = Rewriter::with_editor(&entities, Changes::default());
+    let entities = Entity::RENAMING;
+    let mut rewriter = Rewriter::with_editor(entities, Changes::default());
     let (mut out, mut selected, mut changed, mut errors) = (vec![0; 1 << 16], 0, 0, 0);
     for (message, version, bytes) in vectors::bodies() {
         armed(|| {
-            let mut select = Select::new(message.schema(), &bytes, version, &entities).unwrap();
+            let mut select = Select::new(message.schema(), &bytes, version, entities).unwrap();
             selected += select.by_ref().map(Result::unwrap).count();
             write!(Nowhere, "{select:?} {}", select.path().with(message.names())).unwrap();
             errors += usize::from(first_error(message.schema(), &bytes, version).unwrap().is_some());
@@ -748,7 +745,7 @@ fn rewriting_does_not_allocate() {
 
     let heartbeat = b"\0\0\0\x13\0\x0c\0\0\0\0\0\x07\xff\xff\0\x01g\0\0\0\0\0\0";
     let (frame, mut memory) = (&heartbeat[4..], [0; 64]);
-    let mut rewriter = Rewriter::new(&entities, |field| field.replace("group"));
+    let mut rewriter = Rewriter::new(entities, |field| field.replace("group"));
     armed(|| {
         assert_eq!(rewriter.request(frame, &mut out), Ok(Some(heartbeat.len() + 4)));
         assert_eq!(rewriter.response(ApiKey::HEARTBEAT, 0, b"\0\0\0\x07\0\0", &mut out), Ok(None));

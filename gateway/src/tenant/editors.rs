@@ -27,7 +27,15 @@ impl<'a> RequestEditor<'a> {
             true => {
                 &[TopicName, GroupId, TransactionalId, CoordinatorKey, TopicPattern, TransactionalIdPattern, TopicId]
             }
-            false => &[TopicName, GroupId, TransactionalId, CoordinatorKey, TopicPattern, TransactionalIdPattern],
+            false => &[
+                TopicName,
+                GroupId,
+                TransactionalId,
+                CoordinatorKey,
+                TopicPattern,
+                TransactionalIdPattern,
+                UncheckedTopicId,
+            ],
         }
     }
 
@@ -77,7 +85,7 @@ impl<'a> ResponseEditor<'a> {
             // IDs and messages lie between the records, so selecting them stops the response from streaming.
             ApiKey::FETCH | ApiKey::SHARE_FETCH if self.has_masks => &[TopicName, TopicId, ErrorMessage],
             ApiKey::SHARE_FETCH if is_whole => &[ErrorMessage],
-            ApiKey::FETCH | ApiKey::SHARE_FETCH => Entity::NAMES,
+            ApiKey::FETCH | ApiKey::SHARE_FETCH => Entity::RENAMING,
             ApiKey::LIST_CONFIG_RESOURCES => &[TopicName, GroupId, ConfigResource, BrokerId],
             _ => &[
                 TopicName,

@@ -42,7 +42,7 @@ impl Name {
     /// The first names in a request.
     pub fn all_in(request: &Request<'_>) -> Result<Vec<Self>, DecodeError> {
         let mut names = Vec::new();
-        for field in request.select(Entity::NAMES)?.take(MAX_NAMES) {
+        for field in request.select(Entity::RENAMING)?.take(MAX_NAMES) {
             if let Value::String(name) = field?.value {
                 names.push(Name::new(name.as_bytes()));
             }

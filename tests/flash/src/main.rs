@@ -361,7 +361,7 @@ fn in_flight() {
 #[cfg(feature = "rewrite")]
 fn rewrite() {
     use kafka_view::schema::{Entity, Value};
-    let mut rewriter = kafka_view::rewrite::Rewriter::new(Entity::NAMES, |field| {
+    let mut rewriter = kafka_view::rewrite::Rewriter::new(Entity::RENAMING, |field| {
         if let Value::String(name) = field.value() {
             field.replace_pieces(&[b"tenant.", name.as_bytes()]);
         }

@@ -25,7 +25,7 @@ pub fn inputs(vectors: &[Vector]) -> impl Iterator<Item = Input> {
 }
 
 fn changed(message: Message, version: i16, bytes: &[u8]) -> Vec<u8> {
-    let entities = [Entity::NAMES, &ADDRESSES].concat();
+    let entities = [Entity::RENAMING, &ADDRESSES].concat();
     let mut rewriter = Rewriter::new(&entities, |field| match field.value() {
         Value::String(name) => field.replace_pieces(&[PREFIX.as_bytes(), name.as_bytes()]),
         Value::Int(port) => field.replace(Value::Int(other(port))),
@@ -82,7 +82,7 @@ fn differences(before: &Json, after: &Json, path: String, all: &mut BTreeMap<Str
 /// The paths of all names and addresses, with their new values. These come from our tables, which were compared with Kafka's schemas.
 fn expected(original: &Input) -> BTreeMap<String, Json> {
     let Input { message, version, bytes } = original;
-    let entities = [Entity::NAMES, &ADDRESSES, &EMBEDDED].concat();
+    let entities = [Entity::RENAMING, &ADDRESSES, &EMBEDDED].concat();
     let mut fields = Select::new(message.schema(), bytes, *version, &entities).expect("a vector has a known version");
     let mut all = BTreeMap::new();
     while let Some(field) = fields.next() {

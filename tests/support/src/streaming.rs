@@ -16,6 +16,7 @@ const SELECTIONS: [&[Entity]; 5] = [
     &[GroupId, TransactionalId, BrokerId, Records],
     &[
         TopicName,
+        UncheckedTopicId,
         GroupId,
         TransactionalId,
         CoordinatorKey,

@@ -9,13 +9,15 @@ use kafka_view::schema::{ChunkedSelect, Entity, Event, MessageKind, Select, Valu
 use kafka_view::{DecodeError, DecodeErrorKind, Uuid, Window};
 
 /// Selections, and whether they refuse a topic that has only an ID.
-const SELECTIONS: [(&[Entity], bool); 6] = [
+const SELECTIONS: [(&[Entity], bool); 8] = [
     (&[Entity::TopicName], true),
     (&[Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::Host, Entity::Port], true),
     (&[Entity::TopicName, Entity::TopicId], false),
     (&[Entity::GroupId], false),
-    (Entity::NAMES, false),
-    (Entity::STRINGS, false),
+    (Entity::NAMES, true),
+    (Entity::STRINGS, true),
+    (Entity::RENAMING, false),
+    (&[Entity::TopicName, Entity::UncheckedTopicId], false),
 ];
 
 /// Checks a valid body with each selection. Returns whether it has a topic that only an ID identifies.
