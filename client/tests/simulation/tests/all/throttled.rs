@@ -11,7 +11,7 @@ use kafka_view::{ApiKey, Decode, frame};
 #[test]
 fn the_model_throttles_a_share_fetch_as_kafka_does() {
     for (release, version) in [("4.1.1", 1), ("4.4.0", 2)] {
-        for (outcome, acknowledged) in [("none", None), ("accepted", Some(0)), ("refused", Some(2))] {
+        for (outcome, acknowledged) in [("none", None), ("accepted", Some(0)), ("refused", Some(1))] {
             let path = test_support::project(format!("tests/data/throttled/{release}-{outcome}.bin"));
             let recorded = std::fs::read(path).unwrap();
             let recorded = ShareFetchResponseView::decode(&recorded, version).unwrap();
@@ -27,11 +27,12 @@ fn the_model_throttles_a_share_fetch_as_kafka_does() {
                 .script(ApiKey::SHARE_FETCH, [Fault::None, Fault::ThrottleAndDrop(recorded.throttle_time_ms)]);
             let mut connection = Connection::new(0, 0, 0);
             fetch(cluster, &mut connection, version, 0, None);
+            cluster.partitions[0].share.acquire("rival", 1, 0).unwrap();
             let modeled = fetch(cluster, &mut connection, version, 1, acknowledged);
             let (_, modeled) = frame::decode_response::<ShareFetchRequest>(&modeled, version).unwrap();
 
             assert_eq!(describe(&modeled), describe(&recorded), "{release}, {outcome}");
-            assert!(cluster.partitions[0].share.acquired.contains(&(1, 1)), "the dropped record was acquired");
+            assert!(cluster.partitions[0].share.acquired.contains(&(2, 1)), "the dropped record was acquired");
         }
     }
 }

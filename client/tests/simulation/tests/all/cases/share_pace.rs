@@ -168,18 +168,34 @@ fn a_quota_costs_no_job_its_last_deliveries_if_batches_exceed_the_buffer() {
     Fleet::with(&mut world, &config, 1, 2000, |fleet| fleet.finish());
 }
 
-/// A gateway adds its throttle time to a response that has the result of an acknowledgement, and drops nothing.
+/// A gateway adds its throttle time to a response with records, and drops nothing.
 #[test]
-fn a_throttled_response_with_a_topic_causes_no_long_pause() {
+fn a_throttled_response_with_records_causes_no_long_pause() {
     with_workers(1, |fleet, writer| {
         writer.write(fleet.world, 0, 1);
-        run_jobs(fleet, 1);
         fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(1000)]);
+        run_jobs(fleet, 1);
         fleet.run_for(3000);
         assert!(fleet.world.cluster.faults.is_script_finished());
         writer.write(fleet.world, 0, 1);
         let elapsed_ms = run_jobs(fleet, 1);
         assert!(elapsed_ms < 2000, "{elapsed_ms} ms");
+    });
+}
+
+#[test]
+fn a_worker_pauses_if_the_throttled_fetch_carried_acknowledgements() {
+    with_workers(1, |fleet, writer| {
+        writer.write(fleet.world, 0, 1);
+        run_jobs(fleet, 1);
+        writer.write(fleet.world, 0, 1);
+        fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::ThrottleAndDrop(1000)]);
+        let earlier_fetches = fetch_count(fleet.world);
+        fleet.run_for(10_000);
+        assert!(requests(fleet.world, ApiKey::SHARE_ACKNOWLEDGE).is_empty());
+        assert_eq!(fetch_count(fleet.world), earlier_fetches + 1);
+        fleet.run_until("the dropped job comes back", |fleet| fleet.jobs.len() == 2);
+        assert_eq!(fleet.jobs, [(0, 0, 1), (0, 1, 2)]);
     });
 }
 
