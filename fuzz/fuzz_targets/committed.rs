@@ -67,8 +67,8 @@ fn committed(data: &[u8]) {
                 open.insert(next.producer_id);
             }
             let is_void = settings.is_transactional && open.contains(&settings.producer_id);
-            if is_abort {
-                open.remove(&settings.producer_id);
+            if is_control && open.remove(&settings.producer_id) && !is_abort {
+                return; // Kafka lists a transaction only if its producer's next marker aborts it
             }
             assert_eq!(filter.admits(&batch), Ok(!is_control && !is_void));
         }

@@ -39,7 +39,10 @@ fn a_new_producer_does_not_pass_a_deny_list() {
     request.append_to(13, &mut body).unwrap();
     let mut names = Select::new(ProduceRequest::SCHEMA, &body, 13, &[Entity::TopicName]).unwrap();
     let error = names.next().unwrap().unwrap_err();
-    assert_eq!(error.to_string(), "a topic is identified by its ID, but Entity::TopicId is not selected at byte 8");
+    assert_eq!(
+        error.to_string(),
+        "topic ID outside the selection (select Entity::TopicId to check it, or Entity::UncheckedTopicId to let it pass) at byte 8"
+    );
     assert_eq!(names.path().with(ProduceRequest::NAMES).to_string(), "topicData[0].topicId");
 }
 
