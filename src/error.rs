@@ -21,7 +21,8 @@ pub struct DecodeError {
     pub kind: DecodeErrorKind,
     /// The offset of the invalid number, length or marker in the input. If the input ended too early, this is its end.
     pub offset: u32,
-    /// For [`Incomplete`](DecodeErrorKind::Incomplete), the minimum number of bytes that must follow. Otherwise 0.
+    /// For [`Incomplete`](DecodeErrorKind::Incomplete), the minimum number of bytes that must follow. For
+    /// [`FrameTooLarge`](DecodeErrorKind::FrameTooLarge), the [frame's length](Self::frame_len). Otherwise 0.
     pub missing: u32,
 }
 
@@ -48,7 +49,7 @@ pub enum DecodeErrorKind {
     NegativeFrame,
     /// A frame that is too small for its content.
     FrameTooSmall,
-    /// A frame above the caller's limit.
+    /// A frame above the caller's limit. [`DecodeError::frame_len`] returns its length.
     FrameTooLarge,
     /// A record batch or old message that is shorter than its header.
     BatchTooSmall,
@@ -94,6 +95,18 @@ impl DecodeError {
         Self::incomplete(len, needed.saturating_sub(len))
     }
 
+    /// The error for a frame with `len` bytes after its length prefix.
+    pub(crate) const fn frame_too_large(len: usize) -> Self {
+        DecodeError { kind: DecodeErrorKind::FrameTooLarge, offset: 0, missing: clamp(len) }
+    }
+
+    /// The length of a frame that is [above the limit](DecodeErrorKind::FrameTooLarge), or `None` for any other error. Like the
+    /// limit, it excludes the length prefix.
+    #[must_use]
+    pub const fn frame_len(&self) -> Option<usize> {
+        if matches!(self.kind, DecodeErrorKind::FrameTooLarge) { Some(self.missing as usize) } else { None }
+    }
+
     /// Whether more bytes at the end of the input may help.
     #[must_use]
     pub const fn is_incomplete(&self) -> bool {
@@ -136,6 +149,9 @@ impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         padded(f, &|f| {
             write!(f, "{} at byte {}", self.kind, self.offset)?;
+            if let Some(len) = self.frame_len() {
+                return write!(f, ": its length is {len} bytes");
+            }
             match self.missing {
                 0 => Ok(()),
                 1 => f.write_str(": needs at least 1 more byte"),
@@ -233,7 +249,7 @@ pub enum EncodeErrorKind {
     /// The message does not have this version.
     UnsupportedVersion,
     /// A value other than the default, in a version without the field. Only ignorable fields are dropped instead, and only if
-    /// the message still identifies its topics and reports its errors.
+    /// the message still identifies its topics, reports its errors and has the same effect.
     FieldNotInVersion,
     /// Null in a field that cannot be null in this version.
     NullNotInVersion,

@@ -90,7 +90,7 @@ pub fn length(bytes: &[u8], kind: FrameKind, limit: usize) -> Result<usize, Deco
         return Err(DecodeError::new(DecodeErrorKind::FrameTooSmall, 0));
     }
     if length > limit {
-        return Err(DecodeError::new(DecodeErrorKind::FrameTooLarge, 0));
+        return Err(DecodeError::frame_too_large(length));
     }
     Ok(length)
 }

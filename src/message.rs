@@ -49,9 +49,12 @@
 //! | `has_records` | The elements of the array contain records. |
 //! | `secret(KIND)` | The value may hold a credential, so `Debug` and `defmt` print only its length. The kinds are in [`Secret`](crate::schema::Secret). Such a field has no other flag. |
 //! | `preset(VALUE)` | `Default` sets this value, because the schema's default does harm. Versions without the field accept either value. |
+//! | `strict_preset(VALUE)` | The same, but versions without the field refuse this value, because they would act differently. |
 //! | `distinct_partitions` | The topics in the array must not list a partition twice in a row. |
 //! | `ignorable` | Versions without the field drop its value, as Kafka's schema says. |
-//! | `replaced_by(FIELD)` | The field is ignorable, but identifies topics. It is dropped only if the other field identifies them too. |
+//! | `essential` | The field is ignorable, but changes what the broker does. Versions without it refuse any value but the default. |
+//! | `replaced_by(FIELD)` | The field is ignorable, but identifies a topic. It is dropped only if the other field is set too. |
+//! | `named_in(ARRAY)` | The topic names are ignorable. They are dropped only if the array's entries have these names, in the same order. |
 //! | `repeated_in(ARRAY, ..)` | The error code is ignorable. An error is dropped only if the arrays have entries, all of which report an error. |
 //! | `summarized_in(FIELD)` | The array is ignorable. An entry's error is dropped only if the named error code also reports an error. |
 
@@ -66,6 +69,8 @@ mod tests;
 mod version;
 mod visitor;
 
+#[cfg_attr(test, expect(unused_imports, reason = "the unit tests leave out DeleteTopics"))]
+pub(crate) use losses::are_named_in;
 pub(crate) use losses::{have_all_failed, is_replaced, repeats_partition};
 pub use named_error::{NamedDecodeError, NamedEncodeError};
 pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, WHOLE};
@@ -282,9 +287,7 @@ pub trait Request: Encode {
     fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
         let attempt = |version| self.keeps_topics(version).then(|| self.encoded_len(version));
         let supported = *supported.start()..=self.max_version().min(*supported.end());
-        let version = version::highest(Self::SCHEMA.versions(), supported, &attempt)?;
-        let needed = self.min_version();
-        if version < needed { Err(VersionError::TooOld { needed }) } else { Ok(version) }
+        version::highest(Self::SCHEMA.versions(), supported, self.min_version(), &attempt)
     }
 
     /// The first version that understands the values in this request.

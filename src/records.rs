@@ -20,6 +20,10 @@
 //!         Err(error) if error.is_incomplete() => break, // truncated by max_bytes
 //!         batch => batch?,
 //!     };
+//!     if batch.is_control() {
+//!         batch.verify_crc()?; // damage could make any batch look like a transaction marker
+//!         continue;
+//!     }
 //!     assert_eq!((batch.base_offset(), batch.next_offset()), (100, 101));
 //!     assert_eq!(batch.codec(), Codec::None);
 //!     for record in batch.records()? {

@@ -201,7 +201,7 @@
 //!
 //! **Do not pass such a generous limit to [`frame::split`](crate::frame::split) while you receive.** It would return `Incomplete` for a
 //! response that can never fit. Pass the buffer's size, less the four bytes of the length. A larger response then fails with
-//! `FrameTooLarge`, which is a configuration error too, but states no size.
+//! `FrameTooLarge`, which is a configuration error too, and states the response's length.
 //!
 //! A [`ShareDelivery`] still borrows the ShareFetch response when you send acknowledgements, so receive the ShareAcknowledge responses in
 //! a second [`Window`](crate::Window). That is safe while the connection has only one request in flight. For such a request and its
@@ -228,7 +228,7 @@
 //! - The broker still sends whole batches, so this member downloads a batch of 600 records 60 times.
 //! - With `read_committed`, Kafka 4.4 has a bug in this mode. If the last member restarts just after an aborted batch, fetches can
 //!   fail with `UNKNOWN_SERVER_ERROR` after acquiring records, even those of other partitions.
-//! - Kafka 4.1 has neither this mode nor renewals. Both need version 2, so `best_version` fails on that release. Produce smaller batches,
+//! - Kafka 4.1 has neither this mode nor renewals. Both need version 2, so `best_version` and encoding fail on that release. Produce smaller batches,
 //!   or raise the group's `share.record.lock.duration.ms`. For more than 60 seconds, first raise the brokers'
 //!   `group.share.max.record.lock.duration.ms`.
 //! - Send renewals in a ShareAcknowledge request. The broker refuses a ShareFetch that renews a lock unless its fetch limits are 0.

@@ -88,6 +88,8 @@ pub fn response_with_ranges(
     }));
     let partitions = leak((0..partitions).map(|partition_index| PartitionData {
         partition_index,
+        // A broker sends zeros unless the leader has changed.
+        current_leader: LeaderIdAndEpochView::default().into(),
         records: Some(batches.into()),
         acquired_records: acquired.into(),
         ..Default::default()

@@ -26,7 +26,7 @@ fn frames(data: &[u8]) {
             None => Err((Kind::Incomplete, have, 4 - have)),
             Some(..0) => Err((Kind::NegativeFrame, 0, 0)),
             Some(length) if length < kind.min_len() as i64 => Err((Kind::FrameTooSmall, 0, 0)),
-            Some(length) if length as u64 > limit as u64 => Err((Kind::FrameTooLarge, 0, 0)),
+            Some(length) if length as u64 > limit as u64 => Err((Kind::FrameTooLarge, 0, length)),
             Some(length) if have - 4 < length => Err((Kind::Incomplete, have, length - (have - 4))),
             Some(length) => Ok(length as usize),
         };

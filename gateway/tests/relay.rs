@@ -27,7 +27,7 @@ use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
 
 fn all_topics() -> MetadataRequest<'static> {
-    MetadataRequest { topics: None, ..Default::default() }
+    MetadataRequest::all_topics()
 }
 
 /// Topics to send, each with these partitions.

@@ -46,7 +46,7 @@ type Halt = window::Halt<ReadError>;
 /// let mut memory = [0; 64];
 /// let mut window = Window::new(&mut memory);
 /// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body.len(), 1)?;
-/// let (mut partition, mut acquired) = (-1, 0);
+/// let (mut partition, mut is_marker, mut acquired) = (-1, false, 0u64);
 /// loop {
 ///     match events.next(&mut window)? {
 ///         Next::More => match receive(window.space()) {
@@ -68,7 +68,8 @@ type Halt = window::Halt<ReadError>;
 ///             }
 ///         }
 ///         Next::Records(event) => match event {
-///             Ok(BatchEvent::Record(record)) => println!("{partition}: {} {:?}", record.offset, record.value),
+///             Ok(BatchEvent::Begin(header)) => is_marker = header.is_control(),
+///             Ok(BatchEvent::Record(record)) if !is_marker => println!("{partition}: {} {:?}", record.offset, record.value),
 ///             Ok(BatchEvent::End) => println!("the checksum of the batch matches"),
 ///             Ok(_) => {}
 ///             Err(ReadError::Decode(error)) if error.is_incomplete() => {} // truncated by max_bytes
@@ -76,7 +77,8 @@ type Halt = window::Halt<ReadError>;
 ///         },
 ///         Next::Event(Event::AcquiredRecords(range)) => {
 ///             if let Some(range) = range.whole() {
-///                 acquired += range.last_offset - range.first_offset + 1;
+///                 // These are offsets, not records: they include transaction markers and gaps.
+///                 acquired = acquired.saturating_add(range.offset_count().ok_or("invalid range")?);
 ///             }
 ///         }
 ///         Next::End => break,
@@ -87,7 +89,7 @@ type Halt = window::Halt<ReadError>;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// This prints every record in the response. A share consumer passes the events to a
+/// This prints every data record in the response. A share consumer passes the events to a
 /// [`ChunkedAcquiredReader`](crate::share::ChunkedAcquiredReader), which finds the ones that it may process.
 ///
 /// # Events

@@ -438,6 +438,7 @@ macro_rules! default {
 /// What `Default` puts into a value.
 macro_rules! initial_value {
     ($declared:tt [preset($preset:expr) $($rest:tt)*]) => { $preset };
+    ($declared:tt [strict_preset($preset:expr) $($rest:tt)*]) => { $preset };
     ($declared:tt $flags:tt) => { default!($declared) };
 }
 /// Whether a field of a view or of a value holds its default.
@@ -575,6 +576,9 @@ macro_rules! write_absent {
     };
     ($w:ident $this:ident $field:ident $is_default:expr; [replaced_by($other:ident) $($rest:tt)*]) => {
         $w.absent($crate::message::is_replaced(&$this.$field, &$this.$other))
+    };
+    ($w:ident $this:ident $field:ident $is_default:expr; [named_in($array:ident) $($rest:tt)*]) => {
+        $w.absent($crate::message::are_named_in(&$this.$field, $this.$array.iter().map(|topic| topic.name)))
     };
     ($w:ident $this:ident $field:ident $is_default:expr; [repeated_in($($array:ident),+) $($rest:tt)*]) => {
         $w.absent($is_default || $crate::message::have_all_failed(|search| $($this.$array.contains(search))||+))
@@ -735,6 +739,7 @@ macro_rules! flag_argument {
     (our_entity $entity:ident) => { Entity::$entity };
     (secret $kind:ident) => { $crate::schema::Secret::$kind };
     (replaced_by $field:ident) => { Number::$field as u8 };
+    (named_in $field:ident) => { Number::$field as u8 };
     ($($other:tt)+) => { () };
 }
 macro_rules! default_value {
@@ -804,6 +809,9 @@ macro_rules! facts {
 #[cfg(doc)]
 macro_rules! preset_text {
     ([preset($preset:expr) $($rest:tt)*]) => { concat!(" `Default` sets it to ", stringify!($preset), ".") };
+    ([strict_preset($preset:expr) $($rest:tt)*]) => {
+        concat!(" `Default` sets it to ", stringify!($preset), ", which those other versions refuse.")
+    };
     ($($other:tt)*) => { "" };
 }
 #[cfg(doc)]
@@ -827,6 +835,9 @@ macro_rules! other_versions_text {
     ($versions:tt []) => { " (must be the default in others)" };
     ($versions:tt [ignorable $($rest:tt)*]) => { " (ignored in others)" };
     ($versions:tt [replaced_by($other:ident) $($rest:tt)*]) => { concat!(" (others need `", stringify!($other), "` instead)") };
+    ($versions:tt [named_in($array:ident) $($rest:tt)*]) => {
+        concat!(" (others need these names, in order, in a slice or view in `", stringify!($array), "`)")
+    };
     ($versions:tt [repeated_in $($rest:tt)*]) => { " (others need an error in every entry instead)" };
     ($versions:tt [summarized_in($code:ident) $($rest:tt)*]) => {
         concat!(" (others need `", stringify!($code), "` to report a failure)")

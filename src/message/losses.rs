@@ -2,43 +2,46 @@
 
 use crate::wire::{Items, PreviousPartition, Read, Search, Str, Uuid, Write};
 
-/// The type of a field that identifies topics.
+/// The type of a field that identifies a topic.
 pub(crate) trait Identity {
-    /// The number of topics that the value identifies.
-    fn topic_count(&self) -> usize;
+    /// Whether the value identifies a topic.
+    fn is_set(&self) -> bool;
 }
 
 impl Identity for Str<'_> {
     #[inline]
-    fn topic_count(&self) -> usize {
-        usize::from(!self.is_empty())
+    fn is_set(&self) -> bool {
+        !self.is_empty()
     }
 }
 
 impl Identity for Uuid {
     #[inline]
-    fn topic_count(&self) -> usize {
+    fn is_set(&self) -> bool {
         // Comparing the arrays would call `memcmp` on a microcontroller.
-        usize::from(u128::from_ne_bytes(self.0) != 0)
+        u128::from_ne_bytes(self.0) != 0
     }
 }
 
 impl<T: Identity> Identity for Option<T> {
-    fn topic_count(&self) -> usize {
-        self.as_ref().map_or(0, T::topic_count)
+    fn is_set(&self) -> bool {
+        self.as_ref().is_some_and(T::is_set)
     }
 }
 
-impl<T, V> Identity for Items<'_, T, V> {
-    fn topic_count(&self) -> usize {
-        self.len()
-    }
-}
-
-/// Whether the topics of a field that is dropped are still identified by the field that is kept.
+/// Whether the topic of a field that is dropped is still identified by the field that is kept.
 #[inline]
 pub(crate) fn is_replaced(dropped: &impl Identity, kept: &impl Identity) -> bool {
-    dropped.topic_count() <= kept.topic_count()
+    !dropped.is_set() || kept.is_set()
+}
+
+/// Whether all names that are dropped are among those that are kept.
+///
+/// They must have the same order, so that one pass is enough. Generated names cannot be compared, so they count as lost.
+#[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out DeleteTopics"))]
+pub(crate) fn are_named_in<'a>(dropped: &Items<'a, Str<'a>>, mut kept: impl Iterator<Item = Option<Str<'a>>>) -> bool {
+    let found = dropped.iter().take_while(|name| kept.any(|kept| kept == Some(*name)));
+    found.count() == dropped.len()
 }
 
 /// Whether there are entries with an error code, and all of them report a failure. `contains` searches the entries.

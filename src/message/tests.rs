@@ -4,7 +4,7 @@
 extern crate std;
 use crate::events::Next;
 use crate::messages::header::ResponseHeader;
-use crate::schema::{self, FieldType, MessageKind, Value, Walk};
+use crate::schema::{self, FieldType, MessageKind, Secret, Value, Walk};
 use crate::{Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, Events, TaggedField, Uuid, Visitor};
 use std::{format, string::String, vec, vec::Vec};
 
@@ -339,6 +339,7 @@ fn the_visitor_sees_names_types_and_values() {
     #[derive(Default)]
     struct Text(String);
     impl Visitor for Text {
+        fn secret(&mut self, _: Secret) {}
         fn field(&mut self, name: &'static str, field_type: FieldType) {
             self.0 += &format!("{name}:{} ", field_type.name());
         }

@@ -42,21 +42,25 @@ impl core::error::Error for VersionError {
     }
 }
 
-/// Returns the highest version in both ranges for which `attempt` succeeds. `attempt` returns `None` if a topic would
-/// be lost.
+/// Returns the highest version in both ranges, and at least `needed`, for which `attempt` succeeds. `attempt` returns `None`
+/// if a topic would be lost.
 ///
 /// This is not generic, so that all requests share one copy in flash.
 #[inline(never)]
 pub(super) fn highest(
     known: RangeInclusive<i16>,
     supported: RangeInclusive<i16>,
+    needed: i16,
     attempt: &dyn Fn(i16) -> Option<Result<usize, EncodeError>>,
 ) -> Result<i16, VersionError> {
     let common = *known.start().max(supported.start())..=*known.end().min(supported.end());
     let mut failure = if common.is_empty() { VersionError::Unsupported } else { VersionError::MissingTopicNameOrId };
     for version in common.rev() {
         match (attempt(version), failure) {
-            (Some(Ok(_)), _) => return Ok(version),
+            (Some(Ok(_)), _) if version >= needed => return Ok(version),
+            (Some(_), VersionError::MissingTopicNameOrId) if version < needed => {
+                return Err(VersionError::TooOld { needed });
+            }
             (Some(Err(error)), VersionError::MissingTopicNameOrId) => failure = VersionError::Encode(error),
             _ => {}
         }

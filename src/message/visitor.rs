@@ -8,13 +8,16 @@ use core::fmt;
 
 /// Receives the fields of a view one by one from [`Visit`]. One visitor handles every message.
 ///
-/// Every method does nothing by default.
+/// Every method but [`secret`](Self::secret) does nothing by default.
 #[allow(unused_variables, reason = "the names are documentation")]
 pub trait Visitor {
     /// A field comes next, with Kafka's name, and its type or the type of its elements.
     fn field(&mut self, name: &'static str, field_type: FieldType) {}
-    /// The field that was just announced may hold a credential, so keep it out of logs.
-    fn secret(&mut self, kind: Secret) {}
+    /// The field that was just announced may hold a credential, so keep it out of logs. Its value follows in the next call of
+    /// [`string`](Self::string), [`bytes`](Self::bytes) or [`null`](Self::null).
+    ///
+    /// This method has no default, because a visitor that overlooks it would print passwords.
+    fn secret(&mut self, kind: Secret);
     /// A struct begins.
     fn begin_struct(&mut self, name: &'static str) {}
     /// The unknown tagged fields of the struct, if it has any.

@@ -1,5 +1,6 @@
 //! DeleteTopics: deletes topics (KIP-4).
 
+use crate::message::are_named_in;
 use crate::{Items, Str};
 
 message! {
@@ -10,7 +11,7 @@ message! {
         /// The topics, each by name or by ID (KIP-516).
         Topics     topics:      [DeleteTopicState, DeleteTopicStateView] @(6..);
         /// The topic names; replaced by `topics` in version 6.
-        TopicNames topic_names: [string] @(..=5), replaced_by(topics), entity(topicName);
+        TopicNames topic_names: [string] @(..=5), named_in(topics), entity(topicName);
         /// How long to wait until the topics are gone, in milliseconds.
         TimeoutMs  timeout_ms:  int32;
     }
@@ -55,6 +56,6 @@ impl<'a> DeleteTopicsRequest<'a> {
     }
 
     fn identified_in(&self, version: i16) -> bool {
-        version <= 5 || self.topics.len() >= self.topic_names.len()
+        version <= 5 || are_named_in(&self.topic_names, self.topics.iter().map(|topic| topic.name))
     }
 }

@@ -15,7 +15,8 @@ message! {
         /// The group ID.
         GroupId group_id: string, entity(groupId);
         /// The topics; null for all that the group has offsets for.
-        Topics  topics:   [DescribeShareGroupOffsetsRequestTopic, DescribeShareGroupOffsetsRequestTopicView] nullable;
+        Topics  topics:   [DescribeShareGroupOffsetsRequestTopic, DescribeShareGroupOffsetsRequestTopicView] nullable,
+            preset(None);
     }
     /// A topic.
     struct DescribeShareGroupOffsetsRequestTopic, DescribeShareGroupOffsetsRequestTopicView {
@@ -77,9 +78,9 @@ message! {
 }
 
 impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
-    /// Asks for all offsets of a group. The default asks for none.
+    /// Asks for all offsets of a group.
     #[must_use]
     pub fn all_topics(group_id: impl Into<Str<'a>>) -> Self {
-        Self { group_id: group_id.into(), topics: None, ..Default::default() }
+        Self { group_id: group_id.into(), ..Default::default() }
     }
 }

@@ -20,7 +20,7 @@ message! {
         /// Maximum bytes to return; a larger first batch is still returned (KIP-74).
         MaxBytes            max_bytes:             int32 @(3..) = i32::MAX, ignorable;
         /// 0 read uncommitted, 1 read committed (KIP-98).
-        IsolationLevel      isolation_level:       int8 @(4..), ignorable;
+        IsolationLevel      isolation_level:       int8 @(4..), essential;
         /// The fetch session ID; 0 if there is none (KIP-227).
         SessionId           session_id:            int32 @(7..), ignorable;
         /// The fetch session epoch: 0 opens a session, -1 closes it or fetches without one (KIP-227). In between, each

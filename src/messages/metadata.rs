@@ -10,7 +10,7 @@ message! {
         /// The topics; null for all. In version 0, empty means all and null is invalid.
         Topics                             topics:                                [MetadataRequestTopic, MetadataRequestTopicView] nullable(1..);
         /// Whether the broker may create missing topics, if its config allows that.
-        AllowAutoTopicCreation             allow_auto_topic_creation:             bool @(4..) = true;
+        AllowAutoTopicCreation             allow_auto_topic_creation:             bool @(4..) = true, strict_preset(false);
         /// Whether to return the client's allowed operations on the cluster (KIP-430).
         IncludeClusterAuthorizedOperations include_cluster_authorized_operations: bool @(8..=10);
         /// Whether to return the client's allowed operations on each topic (KIP-430).
@@ -93,18 +93,17 @@ message! {
 const FIRST_WITH_IDS: i16 = 12;
 
 impl<'a> MetadataRequest<'a> {
-    /// Asks for these topics. Needs version 4.
-    ///
-    /// The default lets the broker create a topic that does not exist.
+    /// Asks for these topics, and creates none. Needs version 4, because older versions cannot forbid that.
     #[must_use]
     pub fn new(topics: impl Into<Items<'a, MetadataRequestTopic<'a>, MetadataRequestTopicView<'a>>>) -> Self {
-        Self { topics: Some(topics.into()), allow_auto_topic_creation: false, ..Default::default() }
+        Self { topics: Some(topics.into()), ..Default::default() }
     }
 
     /// Asks for all topics. The default asks for none. Needs version 1.
     #[must_use]
     pub fn all_topics() -> Self {
-        Self { topics: None, ..Default::default() }
+        // Versions below 4 need the flag. It has no effect, because the request names no topic.
+        Self { topics: None, allow_auto_topic_creation: true, ..Default::default() }
     }
 
     fn identified_in(&self, version: i16) -> bool {

@@ -14,14 +14,14 @@ message! {
         /// The group ID.
         GroupId                   group_id:                      string, entity(groupId);
         /// The group generation or, with KIP-848, the member epoch; -1 outside a group.
-        GenerationIdOrMemberEpoch generation_id_or_member_epoch: int32 @(1..) = -1, ignorable;
+        GenerationIdOrMemberEpoch generation_id_or_member_epoch: int32 @(1..) = -1, essential;
         /// The member ID; empty outside a group.
-        MemberId                  member_id:                     string @(1..), ignorable;
+        MemberId                  member_id:                     string @(1..), essential;
         /// Group instance ID of a static member; null for a dynamic one (KIP-345).
         GroupInstanceId           group_instance_id:             string nullable @(7..) = null;
         /// How long to keep the offsets, in milliseconds; -1 for the broker's config, which later versions always use
         /// (KIP-211).
-        RetentionTimeMs           retention_time_ms:             int64 @(2..=4) = -1, ignorable;
+        RetentionTimeMs           retention_time_ms:             int64 @(2..=4) = -1, essential;
         /// The topics.
         Topics                    topics:
             [OffsetCommitRequestTopic, OffsetCommitRequestTopicView];

@@ -65,7 +65,7 @@ message! {
         /// The member epoch; -1 with the classic protocol (KIP-848).
         MemberEpoch member_epoch: int32 @(9..) = -1, ignorable;
         /// The topics; null for all topics with committed offsets.
-        Topics      topics:       [OffsetFetchRequestTopics, OffsetFetchRequestTopicsView] nullable;
+        Topics      topics:       [OffsetFetchRequestTopics, OffsetFetchRequestTopicsView] nullable, preset(None);
     }
     /// A topic, from version 8.
     struct OffsetFetchRequestTopics, OffsetFetchRequestTopicsView; search matches {
@@ -188,10 +188,10 @@ impl<'a> OffsetFetchRequestGroup<'a> {
         Self { group_id: group_id.into(), topics: Some(topics.into()), ..Default::default() }
     }
 
-    /// Asks for all offsets of a group. The default asks for none.
+    /// Asks for all offsets of a group.
     #[must_use]
     pub fn all_topics(group_id: impl Into<Str<'a>>) -> Self {
-        Self { group_id: group_id.into(), topics: None, ..Default::default() }
+        Self { group_id: group_id.into(), ..Default::default() }
     }
 
     #[inline]

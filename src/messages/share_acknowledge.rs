@@ -81,9 +81,9 @@ message! {
     /// The leader of a partition.
     struct LeaderIdAndEpoch, LeaderIdAndEpochView {
         /// Broker ID of the leader; -1 if unknown.
-        LeaderId    leader_id:    int32, our_entity(brokerId);
+        LeaderId    leader_id:    int32, preset(-1), our_entity(brokerId);
         /// The leader epoch.
-        LeaderEpoch leader_epoch: int32;
+        LeaderEpoch leader_epoch: int32, preset(-1);
     }
     uses NodeEndpoint, NodeEndpointView;
 }

@@ -83,8 +83,7 @@ impl BatchSettings {
     /// the records.
     ///
     /// With [`RecordBatchBuilder::new`], a record that you leave out becomes a gap in the offsets, which suits a consumer. For a
-    /// broker, use [`RecordBatchBuilder::for_produce`]. Either way, [verify the checksum](RecordBatch::verify_crc) first, because
-    /// the new batch gets a valid one. [`RecordBatch::rebuild`] does all of this.
+    /// broker, use [`RecordBatchBuilder::for_produce`]. [`RecordBatch::rebuild`] does all of this.
     #[must_use]
     pub fn of(batch: &RecordBatch<'_>) -> Self {
         let is_wrapper = batch.magic() < MAGIC && batch.codec() != Codec::None;

@@ -31,6 +31,10 @@ use crate::wire::SMALL;
 ///         Err(error) if error.is_incomplete() => break, // truncated by max_bytes
 ///         batch => batch?,
 ///     };
+///     if batch.is_control() {
+///         batch.verify_crc()?; // damage could make any batch look like a transaction marker
+///         continue;
+///     }
 ///     let mut records = RecordReader::new(&batch, &mut decompressor)?;
 ///     while let Some(record) = records.next_record()? {
 ///         assert_eq!((record.offset, record.key), (100, Some(&b"k"[..])));

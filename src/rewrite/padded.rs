@@ -10,7 +10,7 @@ use super::in_chunks::Piece;
 use super::padding::{MAX_PADDING_START, begin_padding};
 use super::pass::Pass;
 use crate::ApiKey;
-use crate::error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, FieldId};
+use crate::error::{DecodeError, EncodeError, EncodeErrorKind, FieldId};
 use crate::frame::PREFIX;
 use crate::schema::{ChunkedSelect, Entities, Entity, Event, Found, Selector, StepReader};
 use crate::window::{Window, fill};
@@ -112,7 +112,7 @@ impl PaddedRewrite {
     /// # Errors
     /// - [`WindowTooSmall`](RewriteError::WindowTooSmall) or [`BufferTooSmall`](EncodeErrorKind::BufferTooSmall) if one of those
     ///   parts does not fit by itself. Nothing is consumed, so you can continue with more memory.
-    /// - [`FrameTooLarge`](DecodeErrorKind::FrameTooLarge) if the new length would exceed the limit, and
+    /// - [`FrameTooLarge`](crate::DecodeErrorKind::FrameTooLarge) if the new length would exceed the limit, and
     ///   [`GrowthExceeded`](EncodeErrorKind::GrowthExceeded) if the changes add more than `max_growth` has returned.
     /// - The first error of `edit`, which thereby refuses the message.
     /// - [`NotRemovable`](EncodeErrorKind::NotRemovable) if `edit` removes an element.
@@ -235,7 +235,7 @@ show!(PaddedRewrite, |rewrite| { left, version: rewrite.head.version });
 /// Writes the length prefix of a frame that has `len` bytes in all, and returns `len`.
 fn announce(len: usize, limit: usize, out: &mut [u8]) -> Result<usize, DecodeError> {
     let prefix = i32::try_from(len - PREFIX).ok().filter(|_| len - PREFIX <= limit);
-    fill(out, &prefix.ok_or(DecodeError::new(DecodeErrorKind::FrameTooLarge, 0))?.to_be_bytes());
+    fill(out, &prefix.ok_or(DecodeError::frame_too_large(len - PREFIX))?.to_be_bytes());
     Ok(len)
 }
 

@@ -1,7 +1,7 @@
 //! Encodes a tree of values as any message, guided by its schema.
 
 use super::field::WhenAbsent;
-use super::{DefaultValue, Field, FieldInfo, FieldType, Names, Schema, Value};
+use super::{DefaultValue, Entity, Field, FieldInfo, FieldType, Names, Schema, Value};
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
 use crate::wire::{Str, TaggedFields, Uuid, Write, Writer};
 use heapless::Vec;
@@ -165,17 +165,30 @@ impl Encoder {
         of: T,
     ) -> bool {
         match info.when_absent {
-            WhenAbsent::Refuse => self.is_default(field, info, of.field(info)),
+            WhenAbsent::Refuse | WhenAbsent::RefuseAsEssential => self.is_default(field, info, of.field(info)),
             WhenAbsent::Drop => true,
             WhenAbsent::DropIfReplacedBy(other) => {
                 let other = self.names.field_info(FieldId { struct_id, field: other });
-                topic_count(of.field(info)) <= topic_count(other.and_then(|other| of.field(other)))
+                !identifies_topic(of.field(info)) || identifies_topic(other.and_then(|other| of.field(other)))
+            }
+            WhenAbsent::DropIfNamedIn(array) => {
+                let mut kept = self.topic_names(FieldId { struct_id, field: array }, of);
+                items(of.field(info)).all(|name| kept.any(|kept| name.value() == Some(kept)))
             }
             WhenAbsent::DropIfFailureRemains => {
                 !self.outcomes_in_field(version, field, of.field(info)).has_failure
                     || self.outcomes_in_struct(version, struct_id, of) == Outcomes::FAILURE
             }
         }
+    }
+
+    /// The topic names in the entries of an array. `of` is the struct with the array.
+    fn topic_names<'t, T: Tree<'t>>(self, array: FieldId, of: T) -> impl Iterator<Item = Value<'t>> {
+        let is_name = |(_, field, _): &(_, &Field, _)| field.entity() == Some(Entity::TopicName);
+        let entry_id = self.schema.field(array).and_then(Field::struct_id);
+        let name = entry_id.and_then(|entry_id| self.fields(entry_id).find(is_name)).map(|(_, _, info)| info);
+        let entries = self.names.field_info(array).and_then(|info| of.field(info));
+        items(entries).filter_map(move |entry| entry.field(name?)?.value())
     }
 
     /// What a struct reports: by its own error code if the version has one, and otherwise by the entries of its arrays.
@@ -196,9 +209,8 @@ impl Encoder {
             let is_ok = tree.is_none_or(|tree| tree.value() == Some(Value::Int(0)));
             return if is_ok { Outcomes::SUCCESS } else { Outcomes::FAILURE };
         }
-        let (Some(struct_id), Some(tree)) = (field.struct_id(), tree) else { return Outcomes::NONE };
-        let entries = (0..tree.elements().unwrap_or(0)).map_while(|index| tree.item(index));
-        entries.map(|entry| self.outcomes_in_struct(version, struct_id, entry)).fold(Outcomes::NONE, Outcomes::and)
+        let Some(struct_id) = field.struct_id() else { return Outcomes::NONE };
+        items(tree).map(|entry| self.outcomes_in_struct(version, struct_id, entry)).fold(Outcomes::NONE, Outcomes::and)
     }
 
     fn is_default<'t, T: Tree<'t>>(self, field: &Field, info: &FieldInfo, tree: Option<T>) -> bool {
@@ -240,13 +252,17 @@ impl Outcomes {
     }
 }
 
-/// The number of topics that a name, an ID or an array identifies.
-fn topic_count<'t>(tree: Option<impl Tree<'t>>) -> usize {
-    let Some(tree) = tree else { return 0 };
-    match tree.value() {
-        Some(Value::String(name)) => usize::from(!name.is_empty()),
-        Some(Value::Uuid(id)) => usize::from(id != Uuid::ZERO),
-        _ => tree.elements().unwrap_or(0),
+/// The elements of an array.
+fn items<'t, T: Tree<'t>>(array: Option<T>) -> impl Iterator<Item = T> {
+    (0..array.and_then(Tree::elements).unwrap_or(0)).map_while(move |index| array?.item(index))
+}
+
+/// Whether a name or an ID identifies a topic.
+fn identifies_topic<'t>(tree: Option<impl Tree<'t>>) -> bool {
+    match tree.and_then(Tree::value) {
+        Some(Value::String(name)) => !name.is_empty(),
+        Some(Value::Uuid(id)) => id != Uuid::ZERO,
+        _ => false,
     }
 }
 

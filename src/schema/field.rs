@@ -126,9 +126,13 @@ pub(crate) struct Flags {
 #[derive(Clone, Copy)]
 pub(super) enum WhenAbsent {
     Refuse,
+    /// Refuses it, although Kafka's schema marks the field as ignorable.
+    RefuseAsEssential,
     Drop,
-    /// Drops it if the struct's field with this index identifies as many topics.
+    /// Drops it if the struct's field with this index identifies the topic.
     DropIfReplacedBy(u8),
+    /// Drops the topic names if the struct's array with this index has them, in the same order.
+    DropIfNamedIn(u8),
     /// Drops it, unless it reports an error that the rest of the struct does not report.
     DropIfFailureRemains,
 }
@@ -149,8 +153,15 @@ impl Flags {
     pub(crate) const fn ignorable(self) -> Self {
         Flags { when_absent: WhenAbsent::Drop, ..self }
     }
+    pub(crate) const fn essential(self) -> Self {
+        Flags { when_absent: WhenAbsent::RefuseAsEssential, ..self }
+    }
     pub(crate) const fn replaced_by(self, field: u8) -> Self {
         Flags { when_absent: WhenAbsent::DropIfReplacedBy(field), ..self }
+    }
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out DeleteTopics"))]
+    pub(crate) const fn named_in(self, array: u8) -> Self {
+        Flags { when_absent: WhenAbsent::DropIfNamedIn(array), ..self }
     }
     pub(crate) const fn repeated_in(self, (): ()) -> Self {
         Flags { when_absent: WhenAbsent::DropIfFailureRemains, ..self }
@@ -174,6 +185,9 @@ impl Flags {
         self
     }
     pub(crate) const fn preset(self, (): ()) -> Self {
+        self
+    }
+    pub(crate) const fn strict_preset(self, (): ()) -> Self {
         self
     }
 }

@@ -38,8 +38,8 @@ pub struct FieldInfo {
     pub about: &'static str,
     /// The value of the field in messages that do not have it.
     pub default: DefaultValue,
-    /// Whether encoding drops the value, rather than failing, in versions without the field. It still fails if the message
-    /// would lose a topic's only name or ID, or its only error.
+    /// Whether Kafka's schema lets versions without the field drop its value. Encoding still fails if the message would lose
+    /// a topic's only name or ID, its only error, or a value that changes what the broker does.
     pub is_ignorable: bool,
     pub(super) when_absent: WhenAbsent,
     /// Whether the field is the key, or part of the key, of the elements of its array.

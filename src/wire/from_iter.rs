@@ -17,8 +17,8 @@ use core::marker::PhantomData;
 /// let topics = array_from_iter("a,bc".split(',').map(MetadataRequestTopic::by_name));
 /// let request = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
 /// let mut buf = [0; 64];
-/// let len = request.encode(1, &mut buf)?;
-/// assert_eq!(buf[..len], *b"\0\0\0\x02\0\x01a\0\x02bc");
+/// let len = request.encode(4, &mut buf)?;
+/// assert_eq!(buf[..len], *b"\0\0\0\x02\0\x01a\0\x02bc\0");
 /// # Ok::<(), kafka_view::EncodeError>(())
 /// ```
 ///

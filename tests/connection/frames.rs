@@ -30,7 +30,13 @@ fn a_length_lies_between_the_size_of_a_header_and_the_limit() {
                 Ok(0) => assert_eq!(with_limit(0), Ok(0)),
                 Ok(len) => {
                     assert_eq!([len, usize::MAX].map(with_limit), [Ok(len); 2]);
-                    assert_eq!(with_limit(len - 1), Err(invalid(Kind::FrameTooLarge, 0)));
+                    let error = with_limit(len - 1).unwrap_err();
+                    assert_eq!((error.kind, error.offset, error.frame_len()), (Kind::FrameTooLarge, 0, Some(len)));
+                    assert_eq!(
+                        error.to_string(),
+                        format!("frame above the limit at byte 0: its length is {len} bytes")
+                    );
+                    assert_eq!(frame::split(&length.to_be_bytes(), kind, len).unwrap_err().frame_len(), None);
                     assert_eq!(frame::split(&length.to_be_bytes(), kind, len), Err(incomplete(4, &[4 + len])));
                 }
             }

@@ -180,7 +180,8 @@ fn invalid_response_preambles() {
         (b"\0\0\0\x06\0\0\0\x01\x01\0\0\0", Kind::InvalidLength),
     ] {
         let error = front(bytes);
-        assert_eq!((error.kind, error.missing), (kind, 0), "{bytes:?}");
+        let missing = if kind == Kind::FrameTooLarge { 101 } else { 0 };
+        assert_eq!((error.kind, error.missing), (kind, missing), "{bytes:?}");
     }
     let error = frame::response_preamble(b"\0\0\0\x09", ApiKey(999), 1, 100).unwrap_err();
     assert_eq!(error.kind, Kind::UnsupportedVersion);

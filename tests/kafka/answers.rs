@@ -139,7 +139,7 @@ fn kafka_reads_and_writes_the_same_share_fetch_response() {
             (0..index % 3).map(|offset| json!({ "firstOffset": offset, "lastOffset": offset, "deliveryCount": 1 }));
         json!({
             "partitionIndex": index, "errorCode": 0, "errorMessage": null, "acknowledgeErrorCode": 0,
-            "acknowledgeErrorMessage": null, "currentLeader": { "leaderId": 0, "leaderEpoch": 0 },
+            "acknowledgeErrorMessage": null, "currentLeader": { "leaderId": -1, "leaderEpoch": -1 },
             "records": BASE64_STANDARD.encode(log), "acquiredRecords": Value::from_iter(acquired),
         })
     });

@@ -79,18 +79,18 @@ mod inspect_chunks {
 
 mod fetch_ten {
     use crate::records::share::encode;
-    use kafka_view::Decode;
     use kafka_view::messages::share_fetch::ShareFetchRequestView;
+    use kafka_view::{Decode, Encode, EncodeErrorKind};
 
     program!("fetch_ten.rs" in "src/share.rs");
 
     #[test]
     fn the_limit_is_strict_from_version_2() {
-        for (version, mode) in [(1, ShareAcquireMode::BATCH_OPTIMIZED), (2, ShareAcquireMode::RECORD_LIMIT)] {
-            let body = encode(&fetch_ten("S2Fma2EtVmlldy1EZXZpYw", 0, &[]), version);
-            let request = ShareFetchRequestView::decode(&body, version).unwrap();
-            assert_eq!((request.max_records, request.share_acquire_mode), (10, mode.0));
-        }
+        let fetch = fetch_ten("S2Fma2EtVmlldy1EZXZpYw", 0, &[]);
+        assert_eq!(fetch.encoded_len(1).unwrap_err().kind, EncodeErrorKind::FieldNotInVersion);
+        let body = encode(&fetch, 2);
+        let request = ShareFetchRequestView::decode(&body, 2).unwrap();
+        assert_eq!((request.max_records, request.share_acquire_mode), (10, ShareAcquireMode::RECORD_LIMIT.0));
     }
 }
 

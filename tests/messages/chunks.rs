@@ -459,7 +459,7 @@ fn ten_megabytes(codecs: &[Codec]) {
             }
             Next::Event(ShareFetchResponseEvent::AcquiredRecords(range)) => {
                 let range = range.whole().unwrap();
-                acquired += range.last_offset - range.first_offset + 1;
+                acquired += range.offset_count().unwrap();
             }
             Next::Event(_) => {}
             Next::Records(event) => match event.unwrap() {
@@ -484,7 +484,7 @@ fn ten_megabytes(codecs: &[Codec]) {
         }
     }
     assert_eq!((next, batches, ends), (offset, offset / i64::from(RECORDS), offset / i64::from(RECORDS)));
-    assert_eq!((partitions as usize, acquired), (fields.len(), 2 * i64::from(partitions)));
+    assert_eq!((partitions as usize, acquired), (fields.len(), 2 * partitions as u64));
     println!("{} bytes, {next} records in {batches} batches", body.len());
 }
 

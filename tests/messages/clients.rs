@@ -6,12 +6,12 @@ use kafka_view::messages::api_versions::{
 };
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ForgottenTopic, IsolationLevel};
 use kafka_view::messages::find_coordinator::*;
-use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataRequestView};
 use kafka_view::messages::offset_fetch::*;
 use kafka_view::messages::produce::{ProduceRequest, ProduceRequestView, TopicProduceData};
 use kafka_view::messages::{
     alter_partition, delete_topics, describe_delegation_token, end_txn, init_producer_id, list_offsets, offset_commit,
-    share_fetch, txn_offset_commit,
+    share_acknowledge, share_fetch, txn_offset_commit,
 };
 use kafka_view::{ApiKey, Decode, Encode, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError, array_from_iter};
 
@@ -140,7 +140,7 @@ fn all_topics_no_topics_and_no_groups_differ() {
         assert_eq!(topic_counts(&OffsetFetchRequest::single_group("", None, version), version), [None]);
         assert_eq!(topic_counts(&OffsetFetchRequest::default(), version), [Some(0)]);
     }
-    let groups = [OffsetFetchRequestGroup::all_topics(""), OffsetFetchRequestGroup::default()];
+    let groups = [OffsetFetchRequestGroup::all_topics(""), OffsetFetchRequestGroup::new("", &[])];
     for version in 8..=10 {
         assert_eq!(topic_counts(&OffsetFetchRequest::new(&groups), version), [None, Some(0)]);
         assert_eq!(topic_counts(&OffsetFetchRequest::default(), version), []);
@@ -231,7 +231,8 @@ fn no_other_request_can_drop_a_topic() {
         }
         let text = std::fs::read_to_string(file.path()).unwrap();
         let Some((request, _)) = text.split_once("\n    response ") else { continue };
-        let is_droppable = |field: &str| field.contains("ignorable") || field.contains("replaced_by");
+        let is_droppable =
+            |field: &str| ["ignorable", "replaced_by", "named_in"].iter().any(|rule| field.contains(rule));
         let can_drop = |field: &str| field.contains("@(") && field.contains("entity(topic") && is_droppable(field);
         if request.split(';').any(can_drop) && !request.contains(" topics identified_in") {
             unchecked.push(file.file_name());
@@ -298,15 +299,66 @@ fn values_do_not_start_with_harmful_defaults() {
     );
 
     // Views and tables have the schema's defaults.
-    assert_eq!(view::<ShareFetchRequestView<'_>>(&ShareFetchRequest::default(), 0).batch_size, 0);
+    assert_eq!(ShareFetchRequestView::default().batch_size, 0);
     assert_eq!((ProduceRequestView::default().acks, ListOffsetsRequestView::default().replica_id), (0, 0));
     let mut body = Vec::new();
     Message::from_name("ProduceRequest").unwrap().append_to(9, (), &mut body).unwrap();
     assert_eq!(ProduceRequestView::decode(&body, 9).map(|view| (view.acks, view.timeout_ms)), Ok((0, 0)));
 
-    let with_size = |batch_size| ShareFetchRequest { batch_size, ..Default::default() };
+    let with_size = |batch_size| ShareFetchRequest { batch_size, max_records: 0, ..Default::default() };
     assert_eq!([0, 500, 7].map(|size| with_size(size).encoded_len(0).is_ok()), [true, true, false]);
     assert_eq!(view::<ShareFetchRequestView<'_>>(&with_size(0), 1).batch_size, 0);
+}
+
+#[test]
+fn a_default_request_gets_records_and_offsets_and_creates_no_topic() {
+    use kafka_view::messages::describe_share_group_offsets::*;
+    use share_fetch::{ShareFetchRequest, ShareFetchRequestView};
+    assert_eq!(view::<ShareFetchRequestView<'_>>(&ShareFetchRequest::default(), 1).max_records, 500);
+    assert_eq!(OffsetFetchRequestGroup::default().topics, None);
+    assert_eq!(DescribeShareGroupOffsetsRequestGroup::default().topics, None);
+    assert!(!MetadataRequest::default().allow_auto_topic_creation);
+
+    assert_eq!(ShareFetchRequestView::default().max_records, 0);
+    assert_eq!(OffsetFetchRequestGroupView::default().topics.map(|topics| topics.len()), Some(0));
+    assert_eq!(DescribeShareGroupOffsetsRequestGroupView::default().topics.map(|topics| topics.len()), Some(0));
+    assert!(view::<MetadataRequestView<'_>>(&MetadataRequest::all_topics(), 3).allow_auto_topic_creation);
+    let [fetch, metadata] = [("ShareFetchRequest", 1), ("MetadataRequest", 4)].map(|(name, version)| {
+        let mut body = Vec::new();
+        Message::from_name(name).unwrap().append_to(version, (), &mut body).unwrap();
+        body
+    });
+    assert_eq!(ShareFetchRequestView::decode(&fetch, 1).unwrap().max_records, 0);
+    assert!(MetadataRequestView::decode(&metadata, 4).unwrap().allow_auto_topic_creation);
+}
+
+#[test]
+fn a_default_share_response_names_no_leader() {
+    let fetch = share_fetch::PartitionData::default().current_leader;
+    let acknowledge = share_acknowledge::PartitionData::default().current_leader;
+    assert_eq!([fetch.leader_id, fetch.leader_epoch, acknowledge.leader_id, acknowledge.leader_epoch], [-1; 4]);
+    assert_eq!(share_fetch::PartitionDataView::default().current_leader.leader_id, 0);
+    assert_eq!(share_acknowledge::PartitionDataView::default().current_leader.leader_id, 0);
+}
+
+#[test]
+fn the_count_of_an_acquired_range_is_checked() {
+    for (first_offset, last_offset, expected) in [
+        (3, 7, Some(5)),
+        (3, 3, Some(1)),
+        (3, 2, Some(0)),
+        (0, -1, Some(0)),
+        (0, i64::MAX, Some(1 << 63)),
+        (3, 1, None),
+        (-1, 5, None),
+        (i64::MIN, i64::MAX, None),
+        (i64::MAX, i64::MIN, None),
+    ] {
+        let mut range = share_fetch::AcquiredRecordsView::default();
+        range.first_offset = first_offset;
+        range.last_offset = last_offset;
+        assert_eq!(range.offset_count(), expected, "{first_offset} to {last_offset}");
+    }
 }
 
 #[test]

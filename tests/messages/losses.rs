@@ -1,15 +1,18 @@
-//! Encoding fails rather than lose a topic's identity, a failure or acknowledgements.
+//! Encoding fails rather than lose a topic's identity, a failure, acknowledgements or a value that changes what the broker does.
 
 use crate::support::tree::Node;
 use crate::support::values::{self, Filling};
 use kafka_view::messages::Message;
 use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::offset_fetch::*;
 use kafka_view::messages::share_acknowledge::*;
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::messages::update_features::{UpdatableFeatureResult, UpdateFeaturesResponse};
 use kafka_view::schema::{Entity, FieldType};
-use kafka_view::{Decode, Encode, EncodeErrorKind, ErrorCode, FieldId, Str, Uuid, array_from_fn, array_from_iter};
+use kafka_view::{
+    Decode, Encode, EncodeErrorKind, ErrorCode, FieldId, Request, Str, Uuid, array_from_fn, array_from_iter,
+};
 use test_support::any_message::AnyMessage;
 
 const ID: Uuid = Uuid([7; 16]);
@@ -34,11 +37,59 @@ fn a_topic_keeps_its_name_or_its_id() {
         let groups = [OffsetFetchRequestGroup::new("g", &topics)];
         assert_eq!([9, 10].map(|version| lost_field(&OffsetFetchRequest::new(&groups), version)), expected);
     }
+}
 
-    let names = [name, name];
-    let topics = [DeleteTopicState { name: Some(name), ..Default::default() }; 2];
-    let request = |len| DeleteTopicsRequest { topics: topics[..len].into(), ..DeleteTopicsRequest::by_name(&names) };
-    assert_eq!([0, 1, 2].map(|len| lost_field(&request(len), 6)), [Some("TopicNames"), Some("TopicNames"), None]);
+#[test]
+fn no_other_topic_replaces_a_name_to_delete() {
+    let names = ["a", "b"].map(Str::from);
+    let named = |name: &'static str| DeleteTopicState { name: Some(name.into()), ..Default::default() };
+    let by_id = DeleteTopicState { topic_id: ID, ..Default::default() };
+    for (topics, is_kept) in [
+        (&[][..], false),
+        (&[named("a")], false),
+        (&[by_id, by_id], false),
+        (&[named("a"), by_id], false),
+        (&[named("a"), named("c")], false),
+        (&[named("a"), named("b")], true),
+        (&[by_id, named("a"), named("c"), named("b")], true),
+    ] {
+        let request = DeleteTopicsRequest { topics: topics.into(), ..DeleteTopicsRequest::by_name(&names) };
+        assert_eq!(lost_field(&request, 6), (!is_kept).then_some("TopicNames"), "{topics:?}");
+        assert_eq!(request.best_version(6..=6).is_ok(), is_kept, "{topics:?}");
+    }
+
+    let generated = array_from_iter(names);
+    let topics = [by_id; 2];
+    let request = DeleteTopicsRequest { topics: (&topics).into(), ..DeleteTopicsRequest::by_name(&generated) };
+    assert_eq!(lost_field(&request, 6), Some("TopicNames"));
+}
+
+#[test]
+fn a_value_that_changes_what_the_broker_does_is_not_dropped() {
+    for (name, field, from, to) in [
+        ("ShareFetchRequest", "ShareAcquireMode", 2, 1),
+        ("FetchRequest", "IsolationLevel", 4, 3),
+        ("OffsetCommitRequest", "GenerationIdOrMemberEpoch", 1, 0),
+        ("OffsetCommitRequest", "MemberId", 1, 0),
+        ("OffsetCommitRequest", "RetentionTimeMs", 2, 1),
+        ("OffsetCommitRequest", "RetentionTimeMs", 4, 5),
+    ] {
+        let message = Message::from_name(name).unwrap();
+        let lost = convert(message, from, to, &|id| message.names().field(id) == Some((name, field)));
+        assert_eq!(lost.and_then(|id| message.names().field(id)), Some((name, field)));
+        assert_eq!(convert(message, from, to, &|_| false), None, "{name}");
+    }
+}
+
+#[test]
+fn a_safe_default_is_not_dropped() {
+    assert_eq!([0, 1].map(|version| lost_field(&ShareFetchRequest::default(), version)), [Some("MaxRecords"), None]);
+
+    let topics = [MetadataRequestTopic::by_name("misspelled")];
+    let lookup = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
+    assert_eq!([3, 4].map(|version| lost_field(&lookup, version)), [Some("AllowAutoTopicCreation"), None]);
+    assert_eq!(lost_field(&MetadataRequest { allow_auto_topic_creation: true, ..lookup }, 3), None);
+    assert_eq!([1, 3, 4].map(|version| lost_field(&MetadataRequest::all_topics(), version)), [None; 3]);
 }
 
 #[test]

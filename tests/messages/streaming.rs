@@ -131,6 +131,8 @@ fn a_padded_frame_stays_within_its_length_its_limit_and_its_counts() {
     assert!(matches!(outgrown, Err(RewriteError::Encode(error)) if error.kind == EncodeErrorKind::GrowthExceeded));
     let too_large = rewrite_topics(6000, 2, |field| field.replace("abcde"));
     assert!(matches!(too_large, Err(RewriteError::Decode(error)) if error.kind == DecodeErrorKind::FrameTooLarge));
+    let len = many_topics("abcde").len() - kafka_view::frame::PREFIX;
+    assert!(matches!(too_large, Err(RewriteError::Decode(error)) if error.frame_len() == Some(len)));
     let removed = rewrite_topics(9000, 0, |field| field.remove_element());
     assert!(matches!(removed, Err(RewriteError::Encode(error)) if error.kind == EncodeErrorKind::NotRemovable));
 }

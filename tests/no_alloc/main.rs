@@ -44,7 +44,9 @@ use kafka_view::records::{
     RecordBatch, RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordReader, TimestampType,
 };
 use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, Piece, Rewriter};
-use kafka_view::schema::{Entity, FieldType, MessageKind, Select, Strict, Value, Walk, first_error, locate, skip};
+use kafka_view::schema::{
+    Entity, FieldType, MessageKind, Secret, Select, Strict, Value, Walk, first_error, locate, skip,
+};
 use kafka_view::storage::{Store, Topic};
 use kafka_view::{
     ApiKey, Decode, Encode, ErrorCode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visitor, Window, frame,
@@ -67,6 +69,7 @@ impl Sum {
 }
 
 impl Visitor for Sum {
+    fn secret(&mut self, _: Secret) {}
     fn field(&mut self, name: &'static str, _: FieldType) {
         self.add(name.len());
     }

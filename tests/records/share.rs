@@ -730,10 +730,9 @@ fn acknowledgements_encode_like_values_in_every_version() {
     });
     for version in ShareFetchRequest::SCHEMA.versions() {
         let [built, plain] = [FetchPartition::new(0, &acks), FetchPartition::new(0, &values)].map(|partition| {
-            encode(
-                &ShareFetchRequest { topics: (&[FetchTopic::new(TOPIC, &[partition])]).into(), ..Default::default() },
-                version,
-            )
+            let partitions = [partition];
+            let topics = [FetchTopic::new(TOPIC, &partitions)];
+            encode(&ShareFetchRequest { topics: (&topics).into(), max_records: 0, ..Default::default() }, version)
         });
         assert_eq!(built, plain);
     }

@@ -277,6 +277,8 @@ impl ShareRequestSender<'_, '_> {
             },
         );
 
+        // Kafka 4.1 has only version 1, which always acquires whole batches.
+        let mode = if sender.version >= 2 { limits.mode } else { ShareAcquireMode::BATCH_OPTIMIZED };
         let config = self.sessions.config();
         let request = ShareFetchRequest {
             group_id: Some(config.group.into()),
@@ -287,7 +289,7 @@ impl ShareRequestSender<'_, '_> {
             max_bytes: saturating_i32(limits.bytes),
             max_records: if is_idle_poll { NO_RECORDS } else { saturating_i32(limits.records) },
             batch_size: saturating_i32(limits.records),
-            share_acquire_mode: limits.mode.0,
+            share_acquire_mode: mode.0,
             topics: topics.into(),
             forgotten_topics_data: forgotten_topics.into(),
             ..Default::default()

@@ -2,6 +2,7 @@
 
 use super::body_reader::{BodyReader, Malformed, Value};
 use kafka_view::events::{ChunkedEvents, Next};
+use kafka_view::schema::Secret;
 use kafka_view::{
     Decode, DecodeError, DecodeErrorKind, Encode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visit, Visitor,
     Window, WithLifetime,
@@ -66,6 +67,8 @@ fn values(view: &dyn Visit, version: i16) -> Vec<Value> {
 struct Values(Vec<Value>);
 
 impl Visitor for Values {
+    fn secret(&mut self, _: Secret) {}
+
     fn unknown_tagged_fields(&mut self, fields: TaggedFields<'_>) {
         self.0.extend(fields.iter().map(|field| Value::Tagged { tag: field.tag, bytes: field.bytes.to_vec() }));
     }

@@ -9,7 +9,7 @@
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages as theirs;
 use kafka_protocol::protocol::{Decodable, Encodable, Message as _};
-use kafka_view::schema::Strict;
+use kafka_view::schema::{Secret, Strict};
 use kafka_view::{Decode, Encode, Str, TaggedFields, Visitor};
 use libfuzzer_sys::{Corpus, fuzz_target};
 
@@ -18,6 +18,7 @@ use libfuzzer_sys::{Corpus, fuzz_target};
 struct Odd(bool);
 
 impl Visitor for Odd {
+    fn secret(&mut self, _: Secret) {}
     fn string(&mut self, value: Str<'_>) {
         self.0 |= value.to_str().is_err();
     }

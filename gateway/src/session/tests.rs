@@ -178,7 +178,7 @@ async fn old_metadata_requests_create_no_topic() {
             assert_eq!(client.receive().await, Some(next_answer));
         }
         // In version 0, an empty list means all topics.
-        let all = request(&MetadataRequest::default(), 0);
+        let all = request(&MetadataRequest { allow_auto_topic_creation: true, ..Default::default() }, 0);
         client.send(&all).await;
         assert_eq!(broker.receive().await, Some(all));
     }
@@ -385,7 +385,7 @@ async fn a_quota_does_not_make_an_idle_share_fetch_look_like_dropped_records() {
             let listener = listener("bytes_per_second = 1000");
             let (mut client, mut broker, _) = start(&listener);
             let since = Instant::now();
-            let fetch = request(&ShareFetchRequest::default(), version);
+            let fetch = request(&ShareFetchRequest { max_records: 0, ..Default::default() }, version);
             client.send(&fetch).await;
             broker.receive().await.unwrap();
 

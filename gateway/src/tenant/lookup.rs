@@ -29,7 +29,7 @@ impl Lookup {
         let topic = |&topic_id| MetadataRequestTopic { topic_id, name: None, ..Default::default() };
         let topics: Vec<_> = self.unconfirmed.as_slice().iter().map(topic).collect();
         let topics = (!topics.is_empty()).then(|| topics.as_slice().into());
-        let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
+        let request = MetadataRequest { topics, ..Default::default() };
         let mut frame = Vec::new();
         frame::append_request(&request, VERSION, correlation_id, None, &mut frame)?;
         Ok(frame)

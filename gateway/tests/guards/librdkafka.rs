@@ -115,7 +115,7 @@ fn old_metadata_requests_of_a_reader_create_no_topic() {
     let topics = ["present", "missing"].map(MetadataRequestTopic::by_name);
     for version in 0..4 {
         reader.client().call(
-            &MetadataRequest { topics: Some((&topics).into()), ..Default::default() },
+            &MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(&topics) },
             version,
             |response| {
                 let error = |name| response.topics.iter().find(|topic| topic.name == name).unwrap().error_code;

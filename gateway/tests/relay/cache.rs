@@ -30,7 +30,7 @@ fn repeated_questions_do_not_reach_the_cluster() {
     let topics = [MetadataResponseTopic { error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ..Default::default() }];
     broker.answer_with(&MetadataResponse { topics: (&topics).into(), ..Default::default() }, 12);
     let topics = [MetadataRequestTopic { name: Some("missing".into()), ..Default::default() }];
-    second.call(&MetadataRequest { topics: Some((&topics).into()), ..Default::default() }, 12, |_| ());
+    second.call(&MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(&topics) }, 12, |_| ());
     ask(&mut second);
     assert_eq!(asked(), [1, 2]);
     // An error that a new leader explains makes the answers worthless.

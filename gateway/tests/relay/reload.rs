@@ -145,7 +145,7 @@ fn new_limits_apply_to_open_connections() {
     clients.iter_mut().for_each(|client| client.call(&all_topics(), 12, |_| ()));
     let [first, second, reader, stalled] = &mut clients;
     // A read-only listener buffers Metadata requests of old versions whole.
-    let large = [support::content_of(&MetadataRequest::default(), 3), vec![0; 50_000]].concat();
+    let large = [support::content_of(&all_topics(), 3), vec![0; 50_000]].concat();
 
     for (client, key) in [(first, "buffer"), (second, "message")] {
         gateway.reload(&broker.address, &settings(""));

@@ -270,7 +270,7 @@ fn a_real_broker() {
     let address = std::env::var("KAFKA_BROKER").expect("KAFKA_BROKER must name a broker");
     let (a, b) = (Gateway::start(&address, "prefix = \"test-a.\""), Gateway::start(&address, "prefix = \"test-b.\""));
     let topics = [MetadataRequestTopic { name: Some("t".into()), ..Default::default() }];
-    let create = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
+    let create = MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(&topics) };
     let mut tries = 0;
     let id = loop {
         let found = a.client().call(&create, 12, |response| {

@@ -6,7 +6,7 @@ use core::fmt::{self, Write};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::Message;
 use kafka_view::records::{Batches, Record, RecordReader};
-use kafka_view::schema::{self, FieldType, Walk};
+use kafka_view::schema::{self, FieldType, Secret, Walk};
 use kafka_view::{Decode, Encode, Events, Records, Str, TaggedFields, Uuid, Visitor};
 
 static MESSAGES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/messages.bin"));
@@ -113,6 +113,7 @@ struct Values {
 }
 
 impl Visitor for Values {
+    fn secret(&mut self, _: Secret) {}
     fn field(&mut self, name: &'static str, _: FieldType) {
         self.name = name;
     }

@@ -49,7 +49,6 @@ fn respond(request: &[u8], out: &mut [u8]) -> Result<usize> {
             // Each partition that carried acknowledgements needs a result.
             let no_records = |partition: FetchPartitionView<'_>| PartitionData {
                 partition_index: partition.partition_index,
-                current_leader: LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1, ..Default::default() },
                 ..Default::default()
             };
             let topics = array_from_fn(|topics| {

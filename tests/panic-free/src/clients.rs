@@ -32,6 +32,7 @@ fn acquired() {
     let mut memory = [0; 64];
     let mut decompressor = Decompressor::new(black_box(&mut memory[..]), black_box(0));
     for (_, partition) in response.partitions().into_iter().flatten() {
+        partition.acquired_records.iter().for_each(|range| output(range.offset_count()));
         let Ok(mut records) = partition.acquired(&mut decompressor) else { continue };
         report(black_box(&mut records).next_record(black_box(&mut Acknowledgements::<4>::new())));
         show(records);

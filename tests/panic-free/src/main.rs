@@ -53,7 +53,7 @@ use kafka_view::records::{
     RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordIter, RecordReader, TimestampType,
 };
 use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, RewriteError, Rewriter};
-use kafka_view::schema::{self, Entity, FieldInfo, FieldType, Select, Strict, Tree, Value, Walk};
+use kafka_view::schema::{self, Entity, FieldInfo, FieldType, Secret, Select, Strict, Tree, Value, Walk};
 use kafka_view::storage::cluster_metadata::MetadataRecord;
 use kafka_view::storage::consumer_offsets::GroupKey;
 use kafka_view::storage::producer_snapshot;
@@ -108,6 +108,7 @@ fn show(value: impl fmt::Debug) {
 
 struct Fields;
 impl Visitor for Fields {
+    fn secret(&mut self, _: Secret) {}
     fn field(&mut self, name: &'static str, field_type: FieldType) {
         output((name, field_type));
     }
@@ -349,7 +350,7 @@ fn stored() {
 }
 
 fn look_at_error(error: DecodeError) {
-    output((error.is_incomplete(), error.shifted(usize::from(number().unsigned_abs()))));
+    output((error.is_incomplete(), error.frame_len(), error.shifted(usize::from(number().unsigned_abs()))));
     output(write!(Text, "{error} {error:?}"));
 }
 

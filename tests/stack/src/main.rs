@@ -10,7 +10,7 @@ use kafka_view::in_flight::InFlight;
 use kafka_view::messages::Message;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::{BatchSettings, Batches, RecordBatchBuilder, RecordBatchMut, RecordReader, TimestampType};
-use kafka_view::schema::{self, Walk};
+use kafka_view::schema::{self, Secret, Walk};
 use kafka_view::storage::Topic;
 use kafka_view::storage::cluster_metadata::MetadataRecord;
 use kafka_view::storage::consumer_offsets::GroupKey;
@@ -105,6 +105,7 @@ fn rows_in(folder: &Path) -> Vec<Value> {
 
 struct Nothing;
 impl Visitor for Nothing {
+    fn secret(&mut self, _: Secret) {}
     fn unknown_tagged_fields(&mut self, fields: TaggedFields<'_>) {
         black_box(fields.iter().count());
     }

@@ -4,7 +4,7 @@ use super::any_message::AnyMessage;
 use super::json::{Decoded, Unknown, camel_case};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
-use kafka_view::schema::FieldType;
+use kafka_view::schema::{FieldType, Secret};
 use kafka_view::{DecodeError, Records, Str, TaggedFields, Uuid, Visitor};
 use serde_json::{Map, Number, Value};
 
@@ -56,6 +56,7 @@ impl Builder {
 }
 
 impl Visitor for Builder {
+    fn secret(&mut self, _: Secret) {}
     fn field(&mut self, name: &'static str, _: FieldType) {
         self.name = camel_case(name);
     }

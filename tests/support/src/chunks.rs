@@ -10,7 +10,7 @@ use kafka_view::messages::share_fetch::{
     ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, Batches, Record, RecordPart, RecordReader};
-use kafka_view::schema::FieldType;
+use kafka_view::schema::{FieldType, Secret};
 use kafka_view::{
     DecodeError, DecodeErrorKind as Kind, Encode, ReadError, Records, Str, TaggedFields, Uuid, Visit, Visitor, Window,
 };
@@ -95,6 +95,7 @@ impl Fields {
 }
 
 impl Visitor for Fields {
+    fn secret(&mut self, _: Secret) {}
     fn field(&mut self, name: &'static str, field_type: FieldType) {
         if self.depth == 1 {
             self.fields.push((name, field_type, String::new()));

@@ -32,7 +32,8 @@ pub fn share_fetch_request(version: i16, partitions: i32) -> Vec<u8> {
     let partitions =
         Vec::from_iter((0..partitions).map(|partition_index| FetchPartition { partition_index, ..Default::default() }));
     let topics = [FetchTopic { topic_id: TOPIC_ID, partitions: (&partitions).into(), ..Default::default() }];
-    content(&ShareFetchRequest { topics: (&topics).into(), ..Default::default() }, version)
+    // Version 0 has no record limit.
+    content(&ShareFetchRequest { topics: (&topics).into(), max_records: 0, ..Default::default() }, version)
 }
 
 fn content(request: &impl Request, version: i16) -> Vec<u8> {

@@ -57,7 +57,7 @@ pub fn encode(request: &impl Request, version: i16) -> Vec<u8> {
 /// A connection to the leader of the topic, as the proxy says where it is.
 pub fn leader(address: &str, topic: &str) -> Client {
     let topics = [MetadataRequestTopic { name: Some(topic.into()), ..Default::default() }];
-    let request = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
+    let request = MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(&topics) };
     let mut client = Client::connect(address);
     loop {
         let metadata = client.call(&request, 9);

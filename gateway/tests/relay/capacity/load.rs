@@ -107,7 +107,7 @@ fn metadata(topics: Range<usize>) -> Vec<u8> {
     let topics: Vec<_> = topics
         .map(|index| MetadataRequestTopic { topic_id: topic_id(index), name: None, ..Default::default() })
         .collect();
-    frame(&MetadataRequest { topics: Some(topics.as_slice().into()), ..Default::default() }, 12)
+    frame(&MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(topics.as_slice()) }, 12)
 }
 
 fn delete_groups(count: usize) -> Vec<u8> {

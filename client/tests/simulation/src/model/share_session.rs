@@ -243,7 +243,8 @@ impl Cluster {
                     partition_index: partition.partition_index,
                     error_code: code(&result),
                     error_message: result.is_err().then_some(ERROR_MESSAGE.into()),
-                    ..Default::default()
+                    // Kafka leaves the schema's defaults in the other fields.
+                    ..share_acknowledge::PartitionDataView::default().into()
                 }
             })
         });
