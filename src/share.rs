@@ -228,7 +228,7 @@
 //! - The broker still sends whole batches, so this member downloads a batch of 600 records 60 times.
 //! - With `read_committed`, Kafka 4.4 has a bug in this mode. If the last member restarts just after an aborted batch, fetches can
 //!   fail with `UNKNOWN_SERVER_ERROR` after acquiring records, even those of other partitions.
-//! - Kafka 4.1 has neither this mode nor renewals. Both need version 2, so `best_version` and encoding fail on that release. Produce smaller batches,
+//! - Kafka 4.1 has neither this mode nor renewals. Both need version 2, so `best_version` fails on that release. Produce smaller batches,
 //!   or raise the group's `share.record.lock.duration.ms`. For more than 60 seconds, first raise the brokers'
 //!   `group.share.max.record.lock.duration.ms`.
 //! - Send renewals in a ShareAcknowledge request. The broker refuses a ShareFetch that renews a lock unless its fetch limits are 0.
