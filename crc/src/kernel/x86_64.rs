@@ -9,14 +9,6 @@ mod tests;
 use super::blocks::{Blocks, Kernel, OneLane};
 use super::lanes;
 
-// The processor models of some virtual machines lack the multiplication.
-cpufeatures::new!(has_crc, "sse4.2");
-cpufeatures::new!(has_clmul_128, "sse4.2", "pclmulqdq");
-cpufeatures::new!(has_clmul_256, "avx2", "vpclmulqdq");
-cpufeatures::new!(has_clmul_512, "avx512f", "vpclmulqdq");
-// Intel's processors do not have SSE4a.
-cpufeatures::new!(is_amd, "sse4a");
-
 type Mixed128 = Blocks<16, 5, 4, 24, OneLane>;
 type Mixed256 = Blocks<32, 4, 4, 24, OneLane>;
 /// For short input, and for Intel's processors. Those issue one CRC instruction per cycle, so the lanes that suit AMD's would
@@ -33,27 +25,96 @@ const MIN_LEN_FOR_LONG_MIXED_512: usize = 2400;
 
 #[inline]
 pub(crate) fn update(register: u32, bytes: &[u8]) -> Option<u32> {
-    if bytes.len() < MIN_LEN_FOR_BLOCKS {
-        // SAFETY: the processor has the feature.
-        has_crc::get().then(|| unsafe { in_one_lane(register, bytes) })
-    } else if has_clmul_512::get() {
-        // SAFETY: the processor has the features.
-        Some(unsafe { with_512(register, bytes) })
-    } else {
-        without_512(register, bytes)
+    let choice = choose(is_detected, bytes.len())?;
+    // SAFETY: `choose` only returns a kernel whose features were detected.
+    Some(unsafe { choice.update(register, bytes) })
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Feature {
+    Sse42,
+    Pclmulqdq,
+    Vpclmulqdq,
+    Avx2,
+    Avx512f,
+    /// No kernel uses it, but only AMD's processors have it.
+    Sse4a,
+}
+
+#[inline(always)]
+fn is_detected(feature: Feature) -> bool {
+    cpufeatures::new!(sse42, "sse4.2");
+    cpufeatures::new!(pclmulqdq, "pclmulqdq");
+    cpufeatures::new!(vpclmulqdq, "vpclmulqdq");
+    cpufeatures::new!(avx2, "avx2");
+    cpufeatures::new!(avx512f, "avx512f");
+    cpufeatures::new!(sse4a, "sse4a");
+    match feature {
+        Feature::Sse42 => sse42::get(),
+        Feature::Pclmulqdq => pclmulqdq::get(),
+        Feature::Vpclmulqdq => vpclmulqdq::get(),
+        Feature::Avx2 => avx2::get(),
+        Feature::Avx512f => avx512f::get(),
+        Feature::Sse4a => sse4a::get(),
     }
 }
 
-fn without_512(register: u32, bytes: &[u8]) -> Option<u32> {
-    if has_clmul_256::get() {
-        // SAFETY: the processor has the features.
-        Some(unsafe { with_256(register, bytes) })
-    } else if has_clmul_128::get() {
-        // SAFETY: the processor has the features.
-        Some(unsafe { with_128(register, bytes) })
+/// The kernel that runs.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Choice {
+    OneLane,
+    ThreeLanes,
+    Mixed128,
+    Mixed256,
+    Folded512,
+    ShortMixed512,
+    LongMixed512,
+}
+
+/// Returns the fastest kernel for `len` bytes on a processor with the features that `has` accepts.
+#[inline(always)]
+fn choose(has: impl Fn(Feature) -> bool, len: usize) -> Option<Choice> {
+    if !has(Feature::Sse42) {
+        return None;
+    }
+    let choice = if len < MIN_LEN_FOR_BLOCKS {
+        Choice::OneLane
+    } else if !has(Feature::Pclmulqdq) {
+        // The processor models of some virtual machines lack the multiplication.
+        Choice::ThreeLanes
+    } else if !has(Feature::Vpclmulqdq) || !has(Feature::Avx2) {
+        Choice::Mixed128
+    } else if !has(Feature::Avx512f) {
+        Choice::Mixed256
+    } else if len < MIN_LEN_FOR_SHORT_MIXED_512 || !has(Feature::Sse4a) {
+        Choice::Folded512
+    } else if len < MIN_LEN_FOR_LONG_MIXED_512 {
+        Choice::ShortMixed512
     } else {
-        // SAFETY: the processor has the feature.
-        has_crc::get().then(|| unsafe { in_three_lanes(register, bytes) })
+        Choice::LongMixed512
+    };
+    Some(choice)
+}
+
+impl Choice {
+    /// Runs the kernel, which is correct for any length.
+    ///
+    /// # Safety
+    /// The processor must have the features that the kernel's function enables.
+    #[inline(always)]
+    unsafe fn update(self, register: u32, bytes: &[u8]) -> u32 {
+        // SAFETY: the caller guarantees the features.
+        unsafe {
+            match self {
+                Choice::OneLane => in_one_lane(register, bytes),
+                Choice::ThreeLanes => in_three_lanes(register, bytes),
+                Choice::Mixed128 => mixed_128(register, bytes),
+                Choice::Mixed256 => mixed_256(register, bytes),
+                Choice::Folded512 => folded_512(register, bytes),
+                Choice::ShortMixed512 => short_mixed_512(register, bytes),
+                Choice::LongMixed512 => long_mixed_512(register, bytes),
+            }
+        }
     }
 }
 
@@ -68,34 +129,37 @@ fn in_three_lanes(register: u32, bytes: &[u8]) -> u32 {
 }
 
 #[target_feature(enable = "sse4.2,pclmulqdq")]
-fn with_128(register: u32, bytes: &[u8]) -> u32 {
+fn mixed_128(register: u32, bytes: &[u8]) -> u32 {
     Mixed128::update(instructions::pclmulqdq(), register, bytes)
 }
 
 #[target_feature(enable = "avx2,vpclmulqdq")]
-fn with_256(register: u32, bytes: &[u8]) -> u32 {
+fn mixed_256(register: u32, bytes: &[u8]) -> u32 {
     Mixed256::update(instructions::avx2(), register, bytes)
 }
 
 /// Short input gets its own copy of the kernel, which needs no loop over blocks and no spilled registers.
 #[target_feature(enable = "avx512f,vpclmulqdq")]
-fn with_512(register: u32, bytes: &[u8]) -> u32 {
+fn folded_512(register: u32, bytes: &[u8]) -> u32 {
     if bytes.len() < MIN_LEN_FOR_SHORT_MIXED_512 {
         Folded512::update(instructions::avx512(), register, bytes)
     } else {
-        long_with_512(register, bytes)
+        long_folded_512(register, bytes)
     }
 }
 
 #[inline(never)]
 #[target_feature(enable = "avx512f,vpclmulqdq")]
-fn long_with_512(register: u32, bytes: &[u8]) -> u32 {
-    let cpu = instructions::avx512();
-    if !is_amd::get() {
-        Folded512::update(cpu, register, bytes)
-    } else if bytes.len() < MIN_LEN_FOR_LONG_MIXED_512 {
-        ShortMixed512::update(cpu, register, bytes)
-    } else {
-        LongMixed512::update(cpu, register, bytes)
-    }
+fn long_folded_512(register: u32, bytes: &[u8]) -> u32 {
+    Folded512::update(instructions::avx512(), register, bytes)
+}
+
+#[target_feature(enable = "avx512f,vpclmulqdq")]
+fn short_mixed_512(register: u32, bytes: &[u8]) -> u32 {
+    ShortMixed512::update(instructions::avx512(), register, bytes)
+}
+
+#[target_feature(enable = "avx512f,vpclmulqdq")]
+fn long_mixed_512(register: u32, bytes: &[u8]) -> u32 {
+    LongMixed512::update(instructions::avx512(), register, bytes)
 }
