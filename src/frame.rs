@@ -242,7 +242,7 @@ pub fn encode_request<R: Request>(
 
 /// Appends a request to `out`, ready to send, and returns its length. After an error, `out` is unchanged.
 ///
-/// Like [`Encode::append_to`], it may take several passes over the message.
+/// Like [`Encode::append_to`], it may take two passes over the message.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
@@ -399,7 +399,7 @@ pub fn encode_response<R: Response>(
 
 /// Appends a response to `out`, as [`append_request`] appends a request.
 ///
-/// Like [`Encode::append_to`], it may take several passes over the message, so the sources of its arrays must only read.
+/// Like [`Encode::append_to`], it may take two passes over the message, so the sources of its arrays must only read.
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
@@ -543,7 +543,8 @@ fn append_frame<B: Encode>(
     out: &mut Vec<u8>,
     start: impl Fn(&mut [u8]) -> Result<Frame<'_>, EncodeError>,
 ) -> Result<usize, EncodeError> {
-    append_message(out, body.records(version, B::SCHEMA.is_flexible(version)), |buf, pass| {
+    let records = || body.records(version, B::SCHEMA.is_flexible(version));
+    append_message(out, records, |buf, pass| {
         let mut frame = start(buf)?;
         frame.w.start_pass(pass);
         frame.encode(body)

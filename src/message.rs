@@ -177,8 +177,8 @@ pub trait Encode: Write + Sized {
 
     /// Appends the body to `out`, and returns its length. After an error, `out` is unchanged.
     ///
-    /// Reuse `out` for speed, because a large message is encoded faster into spare capacity. Appending takes at most three
-    /// passes, and each may run the sources of [generated elements](crate::Items#generated-elements).
+    /// A message that exceeds 1 KiB, or the spare capacity of `out`, may take two passes: the first one finds its length.
+    /// Each pass runs the sources of [generated elements](crate::Items#generated-elements).
     ///
     /// ```
     /// use kafka_view::{Encode, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
@@ -196,7 +196,8 @@ pub trait Encode: Write + Sized {
     #[cfg(feature = "alloc")]
     #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
     fn append_to(&self, version: i16, out: &mut Vec<u8>) -> Result<usize, EncodeError> {
-        append_message(out, self.records(version, Self::SCHEMA.is_flexible(version)), |buf, pass| {
+        let records = || self.records(version, Self::SCHEMA.is_flexible(version));
+        append_message(out, records, |buf, pass| {
             let mut w = Self::SCHEMA.writer(buf, version)?;
             w.start_pass(pass);
             self.write(&mut w);

@@ -24,9 +24,9 @@ pub(crate) enum Pass {
 /// Appends the message that `encode` writes, and returns its length. After an error, `out` is unchanged.
 ///
 /// `records` are those that an outline leaves out.
-pub(crate) fn append_message<'r>(
+pub(crate) fn append_message<'r, R: Iterator<Item = &'r [u8]>>(
     out: &mut Vec<u8>,
-    records: impl Iterator<Item = &'r [u8]>,
+    records: impl Fn() -> R,
     encode: impl Fn(&mut [u8], Pass) -> Result<usize, EncodeError>,
 ) -> Result<usize, EncodeError> {
     let encode_whole = |buf: &mut [u8]| encode(buf, Pass::Whole);
@@ -42,7 +42,7 @@ pub(crate) fn append_message<'r>(
         Ok(len) => {
             out.reserve(len);
             // The closure shortens the lifetime of the records to that of the outline.
-            for piece in Pieces::new(&outline, len, records.map(|records| -> &[u8] { records })) {
+            for piece in Pieces::new(&outline, len, records().map(|records| -> &[u8] { records })) {
                 out.extend_from_slice(piece);
             }
             Ok(len)
