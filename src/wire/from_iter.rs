@@ -45,6 +45,8 @@ pub struct ArrayFromIter<T, I> {
 }
 
 impl<T: Write, I: Iterator<Item: Into<T>> + Clone + Sync> Generator for ArrayFromIter<T, I> {
+    const IS_FLAT: bool = T::IS_FLAT && !T::HAS_RECORDS;
+
     fn len(&self) -> usize {
         self.len
     }

@@ -1,10 +1,13 @@
 //! The mechanism beneath all arrays whose elements exist only while they are encoded.
 
-use super::{Search, Write, Writer};
+use super::{SMALL, Search, Write, Writer};
 use crate::error::EncodeErrorKind;
 
 /// Yields the elements of an array, as often as it is asked.
 pub(crate) trait Generator: Sync {
+    /// Whether the elements are known to be [flat](Write::IS_FLAT), and without records.
+    const IS_FLAT: bool = false;
+
     /// The number of elements that every pass must yield.
     fn len(&self) -> usize;
 
@@ -23,18 +26,10 @@ pub(super) trait DynGenerator: Sync {
 
 impl<G: Generator> DynGenerator for G {
     fn write(&self, w: &mut Writer<'_>) {
-        if w.failed() {
-            return;
-        }
-        let array_field = w.field();
-        let mut sink = ElementSink::new(Purpose::Write(w.take()));
-        self.run(&mut sink);
-        if let Purpose::Write(writer) = sink.purpose {
-            *w = writer;
-        }
-        w.at(array_field.struct_id, array_field.field);
-        if sink.len != self.len() {
-            w.fail(EncodeErrorKind::ElementsChanged);
+        if G::IS_FLAT && !SMALL && w.is_full() {
+            w.count_only(|w| write_elements(self, w));
+        } else {
+            write_elements(self, w);
         }
     }
 
@@ -42,6 +37,23 @@ impl<G: Generator> DynGenerator for G {
         let mut sink = ElementSink::new(Purpose::Search(search));
         self.run(&mut sink);
         matches!(sink.purpose, Purpose::Found)
+    }
+}
+
+#[inline(always)]
+fn write_elements(generator: &impl Generator, w: &mut Writer<'_>) {
+    if w.failed() {
+        return;
+    }
+    let array_field = w.field();
+    let mut sink = ElementSink::new(Purpose::Write(w.take()));
+    generator.run(&mut sink);
+    if let Purpose::Write(writer) = sink.purpose {
+        *w = writer;
+    }
+    w.at(array_field.struct_id, array_field.field);
+    if sink.len != generator.len() {
+        w.fail(EncodeErrorKind::ElementsChanged);
     }
 }
 

@@ -215,12 +215,6 @@ impl<T, V> defmt::Format for Items<'_, T, V> {
 impl<T: Write, V> Write for Items<'_, T, V> {
     #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write(&self, w: &mut Writer<'_>) {
-        // Most of a large message is in its innermost arrays. Their elements are larger in memory than on the wire, unless they
-        // have long strings, so their size in memory is a generous guess.
-        #[cfg(feature = "alloc")]
-        if T::IS_FLAT && !T::HAS_RECORDS && !super::SMALL && w.guess(self.len().saturating_mul(size_of::<T>())) {
-            return;
-        }
         match &self.0 {
             Elements::Slice(slice) => {
                 w.long_length(Some(slice.len()));

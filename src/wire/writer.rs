@@ -35,40 +35,8 @@ enum State {
     WholeRecords,
     /// Leaves records where they are, and only notes their positions, for [`Pieces`](super::Pieces).
     RecordsApart,
-    /// The same, and may guess the length of an array that is unlikely to fit.
-    #[cfg(feature = "alloc")]
-    MayGuess,
-    /// Has guessed, so the position is only an estimate. Errors are left to the next pass, which finds the first one.
-    #[cfg(feature = "alloc")]
-    HasGuessed,
     /// The first error.
     Failed(EncodeError),
-}
-
-impl State {
-    #[inline(always)]
-    fn leaves_records(&self) -> bool {
-        match self {
-            State::RecordsApart => true,
-            State::WholeRecords | State::Failed(_) => false,
-            #[cfg(feature = "alloc")]
-            State::MayGuess => true,
-            #[cfg(feature = "alloc")]
-            State::HasGuessed => false,
-        }
-    }
-
-    #[inline(always)]
-    fn keeps_error(&self) -> bool {
-        match self {
-            State::WholeRecords | State::RecordsApart => true,
-            State::Failed(_) => false,
-            #[cfg(feature = "alloc")]
-            State::MayGuess => true,
-            #[cfg(feature = "alloc")]
-            State::HasGuessed => false,
-        }
-    }
 }
 
 /// A type that can be written to the wire.
@@ -76,7 +44,8 @@ pub trait Write: Sized {
     /// Whether it is a records field or contains one.
     const HAS_RECORDS: bool = false;
 
-    /// Whether it is a struct without arrays or structs in it.
+    /// Whether it is a struct without arrays or structs in it. Most of a large message consists of those, so on hosts they
+    /// get a second copy of their code, which only counts.
     const IS_FLAT: bool = false;
 
     /// Writes a value.
@@ -96,8 +65,26 @@ pub trait Write: Sized {
     /// Writes the elements of an array.
     #[inline(always)]
     fn write_all(values: &[Self], w: &mut Writer<'_>) {
-        for value in values {
-            value.write(w);
+        if SMALL || !Self::IS_FLAT || Self::HAS_RECORDS {
+            for value in values {
+                value.write(w);
+            }
+            return;
+        }
+        // A check before each element would slow down writing.
+        for chunk in values.chunks(32) {
+            if w.is_full() {
+                for value in chunk {
+                    w.count_only(
+                        #[inline(always)]
+                        |w| value.write(w),
+                    );
+                }
+            } else {
+                for value in chunk {
+                    value.write(w);
+                }
+            }
         }
     }
 
@@ -134,25 +121,28 @@ impl<'b> Writer<'b> {
     #[cfg(feature = "alloc")]
     #[inline]
     pub(crate) fn start_pass(&mut self, pass: Pass) {
-        if !self.failed() {
-            self.state = match pass {
-                Pass::Whole => State::WholeRecords,
-                Pass::Outline => State::RecordsApart,
-                Pass::RoughOutline => State::MayGuess,
-            };
+        match pass {
+            Pass::Whole => {}
+            Pass::WithoutRecords => self.leave_records(),
         }
     }
 
-    /// Counts `len` bytes in place of an array, if this pass may guess and they do not fit. Returns whether it did.
-    #[cfg(feature = "alloc")]
+    /// Whether the buffer is used up, so that all further bytes are only counted.
+    #[inline]
+    pub(super) fn is_full(&self) -> bool {
+        self.free.is_empty()
+    }
+
+    /// Runs `write`, which must write no records, on a writer that [is full](Self::is_full).
+    ///
+    /// This copy of `write` is compiled for an empty buffer and a count of 0, so little more than a sum of lengths remains.
     #[inline(always)]
-    pub(super) fn guess(&mut self, len: usize) -> bool {
-        let guesses = matches!(self.state, State::MayGuess | State::HasGuessed) && len > self.free.len();
-        if guesses {
-            self.state = State::HasGuessed;
-            self.room(len);
-        }
-        guesses
+    pub(super) fn count_only(&mut self, write: impl FnOnce(&mut Self)) {
+        let mut counter = Writer { free: &mut [], size: self.position(), over: 0, ..*self };
+        write(&mut counter);
+        self.over = self.over.saturating_add(counter.over);
+        self.state = counter.state;
+        self.at = counter.at;
     }
 
     /// Sets the field that errors name.
@@ -174,7 +164,7 @@ impl<'b> Writer<'b> {
     inline_on_hosts! {
         /// Keeps an error, unless there is an earlier one.
         pub fn fail(&mut self, kind: Kind) {
-            if self.state.keeps_error() {
+            if !self.failed() {
                 self.state = State::Failed(EncodeError { kind, field: self.at, offset: clamp(self.position()) });
             }
         }
@@ -269,23 +259,21 @@ impl<'b> Writer<'b> {
     /// Writes whole records, or notes their position.
     #[inline]
     pub(super) fn records(&mut self, bytes: &[u8]) {
-        if self.state.leaves_records() {
-            self.out_of_line_with_records(|w| w.note_records(bytes.len()));
-        } else {
-            self.raw(bytes);
+        match self.state {
+            State::RecordsApart => self.out_of_line_with_records(|w| w.note_records(bytes.len())),
+            State::WholeRecords | State::Failed(_) => self.raw(bytes),
         }
     }
 
     /// Writes with whole records. Values that exist only while they are written need it.
     pub(super) fn with_records(&mut self, write: impl FnOnce(&mut Self)) {
-        let state = self.state;
-        let is_apart = state.leaves_records();
+        let is_apart = matches!(self.state, State::RecordsApart);
         if is_apart {
             self.state = State::WholeRecords;
         }
         write(self);
         if is_apart && !self.failed() {
-            self.state = state;
+            self.state = State::RecordsApart;
         }
     }
 

@@ -1,4 +1,4 @@
-//! Large messages that are appended to a `Vec`: the result is that of `encode`, whatever the spare capacity.
+//! Messages that are appended to a `Vec`: the result is that of `encode`, whatever the spare capacity.
 
 use kafka_view::messages::offset_fetch::{
     OffsetFetchResponse, OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
@@ -6,6 +6,7 @@ use kafka_view::messages::offset_fetch::{
 };
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::{Encode, Items, array_from_iter, frame};
+use std::iter::repeat_n;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 const ENOUGH: usize = 1 << 20;
@@ -15,6 +16,7 @@ fn check(message: &impl Encode, version: i16) {
     let mut buf = vec![0; ENOUGH];
     let expected = message.encode(version, &mut buf);
     let len = expected.unwrap_or(0);
+    assert_eq!(message.encoded_len(version), expected);
     for spare_len in [0, 1024, 1025, len / 2, len.saturating_sub(1), len, ENOUGH] {
         let mut out = Vec::with_capacity(3 + spare_len);
         out.extend(b"abc");
@@ -38,18 +40,19 @@ fn with_offsets<'a>(
 }
 
 #[test]
-fn a_guess_of_the_length_may_be_too_high_or_too_low() {
+fn the_elements_that_do_not_fit_are_counted_exactly() {
     for metadata in [String::new(), "m".repeat(300)] {
         let partition =
             OffsetFetchResponsePartitions { metadata: Some(metadata.as_str().into()), ..Default::default() };
         for (topics, partitions) in [(1, 1), (1, 30), (1, 2000), (100, 1), (100, 20)] {
             with_offsets(topics, &vec![partition; partitions], |response| check(response, 9));
+            with_offsets(topics, &array_from_iter(repeat_n(partition, partitions)), |response| check(response, 9));
         }
     }
 }
 
 #[test]
-fn the_first_error_is_reported_at_its_offset_after_a_guess() {
+fn the_first_error_is_reported_at_its_offset_beyond_the_first_attempt() {
     let too_long = "m".repeat(40_000);
     let mut partitions = vec![OffsetFetchResponsePartition::default(); 200];
     for has_earlier_error in [false, true] {
@@ -66,31 +69,25 @@ fn the_first_error_is_reported_at_its_offset_after_a_guess() {
 }
 
 #[test]
-fn a_reused_vec_takes_one_pass_over_the_innermost_elements() {
-    let count = AtomicUsize::new(0);
-    let partitions = array_from_iter((0..20).map(|index| {
-        count.fetch_add(1, Ordering::Relaxed);
-        OffsetFetchResponsePartitions::new(index, Some(7))
-    }));
-    with_offsets(300, &partitions, |response| {
-        let mut out = Vec::new();
-        frame::append_response(response, 9, 1, &mut out).unwrap();
-        let first = out.clone();
-        out.clear();
-        count.store(0, Ordering::Relaxed);
-        frame::append_response(response, 9, 1, &mut out).unwrap();
-        assert!(out == first);
-    });
-    // Microcontrollers have no flash to spare for the guess.
-    let passes = if cfg!(kafka_view_small) { 2 } else { 1 };
-    assert_eq!(count.into_inner() / (300 * 20), passes);
+fn a_small_message_takes_one_pass_and_a_large_one_two() {
+    for (topics, passes) in [(1, 1), (300, 2)] {
+        let count = AtomicUsize::new(0);
+        let partitions = array_from_iter((0..20).map(|index| {
+            count.fetch_add(1, Ordering::Relaxed);
+            OffsetFetchResponsePartitions::new(index, Some(7))
+        }));
+        with_offsets(topics, &partitions, |response| {
+            frame::append_response(response, 9, 1, &mut Vec::with_capacity(ENOUGH)).unwrap();
+        });
+        assert_eq!(count.into_inner(), passes * topics * 20);
+    }
 }
 
 #[test]
 fn records_are_copied_to_their_places() {
     let bytes: Vec<u8> = (0..=250).cycle().take(4000).collect();
     // The other fields of 200 partitions exceed the first attempt.
-    for count in [1, 10, 200] {
+    for count in [1, 2, 10, 200] {
         let partition = |index: usize| PartitionProduceData {
             index: index as i32,
             records: (index % 7 != 3).then(|| bytes[index..][..(index + 1) % 5 * 900].into()),
