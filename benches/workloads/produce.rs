@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 pub const VERSION: i16 = 12;
 const TOPIC: &str = "readings";
-const PARTITIONS: i32 = 10;
+pub const PARTITIONS: i32 = 10;
 
 pub fn workloads() -> Vec<Workload> {
     let value = request();
@@ -23,8 +23,15 @@ pub fn workloads() -> Vec<Workload> {
 }
 
 pub fn request() -> ProduceRequest<'static> {
+    request_of(PARTITIONS, batch)
+}
+
+/// Returns the batch of a partition.
+pub type BatchOf = fn(i32) -> &'static [u8];
+
+pub fn request_of(partitions: i32, batch: BatchOf) -> ProduceRequest<'static> {
     let partition = |index| PartitionProduceData { index, records: Some(batch(index).into()), ..Default::default() };
-    let partition_data = leak((0..PARTITIONS).map(partition)).into();
+    let partition_data = leak((0..partitions).map(partition)).into();
     ProduceRequest::new(leak([TopicProduceData { name: TOPIC.into(), partition_data, ..Default::default() }]))
 }
 
@@ -32,6 +39,12 @@ pub fn request() -> ProduceRequest<'static> {
 pub fn batch(partition: i32) -> &'static [u8] {
     static BATCHES: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| vec![records::batch(100, 0); PARTITIONS as usize]);
     &BATCHES[partition as usize]
+}
+
+/// Same as [`batch`], with one record, and the same for all partitions.
+pub fn one_record(_partition: i32) -> &'static [u8] {
+    static BATCH: LazyLock<Vec<u8>> = LazyLock::new(|| records::batch(1, 0));
+    &BATCH
 }
 
 /// Sums up the index and the records of every partition.

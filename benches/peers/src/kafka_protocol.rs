@@ -60,7 +60,7 @@ pub fn workloads() -> Vec<Workload> {
     all.push(read("read Fetch", &fetch::response(), fetch_response));
     let request = encoded(&produce::request(), produce::VERSION);
     all.push(read("read Produce", &request, produce_request));
-    all.push(append_produce("write Produce", &request));
+    all.push(append_produce("write Produce", &request, produce::batch));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode(&mut Bytes::from(request.clone()), 1).unwrap();
     all.push(write("write ShareFetch", &request, move |buf| value.encode(buf, 1).unwrap()));
@@ -99,10 +99,10 @@ pub fn read_acquired(name: &str, response: &[u8]) -> Workload {
     })
 }
 
-pub fn append_produce(name: &str, request: &[u8]) -> Workload {
+pub fn append_produce(name: &str, request: &[u8], batch: produce::BatchOf) -> Workload {
     let mut value = ProduceRequest::decode(&mut Bytes::copy_from_slice(request), produce::VERSION).unwrap();
     for partition in &mut value.topic_data[0].partition_data {
-        partition.records = Some(Bytes::from_static(produce::batch(partition.index)));
+        partition.records = Some(Bytes::from_static(batch(partition.index)));
     }
     write(name, request, move |buf| value.encode(buf, produce::VERSION).unwrap())
 }

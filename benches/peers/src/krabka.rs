@@ -113,8 +113,8 @@ pub fn read_acquired(name: &str, response: &[u8]) -> Workload {
     })
 }
 
-pub fn append_produce(name: &str, request: &[u8]) -> Workload {
-    let value = produce_value(request);
+pub fn append_produce(name: &str, request: &[u8], batch: produce::BatchOf) -> Workload {
+    let value = produce_value(request, batch);
     Workload::append(name, WAY, request.len(), move |out| value.encode(out, produce::VERSION).unwrap())
 }
 
@@ -238,15 +238,15 @@ fn write_records() -> Workload {
 }
 
 fn write_produce(request: &[u8]) -> Workload {
-    let value = produce_value(request);
+    let value = produce_value(request, produce::batch);
     Workload::write("write Produce", WAY, request.len(), move |buf| write(&value, buf, produce::VERSION))
 }
 
 /// Only the owned struct takes finished batches as bytes. The borrowed one would encode their records again.
-fn produce_value(request: &[u8]) -> owned::produce_request::ProduceRequest {
+fn produce_value(request: &[u8], batch: produce::BatchOf) -> owned::produce_request::ProduceRequest {
     let mut value = owned::produce_request::ProduceRequest::decode(&mut &*request, produce::VERSION).unwrap();
     for partition in &mut value.topic_data[0].partition_data {
-        partition.records = Some(RecordsPayload::Raw(produce::batch(partition.index).into()));
+        partition.records = Some(RecordsPayload::Raw(batch(partition.index).into()));
     }
     value
 }

@@ -27,7 +27,8 @@ pub fn uncompressed() -> Vec<Workload> {
         all.extend(consuming(&format!("JSON from {producer}"), "ShareDelivery", batches));
     }
     all.extend(beside_plain_reading());
-    all.extend(appending_produce());
+    all.extend(appending_produce("append Produce", produce::PARTITIONS, produce::batch));
+    all.extend(appending_produce("append Produce, 1 record", 1, produce::one_record));
     all.extend(appending_offsets());
     all
 }
@@ -89,14 +90,13 @@ fn delivery(name: &str, way: &'static str, response: &[u8]) -> Workload {
     Workload::read(name, way, response, move |bytes| consume::by_delivery(bytes, &mut decompressor.borrow_mut()))
 }
 
-fn appending_produce() -> [Workload; 3] {
-    let name = "append Produce";
-    let value = produce::request();
+fn appending_produce(name: &str, partitions: i32, batch: produce::BatchOf) -> [Workload; 3] {
+    let value = produce::request_of(partitions, batch);
     let bytes = encoded(&value, produce::VERSION);
     [
         Workload::append(name, "value", bytes.len(), move |out| _ = value.append_to(produce::VERSION, out).unwrap()),
-        krabka::append_produce(name, &bytes),
-        kafka_protocol::append_produce(name, &bytes),
+        krabka::append_produce(name, &bytes, batch),
+        kafka_protocol::append_produce(name, &bytes, batch),
     ]
 }
 

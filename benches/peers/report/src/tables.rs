@@ -33,7 +33,7 @@ const DOCUMENTED: [(&str, &str); 15] = [
 ];
 
 /// The workloads in which the other libraries come closest.
-const CLOSEST: [(&str, &str); 13] = [
+const CLOSEST: [(&str, &str); 14] = [
     ("consume ShareFetch, values of 1 kB", "ShareDelivery"),
     ("consume ShareFetch, values of 10 kB", "ShareDelivery"),
     ("consume ShareFetch, values of 1 MB", "ShareDelivery"),
@@ -45,6 +45,7 @@ const CLOSEST: [(&str, &str); 13] = [
     (SMALL_BATCHES, "ChunkedAcquiredReader"),
     (SMALL_TRANSACTIONS, "ChunkedAcquiredReader"),
     ("append Produce", "value"),
+    ("append Produce, 1 record", "value"),
     ("append OffsetFetch, 300 topics", "value"),
     ("append OffsetFetch, 300 topics", "answer"),
 ];
