@@ -1,11 +1,10 @@
 //! Appends encoded messages to a `Vec`.
 //!
 //! Safe code has to clear memory before it writes there, and the length of a message is only known once it has been encoded.
-//! So the first pass gets memory for the records and a little more. If the message does not fit, that pass counts the rest,
-//! and a second one gets the exact length.
+//! So the first pass writes everything but the records on the stack, and the [`Pieces`] are copied into the `Vec`. Small records
+//! are not worth a piece each, so a message with those is encoded in place.
 //!
-//! Clearing the memory for large records would take almost as long as copying them. For those, the first pass writes the
-//! other fields on the stack, and the [`Pieces`] are copied into the `Vec`.
+//! If the first pass runs out of room, it counts the rest, and a second one gets the exact length.
 
 use super::{Pieces, SMALL};
 use crate::error::{EncodeError, EncodeErrorKind};
@@ -45,7 +44,7 @@ pub(crate) fn append_message<'r, R: Iterator<Item = &'r [u8]>>(
         partitions = partitions.saturating_add(1);
         records_len = records_len.saturating_add(field.len());
     }
-    if records_len > partitions.saturating_mul(MIN_PIECE_LEN) {
+    if records_len >= partitions.saturating_mul(MIN_PIECE_LEN) {
         return append_pieces(out, records(), encode);
     }
     let others_len = partitions.saturating_mul(PARTITION_LEN).saturating_add(FIRST_ATTEMPT_LEN);
