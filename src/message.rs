@@ -26,7 +26,7 @@
 //! - `topics` is for a request that drops topic names or IDs in some versions. The method says whether a version still
 //!   identifies every topic of a value, for [`Request::best_version`].
 //! - `since` is for a request with values that older versions encode but do not understand. The method returns the first
-//!   version that understands them all. `until` is the same for a value that newer versions drop.
+//!   version that understands them all.
 //! - `old_transactions` is for a request whose newer versions need level 2 of the feature `transaction.version`. The method
 //!   returns the last version that works below that level, or `None` outside a transaction.
 //! - `search` is for a struct that its message inspects, for example for `topics` or `since`. The method answers a
@@ -287,7 +287,6 @@ pub trait Request: Encode {
     /// Why no version fits.
     fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
         let attempt = |version| self.keeps_topics(version).then(|| self.encoded_len(version));
-        let supported = *supported.start()..=self.max_version().min(*supported.end());
         version::highest(Self::SCHEMA.versions(), supported, self.min_version(), &attempt)
     }
 
@@ -295,12 +294,6 @@ pub trait Request: Encode {
     #[doc(hidden)]
     fn min_version(&self) -> i16 {
         i16::MIN
-    }
-
-    /// The last version that keeps the values in this request.
-    #[doc(hidden)]
-    fn max_version(&self) -> i16 {
-        i16::MAX
     }
 
     /// The last version that works below level 2 of `transaction.version`, if this request is part of a transaction.

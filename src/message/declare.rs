@@ -12,7 +12,7 @@ macro_rules! message {
     ($(#[doc = $about:literal])* $kind:ident $name:ident, $view:ident, $event:ident :
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
         $(, listeners $($listener:ident)+)? $(; topics $check:ident)? $(; since $since:ident)?
-        $(; until $until:ident)? $(; old_transactions $old:ident)?
+        $(; old_transactions $old:ident)?
         { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
      $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? $(; search $search:ident)?
         { $($sfields:tt)* } $(tagged { $($stagged:tt)* })? )*
@@ -21,7 +21,7 @@ macro_rules! message {
         $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? $(; search $search)?
                              { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
-        message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; since $since)? $(; until $until)? $(; old $old)? }
+        message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; since $since)? $(; old $old)? }
 
         const _: () = {
             use $crate::message::{Decode, Encode, MessageStruct, StructId, WithLifetime};
@@ -61,13 +61,12 @@ macro_rules! message {
 /// Makes the request and the response of a module a pair.
 macro_rules! message_pair {
     (request $name:ident, $view:ident, $key:literal $(, $check:ident)?
-        $(; since $since:ident)? $(; until $until:ident)? $(; old $old:ident)?) => {
+        $(; since $since:ident)? $(; old $old:ident)?) => {
         impl $crate::message::Request for $name<'_> {
             type Response<'a> = Response<'a>;
             const API_KEY: $crate::ApiKey = $crate::ApiKey($key);
             $( fn keeps_topics(&self, version: i16) -> bool { self.$check(version) } )?
             $( fn min_version(&self) -> i16 { self.$since() } )?
-            $( fn max_version(&self) -> i16 { self.$until() } )?
             $( fn max_version_with_old_transactions(&self) -> Option<i16> { self.$old() } )?
         }
     };

@@ -11,7 +11,7 @@ use core::ops::RangeInclusive;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum VersionError {
-    /// The broker and this crate have no version of the API in common, or only versions that are too new for the request.
+    /// The broker and this crate have no version of the API in common.
     Unsupported,
     /// Every common version needs a name or an ID that one of the topics lacks.
     MissingTopicNameOrId,
@@ -54,18 +54,21 @@ pub(super) fn highest(
     attempt: &dyn Fn(i16) -> Option<Result<usize, EncodeError>>,
 ) -> Result<i16, VersionError> {
     let common = *known.start().max(supported.start())..=*known.end().min(supported.end());
-    let mut failure = if common.is_empty() { VersionError::Unsupported } else { VersionError::MissingTopicNameOrId };
+    if common.is_empty() {
+        return Err(VersionError::Unsupported);
+    }
+    let mut failure = None;
     for version in common.rev() {
-        match (attempt(version), failure) {
-            (Some(Ok(_)), _) if version >= needed => return Ok(version),
-            (Some(_), VersionError::MissingTopicNameOrId) if version < needed => {
-                return Err(VersionError::TooOld { needed });
-            }
-            (Some(Err(error)), VersionError::MissingTopicNameOrId) => failure = VersionError::Encode(error),
-            _ => {}
+        let Some(result) = attempt(version) else { continue };
+        if version < needed {
+            return Err(failure.unwrap_or(VersionError::TooOld { needed }));
+        }
+        match result {
+            Ok(_) => return Ok(version),
+            Err(error) => failure = failure.or(Some(VersionError::Encode(error))),
         }
     }
-    Err(failure)
+    Err(failure.unwrap_or(VersionError::MissingTopicNameOrId))
 }
 
 /// Whether a topic has what a version identifies it by: its ID, or else its name.

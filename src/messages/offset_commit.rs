@@ -10,7 +10,7 @@ message! {
     /// topic names with topic IDs (KIP-848).
     request OffsetCommitRequest, OffsetCommitRequestView, OffsetCommitRequestEvent:
         key 8, versions 0..=10, flexible 8.., listeners broker;
-        topics identified_in; since values_known_in; until retention_kept_in {
+        topics identified_in; since values_known_in {
         /// The group ID.
         GroupId                   group_id:                      string, entity(groupId);
         /// The group generation or, with KIP-848, the member epoch; -1 outside a group.
@@ -89,10 +89,6 @@ impl OffsetCommitRequest<'_> {
         // Version 0 would let a member commit after it has been fenced.
         let is_member = self.generation_id_or_member_epoch != -1 || !self.member_id.is_empty();
         if is_member { 1 } else { 0 }
-    }
-
-    fn retention_kept_in(&self) -> i16 {
-        if self.retention_time_ms == -1 { i16::MAX } else { 4 }
     }
 }
 

@@ -375,7 +375,8 @@ fn the_best_version_keeps_values_that_change_the_result() {
 
     let commit = offset_commit::OffsetCommitRequest::default();
     let retained = offset_commit::OffsetCommitRequest { retention_time_ms: 1000, ..commit };
-    let expected = [Err(VersionError::TooOld { needed: 2 }), Ok(4), Err(VersionError::Unsupported)];
+    let too_new = VersionError::Encode(retained.encoded_len(10).unwrap_err());
+    let expected = [Err(VersionError::TooOld { needed: 2 }), Ok(4), Err(too_new)];
     assert_eq!([0..=1, 0..=10, 5..=10].map(|supported| retained.best_version(supported)), expected);
     let of_member = offset_commit::OffsetCommitRequest { generation_id_or_member_epoch: 3, ..commit };
     assert_eq!(
