@@ -73,6 +73,6 @@ impl core::error::Error for BrokerError {}
 pub(crate) fn write_throttle(f: &mut fmt::Formatter<'_>, throttle_time_ms: i32) -> fmt::Result {
     write!(
         f,
-        "the fetch exceeded a quota: the broker may have dropped its records, and throttles it for {throttle_time_ms} ms"
+        "the fetch exceeded a quota: the broker may have dropped acquired records, and throttles the client for {throttle_time_ms} ms"
     )
 }

@@ -186,7 +186,7 @@ impl fmt::Display for DecodeErrorKind {
                 }
                 DecodeErrorKind::ControlKey => "invalid key of a control record",
                 DecodeErrorKind::UnselectedTopicId => {
-                    "topic ID outside the selection (select Entity::TopicId to check it, or Entity::UncheckedTopicId to let it pass)"
+                    "unselected topic ID (select Entity::TopicId to check it; to only rename or observe, select Entity::UncheckedTopicId, as Entity::RENAMING does)"
                 }
                 DecodeErrorKind::UnsupportedMagic(magic) => {
                     return write!(f, "unsupported record format (magic {magic})");

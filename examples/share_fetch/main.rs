@@ -146,7 +146,7 @@ mod tests {
             print_records(&buffer[..len], 1)
         };
         assert_eq!(print_empty(0), Ok(()));
-        assert_fails(print_empty(2500), "throttles it for 2500 ms");
+        assert_fails(print_empty(2500), "throttles the client for 2500 ms");
     }
 
     /// The gateway throttles in this way.

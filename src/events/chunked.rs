@@ -46,7 +46,9 @@ type Halt = window::Halt<ReadError>;
 /// let mut memory = [0; 64];
 /// let mut window = Window::new(&mut memory);
 /// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body.len(), 1)?;
-/// let (mut partition, mut is_marker, mut acquired) = (-1, false, 0u64);
+/// let mut partition = -1;
+/// let mut is_marker = false;
+/// let mut acquired = 0u64;
 /// loop {
 ///     match events.next(&mut window)? {
 ///         Next::More => match receive(window.space()) {
@@ -386,7 +388,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         let next = self.any_event(input, unread, decompressor);
         if Self::HAS_RECORDS && !SMALL {
             // Keeps the compiler from letting `any_event` write straight into the return value. That would force the fast paths
-            // above to return their events through memory too.
+            // above to return their events through memory too, and some shapes would take a quarter longer.
             core::hint::black_box(&next);
         }
         next

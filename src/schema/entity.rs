@@ -133,6 +133,8 @@ impl Entity {
     pub const ADDRESSES: &'static [Entity] = &[Entity::Host, Entity::Port];
 
     /// Selects every string of a message. Broker IDs are included, because the name of a broker's configuration is one.
+    ///
+    /// It has topic names, so also select [`TopicId`](Self::TopicId) or [`UncheckedTopicId`](Self::UncheckedTopicId).
     #[rustfmt::skip]
     pub const STRINGS: &'static [Entity] = &[
         Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::BrokerId, Entity::ClusterId,

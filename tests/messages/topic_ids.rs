@@ -41,7 +41,7 @@ fn a_new_producer_does_not_pass_a_deny_list() {
     let error = names.next().unwrap().unwrap_err();
     assert_eq!(
         error.to_string(),
-        "topic ID outside the selection (select Entity::TopicId to check it, or Entity::UncheckedTopicId to let it pass) at byte 8"
+        "unselected topic ID (select Entity::TopicId to check it; to only rename or observe, select Entity::UncheckedTopicId, as Entity::RENAMING does) at byte 8"
     );
     assert_eq!(names.path().with(ProduceRequest::NAMES).to_string(), "topicData[0].topicId");
 }

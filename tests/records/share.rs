@@ -534,11 +534,10 @@ fn assert_throttled(body: &[u8], version: i16, reports: &[&str]) {
     let response = ShareFetchResponseView::decode(body, version).unwrap();
     let throttled = ShareError::Throttled { throttle_time_ms: response.throttle_time_ms };
     assert!(throttled.is_configuration());
-    assert!(
-        throttled
-            .to_string()
-            .contains(&format!("may have dropped its records, and throttles it for {} ms", response.throttle_time_ms))
-    );
+    assert!(throttled.to_string().contains(&format!(
+        "may have dropped acquired records, and throttles the client for {} ms",
+        response.throttle_time_ms
+    )));
 
     let error = response.partitions().err().unwrap();
     assert_eq!(ShareError::from(error), throttled);
