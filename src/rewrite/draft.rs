@@ -142,9 +142,15 @@ impl<'b> Draft<'b> {
         }
         self.len = checkpoint.len;
         self.done = checkpoint.done;
-        let free = self.buf.bytes().len().saturating_sub(self.len);
-        self.copy_to(end.min(self.input.len()).min(self.done + free));
+        let end = end.min(self.fitting_end());
+        self.copy_to(end);
         Ok((self.done, self.len))
+    }
+
+    /// The position up to which the original fits into the buffer. It is never before the end of the last change.
+    pub(super) fn fitting_end(&mut self) -> usize {
+        let free = self.buf.bytes().len().saturating_sub(self.len);
+        self.input.len().min(self.done + free)
     }
 
     /// Whether the original was not changed from its byte `at` on.

@@ -24,8 +24,8 @@ use core::fmt;
 /// rest passes through as it arrives. If selected fields come later than the window reaches, use [`PaddedRewrite`](super::PaddedRewrite).
 ///
 /// Produce, Fetch, ShareFetch and ShareAcknowledge responses may end with the addresses of new leaders. If such a frame is larger
-/// than the window, the changed addresses have to fit into the announced length. Shorter ones are followed by an unknown tagged
-/// field that fills the gap. If they are longer, no addresses are sent, and clients ask for the leaders with a Metadata request.
+/// than the window, or the changes would make it larger than `out`, it keeps its length. Shorter addresses are followed by an unknown
+/// tagged field that fills the gap. If they are longer, no addresses are sent, and clients ask for the leaders with a Metadata request.
 /// Do not select [`BrokerId`](crate::schema::Entity::BrokerId) for these responses, because broker IDs stand between the records:
 /// a host or port has the [ID of its broker](Field::broker_id).
 ///
@@ -178,8 +178,8 @@ impl ChunkedRewrite {
         self.left -= n.min(self.passing());
     }
 
-    /// Takes the next bytes from the window, or asks for more. Changed bytes come from `out`, which should have room for the window's
-    /// capacity and what the changes add.
+    /// Takes the next bytes from the window, or asks for more. Changed bytes come from `out`, which should be at least as large as
+    /// the window. It then only has to hold the changed frame up to its last change.
     ///
     /// The rewriter sees the selected fields again if it needs more bytes than there were. All attempts together take at most three
     /// times as long as the last one. Elements cannot be added in chunks, so only rewriters made from a closure are accepted, not those
@@ -196,28 +196,22 @@ impl ChunkedRewrite {
         out: &'w mut [u8],
     ) -> Result<Piece<'w>, RewriteError> {
         let Some(schema) = self.head.schema else { return Ok(self.pass(window)) };
-        let select = match &mut self.phase {
-            Phase::Start { wanted } if window.unread().len() < self.left.min(*wanted).min(window.capacity()) => {
-                return Ok(Piece::More);
-            }
-            Phase::Start { .. } => return self.start(schema, rewriter, window, out),
-            Phase::BeforeAddresses(select) => select,
-            Phase::Rest => return Ok(self.pass(window)),
-        };
-        if select.unread() == self.left {
-            skip_to_selected_field(select, window.unread(), self.left).map_err(|error| self.head.in_frame(error))?;
+        if let Phase::Start { wanted } = self.phase
+            && self.has_received(wanted, window)
+            && let Some(changed_len) = self.start(schema, rewriter, window, out)?
+        {
+            return Ok(Piece::Send(out.get(..changed_len).unwrap_or_default()));
         }
-        if select.unread() < self.left {
-            return Ok(self.pass(window));
+        match self.phase {
+            Phase::Start { .. } => self.wait(window),
+            Phase::BeforeAddresses(_) => self.pass_or_change_addresses(schema, rewriter, window, out),
+            Phase::Rest => Ok(self.pass(window)),
         }
-        let Some(bytes) = window.unread().get(..self.left) else { return self.wait(window) };
-        let available = out.len();
-        let out = out.get_mut(..self.left).ok_or(buffer_too_small(self.left, available))?;
-        let is_changed = change_addresses(&self.head, schema, select, rewriter, bytes, out)?;
-        let bytes = window.take(self.left);
-        self.left = 0;
-        self.phase = Phase::Rest;
-        Ok(Piece::Send(if is_changed { out } else { bytes }))
+    }
+
+    /// Whether the window has `wanted` bytes, or as much of the frame as it can hold.
+    fn has_received(&self, wanted: usize, window: &Window<'_>) -> bool {
+        window.unread().len() >= wanted.min(self.left).min(window.capacity())
     }
 
     /// Takes passing bytes from the window.
@@ -241,43 +235,85 @@ impl ChunkedRewrite {
         Err(RewriteError::WindowTooSmall { needed: self.left() })
     }
 
-    /// Changes the start of the frame, if the length is known with it.
-    fn start<'w, F: FnMut(&mut Field<'_, '_>)>(
+    /// Goes to the next phase, if the frame's length is known by now. If the start has changed, it takes the start from the window,
+    /// and returns the length of the new one in `out`.
+    #[inline(never)] // Otherwise, its large stack frame adds to that of `change_addresses`.
+    fn start(
         &mut self,
         schema: &'static Schema,
-        rewriter: &mut Rewriter<F>,
-        window: &'w mut Window<'_>,
-        out: &'w mut [u8],
-    ) -> Result<Piece<'w>, RewriteError> {
+        rewriter: &mut Rewriter<impl Editor>,
+        window: &mut Window<'_>,
+        out: &mut [u8],
+    ) -> Result<Option<usize>, RewriteError> {
         let bytes = window.unread().get(..self.left).unwrap_or(window.unread());
         // If the header was only peeked, the window may be too small for it.
-        let Some(content) = bytes.get(PREFIX..) else { return self.wait(window) };
+        let Some(content) = bytes.get(PREFIX..) else { return Ok(None) };
         let mut select = self.head.select(rewriter.entities)?;
+        let awaited = rewriter.entities.with_refused();
+        let has_only_hints = ends_with_hints(schema, self.head.version)
+            && select.selector().is_possible()
+            && select.remaining_of(awaited.without(Entity::ADDRESSES)).is_zero();
+        if has_only_hints && self.left > window.capacity() {
+            self.phase = Phase::BeforeAddresses(select);
+            return Ok(None);
+        }
+
+        // A smaller `out` gets an error with the size that it needs for all received bytes.
+        let is_out_large = out.len() >= window.capacity();
         let mut draft = Draft::new(content, Buffer::Fixed(out), PREFIX);
         let mut pass = Pass::new(&mut rewriter.editor, &mut draft, schema, self.head.version, rewriter.entities);
         let result =
             select.resume(content, self.left - PREFIX, &mut |selector, source| pass.show_all(selector, source));
         result.map_err(|error| self.head.in_frame(error))?;
-
-        let awaited = rewriter.entities.with_refused();
         let is_finished = !select.selector().is_possible() || select.remaining_of(awaited).is_zero();
-        let others = awaited.without(&[Entity::Host, Entity::Port, Entity::BrokerId]);
-        let defers_addresses = !is_finished
-            && self.left > window.capacity()
-            && ends_with_hints(schema, self.head.version)
-            && select.selector().is_between_selected_fields()
-            && select.remaining_of(others).is_zero();
-        if !((is_finished || defers_addresses) && pass.end_arrays()) {
+        if !(is_finished && pass.end_arrays()) {
             self.phase = Phase::Start { wanted: bytes.len() * 2 };
-            return self.wait(window);
+            return Ok(None);
         }
 
-        let taken = if is_finished { bytes.len() } else { bytes.len().min(self.left - select.unread()) };
-        let changed_len = draft.finish_start(taken - PREFIX, self.left - taken)?;
-        self.left -= taken;
-        self.phase = if is_finished { Phase::Rest } else { Phase::BeforeAddresses(select) };
-        let original = window.take(taken);
-        Ok(Piece::Send(changed_len.map_or(original, |len| out.get(..len).unwrap_or_default())))
+        let taken = if is_out_large { PREFIX + draft.fitting_end() } else { bytes.len() };
+        let changed_len = match draft.finish_start(taken - PREFIX, self.left - taken) {
+            Err(error) if error.needed().is_some() && is_out_large && has_only_hints => {
+                self.phase = Phase::BeforeAddresses(self.head.select(rewriter.entities)?);
+                return Ok(None);
+            }
+            result => result?,
+        };
+        self.phase = Phase::Rest;
+        if changed_len.is_some() {
+            self.left -= taken;
+            window.consume(taken);
+        }
+        Ok(changed_len)
+    }
+
+    /// Takes the received bytes before the addresses of new leaders as one piece. If there are none, it changes the addresses.
+    fn pass_or_change_addresses<'w>(
+        &mut self,
+        schema: &'static Schema,
+        rewriter: &mut Rewriter<impl Editor>,
+        window: &'w mut Window<'_>,
+        out: &'w mut [u8],
+    ) -> Result<Piece<'w>, RewriteError> {
+        let has_received_rest = self.has_received(self.left, window);
+        let bytes = window.unread().get(..self.left).unwrap_or(window.unread());
+        let Phase::BeforeAddresses(select) = &mut self.phase else { return Ok(self.pass(window)) };
+        if self.left - select.unread() <= bytes.len() {
+            skip_to_selected_field(select, bytes, self.left).map_err(|error| self.head.in_frame(error))?;
+        }
+        if select.unread() < self.left {
+            return Ok(self.pass(window));
+        }
+        if !has_received_rest {
+            return Ok(Piece::More);
+        }
+        let available = out.len();
+        let out = out.get_mut(..bytes.len()).ok_or(buffer_too_small(bytes.len(), available))?;
+        let is_changed = change_addresses(&self.head, schema, select, rewriter, bytes, out)?;
+        let bytes = window.take(out.len());
+        self.left -= bytes.len();
+        self.phase = Phase::Rest;
+        Ok(Piece::Send(if is_changed { out } else { bytes }))
     }
 }
 
@@ -296,7 +332,8 @@ fn skip_to_selected_field(select: &mut ChunkedSelect, received: &[u8], left: usi
     })
 }
 
-/// Changes the last `bytes` of a frame so that they fill `out`, which has the same length. Returns whether anything has changed.
+/// Changes the `bytes` that start with the addresses so that they fill `out`, which has the same length. Returns whether anything has
+/// changed.
 fn change_addresses(
     head: &FrameHead,
     schema: &'static Schema,
@@ -305,16 +342,23 @@ fn change_addresses(
     bytes: &[u8],
     out: &mut [u8],
 ) -> Result<bool, RewriteError> {
+    let left = select.unread();
+    let too_small = RewriteError::WindowTooSmall { needed: left };
     let mut change = |editor: &mut dyn Editor| -> Result<bool, RewriteError> {
         let mut select = select.clone();
         let mut draft = Draft::new(bytes, Buffer::Fixed(out), 0);
         let mut pass = Pass::new(editor, &mut draft, schema, head.version, rewriter.entities);
-        let result = select.resume(bytes, bytes.len(), &mut |selector, source| pass.show_all(selector, source));
+        let result = select.resume(bytes, left, &mut |selector, source| pass.show_all(selector, source));
         result.map_err(|error| head.in_frame(error))?;
-        debug_assert!(pass.tag_section().is_some(), "the end of the message has no tag section");
-        let tag_section = pass.tag_section().unwrap_or_default();
+        if !(select.remaining_of(rewriter.entities).is_zero() && pass.end_arrays()) {
+            return Err(too_small);
+        }
+        let tag_section = pass.tag_section();
         let Some(len) = draft.finish()? else { return Ok(false) };
-        pad(out, tag_section..len - select.unread(), len).map_err(|error| error.shifted(head.len - bytes.len()))?;
+        // The padding goes to the end of the message's tag section, so that end must have arrived.
+        let after_message = bytes.len().checked_sub(left - select.unread()).filter(|_| select.is_complete());
+        let (tag_section, after_message) = tag_section.zip(after_message).ok_or(too_small)?;
+        pad(out, tag_section..len - after_message, len).map_err(|error| error.shifted(head.len - left))?;
         Ok(true)
     };
     match change(&mut rewriter.editor) {

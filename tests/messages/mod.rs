@@ -13,6 +13,7 @@ mod lengths;
 mod losses;
 mod models;
 pub mod mutator;
+mod new_leaders;
 mod notes;
 mod padding;
 mod pieces;
