@@ -89,10 +89,6 @@ impl OpenStructs {
         self.element_start
     }
 
-    pub(super) fn is_in_tag_section(&self) -> bool {
-        !matches!(self.stage, Stage::Fields { .. })
-    }
-
     pub(super) fn is_in_tag(&self) -> bool {
         matches!(self.stage, Stage::TaggedValue { .. })
     }

@@ -108,12 +108,6 @@ impl Selector {
         self.skipper.is_in_tag()
     }
 
-    /// Whether the selector is neither in nor at a selected field, and is before the tag section of the message itself.
-    pub(crate) fn is_between_selected_fields(&self) -> bool {
-        let is_in_fields = self.skipper.levels().first().is_some_and(|message| !message.is_in_tag_section());
-        is_in_fields && self.holders.is_empty() && !matches!(self.state, State::InArray(_) | State::At(Stop::Field(_)))
-    }
-
     /// Whether a selected field or the tag section of the message itself comes next.
     pub(crate) fn is_at_selected_field(&self) -> bool {
         matches!(self.state, State::At(Stop::Field(_) | Stop::TagSection))
