@@ -419,7 +419,7 @@ pub struct CommittedOffset<'a> {
 
 impl<'a> CommittedOffset<'a> {
     #[inline(always)]
-    fn new(
+    pub(crate) fn new(
         group_id: Option<Str<'a>>,
         name: Str<'a>,
         id: Uuid,
