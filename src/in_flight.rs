@@ -40,7 +40,7 @@
 //! - The table is asked for the kind of a frame when the frame arrives, not before the task waits for it: the other task
 //!   may have changed it.
 //!
-//! `examples/async_relay` shows both tasks in one future, and `examples/tenant_proxy.rs` in two threads.
+//! A [`Relay`](crate::relay::Relay) follows these rules for you. `examples/tenant_proxy.rs` shows them in two threads.
 //!
 //! In two tasks of `tokio`, a `Notify` can report each response. Call its `notified()` before you try `request`, and await
 //! it after `Full`: a response between the two is then not missed. When the broker closes the connection, wake the client's

@@ -1,6 +1,6 @@
-//! Frames, requests in flight, and the adapters for sockets.
+//! Frames, requests in flight, the adapters for sockets, and the relay.
 
-mod async_relay;
 mod conversations;
 mod frames;
 mod io;
+mod relay;

@@ -1,6 +1,6 @@
-//! ShareFetch and OffsetFetch agree with the naive models of their fuzz targets, on the committed seeds and on seeded inputs.
+//! ShareFetch, OffsetFetch and the relay agree with the models of their fuzz targets, on the committed seeds and on seeded inputs.
 
-use kafka_view_fuzz_models::{offset_fetch, share_fetch};
+use kafka_view_fuzz_models::{offset_fetch, relay, share_fetch};
 use std::panic::catch_unwind;
 use test_support::rng::Rng;
 use test_support::seeds;
@@ -15,6 +15,21 @@ fn share_fetch_agrees_with_its_model() {
 #[test]
 fn offset_fetch_agrees_with_its_model() {
     check_inputs("offset_fetch", offset_fetch::check);
+}
+
+#[test]
+fn the_relay_agrees_with_the_views_on_whole_frames() {
+    let mut rng = Rng::new(1);
+    let (mut streamed, mut missed, mut waits) = (0, 0, 0);
+    for _ in 0..1500 {
+        let input = choices(&mut rng, 1000);
+        let coverage = catch_unwind(|| relay::check(&input));
+        let coverage = coverage.unwrap_or_else(|_| panic!("relay fails on {}", hex::encode(&input)));
+        streamed += coverage.streamed;
+        missed += coverage.missed;
+        waits += coverage.waits;
+    }
+    assert!(streamed > 300 && missed > 100 && waits > 100, "{streamed} {missed} {waits}");
 }
 
 fn check_inputs<T>(target: &str, check: fn(&[u8]) -> T) {

@@ -1,4 +1,4 @@
-//! The naive models of the targets `share_fetch` and `offset_fetch`, and the helpers that they run.
+//! The naive models of the targets `share_fetch`, `offset_fetch` and `relay`, and the helpers that they run.
 //!
 //! Cargo sets the optimization level per package. This one is optimized, and the package with all messages is not.
 //! The library's tests run the models too, so this package must not depend on libFuzzer, which needs a C++ compiler.
@@ -12,6 +12,7 @@ mod input;
 mod iterators;
 mod messages;
 pub mod offset_fetch;
+pub mod relay;
 pub mod share_fetch;
 
 pub use body::Body;

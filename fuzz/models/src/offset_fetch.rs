@@ -5,7 +5,7 @@
 mod answer;
 mod group;
 mod request;
-mod response;
+pub(crate) mod response;
 
 use crate::{BodyWriter, Input};
 

@@ -1,0 +1,154 @@
+//! Relays a connection between a Kafka client and a broker in 32 KB, and reports the acquired records and committed offsets that pass.
+//!
+//! A [`Relay`] streams messages of any size in both directions, with backpressure. It needs neither `std` nor a heap. It handles
+//! pipelined requests, `acks=0` and SASL, and keeps clients and brokers to the versions that this crate can read. It changes nothing
+//! else, except for the brokers' addresses, and it enforces no access policy.
+//!
+//! With the feature `embedded-io-async`, `Relay::run` does the I/O:
+//!
+//! ```
+//! # #[cfg(feature = "embedded-io-async")] {
+//! use embedded_io_async::{Read, Write};
+//! use kafka_view::relay::{Memory, Relay, Report};
+//! use kafka_view::rewrite::Address;
+//!
+//! /// The gateway listens for broker N on the port 19090 + N.
+//! fn advertise(broker: Address<'_>) -> Option<(&'static str, u16)> {
+//!     let id = u16::try_from(broker.broker_id?).ok()?;
+//!     Some(("gateway.example.org", id.checked_add(19090)?))
+//! }
+//!
+//! async fn serve<R: Read, W: Write<Error = R::Error>>(client: (R, W), broker: (R, W)) {
+//!     let mut memory = Memory::new();
+//!     let relay = Relay::new(&mut memory, advertise, |report| match report {
+//!         Report::Acquired { range, .. } => println!("offsets {} to {}", range.first_offset, range.last_offset),
+//!         other => println!("{other:?}"),
+//!     });
+//!     if let Err(error) = relay.run(client, broker).await {
+//!         eprintln!("{error}");
+//!     }
+//! }
+//! # }
+//! ```
+//!
+//! # Do the I/O yourself
+//!
+//! [`Relay::split`] returns a sans-IO half for each direction. Drive both at the same time, because a client may send while it
+//! receives. The halves share only the [`RequestsInFlight`]. You pass them a closure that locks this table, so no lock is held
+//! during I/O, or while your other closures run. Here each half has a blocking thread:
+//!
+//! ```
+//! use kafka_view::relay::{Memory, Relay, RequestStep, ResponseStep};
+//! use std::io::{Read, Write};
+//! use std::net::{Shutdown, TcpStream};
+//! use std::sync::{Mutex, mpsc};
+//!
+//! type Outcome = Result<(), Box<dyn std::error::Error + Send + Sync>>;
+//!
+//! fn serve(mut client: &TcpStream, mut broker: &TcpStream) {
+//!     let mut memory = Memory::new();
+//!     let relay = Relay::new(&mut memory, |_| Some(("localhost", 19092)), |report| println!("{report:?}"));
+//!     let (mut requests, mut responses, in_flight) = relay.split();
+//!     let in_flight = &Mutex::new(in_flight);
+//!     let (wake, woken) = mpsc::sync_channel(1);
+//!     let forward_requests = move || -> Outcome {
+//!         loop {
+//!             match requests.next(|| in_flight.lock().unwrap())? {
+//!                 RequestStep::Receive => {
+//!                     let len = client.read(requests.space())?;
+//!                     requests.filled(len);
+//!                 }
+//!                 RequestStep::Send(bytes) => broker.write_all(bytes)?,
+//!                 RequestStep::Flush => broker.flush()?,
+//!                 RequestStep::Wait => woken.recv()?, // fails once the other thread has ended
+//!                 RequestStep::Closed => return Ok(()),
+//!             }
+//!         }
+//!     };
+//!     let forward_responses = move || -> Outcome {
+//!         loop {
+//!             match responses.next(|| in_flight.lock().unwrap())? {
+//!                 ResponseStep::Receive => {
+//!                     let len = broker.read(responses.space())?;
+//!                     responses.filled(len);
+//!                 }
+//!                 ResponseStep::Send(bytes) => client.write_all(bytes)?,
+//!                 ResponseStep::Flush => _ = wake.try_send(()),
+//!                 ResponseStep::Closed => return Ok(()),
+//!             }
+//!         }
+//!     };
+//!     // The thread that ends first closes both connections, which ends the other thread.
+//!     let close = |outcome: Outcome| {
+//!         outcome.unwrap_or_else(|error| eprintln!("{error}"));
+//!         _ = client.shutdown(Shutdown::Both);
+//!         _ = broker.shutdown(Shutdown::Both);
+//!     };
+//!     std::thread::scope(|scope| {
+//!         scope.spawn(|| close({ forward_requests }()));
+//!         close({ forward_responses }());
+//!     });
+//! }
+//! ```
+
+mod error;
+mod incoming;
+mod memory;
+mod observer;
+mod report;
+mod requests;
+mod requests_in_flight;
+mod responses;
+#[cfg(feature = "embedded-io-async")]
+mod run;
+
+pub use error::{Peer, RelayError};
+pub use memory::Memory;
+pub use report::{MissCause, Report};
+pub use requests::{RequestStep, Requests};
+pub use requests_in_flight::RequestsInFlight;
+pub use responses::{ResponseStep, Responses};
+#[cfg(feature = "embedded-io-async")]
+#[cfg_attr(docsrs, doc(cfg(feature = "embedded-io-async")))]
+pub use run::RunError;
+
+use crate::rewrite::Address;
+
+/// Relays one connection. The [module](self) has examples.
+pub struct Relay<'m, A, O> {
+    requests: Requests<'m>,
+    responses: Responses<'m, A, O>,
+}
+
+impl<'m, A, H, O> Relay<'m, A, O>
+where
+    A: FnMut(Address<'_>) -> Option<(H, u16)>,
+    H: AsRef<str>,
+    O: FnMut(Report<'_>),
+{
+    /// Creates the relay for a new connection.
+    ///
+    /// `advertise` gets each broker address in a response, possibly more than once. It returns the host and the port at which
+    /// clients reach that broker through your gateway. If it returns `None`, clients get the unreachable address `invalid:0`, so that
+    /// they cannot bypass the gateway.
+    ///
+    /// `observe` gets the [`Report`]s of each response, before the client has received the end of that response.
+    pub fn new<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
+        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER>,
+        advertise: A,
+        observe: O,
+    ) -> Self {
+        let Memory { requests, responses, changed, observer } = memory;
+        Relay {
+            requests: Requests::new(requests),
+            responses: Responses::new(responses, changed, observer, advertise, observe),
+        }
+    }
+
+    /// Returns the two halves, and the table that they share, for programs that [do the I/O themselves](self#do-the-io-yourself).
+    pub fn split(self) -> (Requests<'m>, Responses<'m, A, O>, RequestsInFlight) {
+        (self.requests, self.responses, RequestsInFlight::new())
+    }
+}
+
+show!([A, O] Relay<'_, A, O>, |relay| { requests, responses });

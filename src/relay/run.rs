@@ -1,0 +1,162 @@
+//! Drives both halves of a relay in one future, on sockets of `embedded-io-async`.
+//!
+//! Each direction has a future that runs up to the start of the next frame, and then hands its half back. So only the outer future
+//! touches the requests in flight. It needs neither a lock nor a `RefCell`, which would keep it from being `Send`.
+
+use super::Relay;
+use super::error::{Peer, RelayError};
+use super::report::Report;
+use super::requests::{RequestStep, Requests};
+use super::requests_in_flight::RequestsInFlight;
+use super::responses::{ResponseStep, Responses};
+use crate::rewrite::Address;
+use core::fmt;
+use core::future::poll_fn;
+use core::pin::pin;
+use core::task::{Poll, ready};
+use embedded_io_async::{Read, Write};
+
+/// Why [`Relay::run`] has ended early. `C` and `B` are the errors of the client's and the broker's socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum RunError<C, B> {
+    /// An error of the client's socket.
+    Client(C),
+    /// An error of the broker's socket.
+    Broker(B),
+    /// An error of the relay.
+    Relay(RelayError),
+}
+
+/// A half of the relay with its sockets.
+struct Direction<'h, H, R, W> {
+    half: &'h mut H,
+    from: R,
+    to: W,
+}
+
+impl<A, H, O> Relay<'_, A, O>
+where
+    A: FnMut(Address<'_>) -> Option<(H, u16)>,
+    H: AsRef<str>,
+    O: FnMut(Report<'_>),
+{
+    /// Relays until the client or the broker closes its connection. Close both connections afterwards.
+    ///
+    /// `client` and `broker` are the reading and the writing half of each socket. Turn off Nagle's algorithm on both sockets, or
+    /// it delays the ends of messages.
+    ///
+    /// The future is `Send` if the sockets and the closures are, so `tokio::spawn` accepts it. It has no timeouts of its own.
+    ///
+    /// # Errors
+    /// An error of a socket, or a [`RelayError`].
+    #[cfg_attr(docsrs, doc(cfg(feature = "embedded-io-async")))]
+    #[expect(clippy::manual_async_fn, reason = "an `async fn` would store the relay twice")]
+    pub fn run<C, B>(
+        mut self,
+        client: (impl Read<Error = C>, impl Write<Error = C>),
+        broker: (impl Read<Error = B>, impl Write<Error = B>),
+    ) -> impl Future<Output = Result<(), RunError<C, B>>> {
+        async move {
+            let mut in_flight = RequestsInFlight::new();
+            let mut requests = Direction { half: &mut self.requests, from: client.0, to: broker.1 };
+            let mut responses = Direction { half: &mut self.responses, from: broker.0, to: client.1 };
+            let mut next_request = pin!(forward_request(&mut requests));
+            let mut next_response = pin!(forward_response(&mut responses));
+            // The requests' direction, while the table is full.
+            let mut waiting = None;
+            poll_fn(|context| {
+                // The responses come first, because they make room for requests.
+                while let Poll::Ready(responses) = next_response.as_mut().poll(context)? {
+                    let Some(responses) = responses else { return Poll::Ready(Ok(())) };
+                    responses.half.begin(&mut in_flight)?;
+                    next_response.set(forward_response(responses));
+                }
+                loop {
+                    if waiting.is_none() {
+                        waiting = ready!(next_request.as_mut().poll(context))?;
+                    }
+                    let Some(requests) = waiting.take() else { return Poll::Ready(Ok(())) };
+                    if !requests.half.begin(&mut in_flight)? {
+                        waiting = Some(requests);
+                        return Poll::Pending;
+                    }
+                    next_request.set(forward_request(requests));
+                }
+            })
+            .await
+        }
+    }
+}
+
+/// Forwards the current request, and receives the start of the next one. Returns `None` if the client closes the connection.
+async fn forward_request<'d, 'h, 'm, R: Read, W: Write>(
+    direction: &'d mut Direction<'h, Requests<'m>, R, W>,
+) -> Result<Option<&'d mut Direction<'h, Requests<'m>, R, W>>, RunError<R::Error, W::Error>> {
+    let Direction { half, from, to } = direction;
+    loop {
+        match half.step()? {
+            RequestStep::Receive => {
+                let len = from.read(half.space()).await.map_err(RunError::Client)?;
+                half.filled(len);
+            }
+            RequestStep::Send(bytes) => write_all(to, bytes, Peer::Broker).await.map_err(RunError::Broker)??,
+            RequestStep::Flush => to.flush().await.map_err(RunError::Broker)?,
+            RequestStep::Wait => return Ok(Some(direction)),
+            RequestStep::Closed => return Ok(None),
+        }
+    }
+}
+
+/// Forwards the current response, and receives the start of the next one. Returns `None` if the broker closes the connection.
+async fn forward_response<'d, 'h, 'm, A, H, O, R: Read, W: Write>(
+    direction: &'d mut Direction<'h, Responses<'m, A, O>, R, W>,
+) -> Result<Option<&'d mut Direction<'h, Responses<'m, A, O>, R, W>>, RunError<W::Error, R::Error>>
+where
+    A: FnMut(Address<'_>) -> Option<(H, u16)>,
+    H: AsRef<str>,
+    O: FnMut(Report<'_>),
+{
+    let Direction { half, from, to } = direction;
+    while !half.can_begin()? {
+        match half.step()? {
+            ResponseStep::Receive => {
+                let len = from.read(half.space()).await.map_err(RunError::Broker)?;
+                half.filled(len);
+            }
+            ResponseStep::Send(bytes) => write_all(to, bytes, Peer::Client).await.map_err(RunError::Client)??,
+            ResponseStep::Flush => to.flush().await.map_err(RunError::Client)?,
+            ResponseStep::Closed => return Ok(None),
+        }
+    }
+    Ok(Some(direction))
+}
+
+/// Replaces `Write::write_all`, which panics if the socket accepts nothing.
+async fn write_all<W: Write>(socket: &mut W, mut bytes: &[u8], peer: Peer) -> Result<Result<(), RelayError>, W::Error> {
+    while !bytes.is_empty() {
+        match socket.write(bytes).await? {
+            0 => return Ok(Err(RelayError::Truncated(peer))),
+            len => bytes = bytes.get(len..).unwrap_or_default(),
+        }
+    }
+    Ok(Ok(()))
+}
+
+impl<C, B> From<RelayError> for RunError<C, B> {
+    fn from(error: RelayError) -> Self {
+        RunError::Relay(error)
+    }
+}
+
+impl<C: fmt::Display, B: fmt::Display> fmt::Display for RunError<C, B> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RunError::Client(error) => write!(f, "the connection to the client has failed: {error}"),
+            RunError::Broker(error) => write!(f, "the connection to the broker has failed: {error}"),
+            RunError::Relay(error) => error.fmt(f),
+        }
+    }
+}
+
+impl<C: core::error::Error, B: core::error::Error> core::error::Error for RunError<C, B> {}
