@@ -40,6 +40,7 @@ mod library {
     mod reader;
     mod records;
     mod reencode;
+    mod relay;
     mod rewrite;
     mod share_fetch;
     mod snappy;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// These targets take choices from their input. They need no seeds, because any bytes are a good start.
-pub const UNSEEDED: [&str; 7] = ["builder", "capture", "client", "committed", "compress", "framed", "outbox"];
+pub const UNSEEDED: [&str; 8] = ["builder", "capture", "client", "committed", "compress", "framed", "outbox", "relay"];
 
 /// These targets have their seeds in git, so that they start without a build of the tests.
 pub const SAMPLED: [&str; 2] = ["offset_fetch", "share_fetch"];
