@@ -12,6 +12,7 @@
 //! | read committed, parts of structs | `read_committed_does_not_allocate` |
 //! | records that brokers store: keys, values, `Topic`, `Store` | `stored_records_do_not_allocate` |
 //! | arrays from iterators and closures, `examples/offset_server.rs` | `generated` |
+//! | a relay and its `async` adapter | `relaying` |
 //! | accessors of values, views and readers | `round_trip` |
 //!
 //! `tests/panic-free` calls every function in a program without an allocator. These tests add what it leaves out: the real
@@ -26,6 +27,7 @@ mod guard;
 #[path = "../../examples/offset_server.rs"]
 #[allow(dead_code, reason = "the tests do not call its `main`")]
 mod offset_server;
+mod relaying;
 mod round_trip;
 
 use flate2::write::GzEncoder;

@@ -339,6 +339,7 @@ fn debug_of_all_other_types() {
     all.extend(changes);
     all.extend(generating_types(Str::from(text.as_str())));
     all.extend(client_types(Str::from(text.as_str()), &bytes));
+    all.extend(relay_types(Str::from(text.as_str()), &payload));
     all.push(shown_rewriter);
     assert!(matches!(sent, Sent::Request(_)));
     assert_no_payload(&shown_builder);
@@ -371,6 +372,35 @@ fn generating_types(text: Str<'_>) -> Vec<(&'static str, Vec<String>)> {
         OffsetFetchAnswer: answer;
     });
     all.extend(writers.into_inner().unwrap());
+    all
+}
+
+/// The `Debug` output of a relay that has received this payload, and of a report with this text.
+fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)> {
+    use kafka_view::relay::*;
+
+    let mut memory = Memory::new();
+    let relay = Relay::new(&mut memory, |_| Some(("gateway", 1)), |_| {});
+    let mut all = Vec::from(shown! { Relay: relay; });
+    let (mut requests, mut responses, mut in_flight) = relay.split();
+    requests.space()[..1000].copy_from_slice(&payload[..1000]);
+    requests.filled(1000);
+    responses.space()[..1000].copy_from_slice(&payload[..1000]);
+    responses.filled(1000);
+    let error = requests.next(|| &mut in_flight).unwrap_err();
+    all.extend(shown! {
+        Requests: requests;
+        Responses: responses;
+        RequestsInFlight: in_flight;
+        RequestStep: RequestStep::Send(payload);
+        ResponseStep: ResponseStep::Send(payload);
+        Report: Report::Topic { topic_name: Some(text), topic_id: None };
+        MissCause: MissCause::NameTooLong;
+        Peer: Peer::Client;
+        RelayError: error;
+        RunError: RunError::<(), ()>::Relay(error);
+    });
+    all.extend(shown! { Memory: memory; });
     all
 }
 

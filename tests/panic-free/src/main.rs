@@ -14,6 +14,7 @@
 //! | records that brokers store: keys, values, `Topic`, `Store` | `stored` |
 //! | frames, headers, requests in flight | `main`, `in_flight`, `in_pieces` |
 //! | changing any message on its way, whole and in chunks | `rewrite` |
+//! | both halves of a relay | `relaying` |
 //! | names, ids, numbers, checksums, errors | `main` |
 //!
 //! `tests/repo/proofs.rs` checks that this program calls every public function. The proof leaves out:
@@ -35,6 +36,7 @@ mod clients;
 mod connection;
 mod editing;
 mod generated;
+mod relaying;
 
 use calls::{api_key_and_error_code, facts, look};
 use core::fmt::{self, Write as _};
@@ -716,6 +718,7 @@ extern "C" fn main() -> i32 {
     clients::run();
     editing::run();
     generated::run();
+    relaying::run();
     in_flight();
     talk();
     rewrite();
