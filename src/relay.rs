@@ -35,7 +35,7 @@
 //!
 //! [`Relay::split`] returns a sans-IO half for each direction. Drive both at the same time, because a client may send while it
 //! receives. The halves share only the [`RequestsInFlight`]. You pass them a closure that locks this table, so no lock is held
-//! during I/O, or while your other closures run. Here each half has a blocking thread:
+//! during I/O, or while your other closures run. Turn off Nagle's algorithm on both sockets. Here each half has a blocking thread:
 //!
 //! ```
 //! use kafka_view::relay::{Memory, Relay, RequestStep, ResponseStep};
@@ -45,13 +45,15 @@
 //!
 //! type Outcome = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 //!
-//! fn serve(mut client: &TcpStream, mut broker: &TcpStream) {
+//! fn serve(mut client: &TcpStream, mut broker: &TcpStream) -> Outcome {
+//!     client.set_nodelay(true)?;
+//!     broker.set_nodelay(true)?;
 //!     let mut memory = Memory::new();
 //!     let relay = Relay::new(&mut memory, |_| Some(("localhost", 19092)), |report| println!("{report:?}"));
 //!     let (mut requests, mut responses, in_flight) = relay.split();
 //!     let in_flight = &Mutex::new(in_flight);
 //!     let (wake, woken) = mpsc::sync_channel(1);
-//!     let forward_requests = move || -> Outcome {
+//!     let mut forward_requests = move || -> Outcome {
 //!         loop {
 //!             match requests.next(|| in_flight.lock().unwrap())? {
 //!                 RequestStep::Receive => {
@@ -61,11 +63,11 @@
 //!                 RequestStep::Send(bytes) => broker.write_all(bytes)?,
 //!                 RequestStep::Flush => broker.flush()?,
 //!                 RequestStep::Wait => woken.recv()?, // fails once the other thread has ended
-//!                 RequestStep::Closed => return Ok(()),
+//!                 RequestStep::Closed => return Ok(broker.shutdown(Shutdown::Write)?),
 //!             }
 //!         }
 //!     };
-//!     let forward_responses = move || -> Outcome {
+//!     let mut forward_responses = move || -> Outcome {
 //!         loop {
 //!             match responses.next(|| in_flight.lock().unwrap())? {
 //!                 ResponseStep::Receive => {
@@ -73,21 +75,26 @@
 //!                     responses.filled(len);
 //!                 }
 //!                 ResponseStep::Send(bytes) => client.write_all(bytes)?,
-//!                 ResponseStep::Flush => _ = wake.try_send(()),
+//!                 ResponseStep::Flush => {
+//!                     client.flush()?;
+//!                     _ = wake.try_send(());
+//!                 }
 //!                 ResponseStep::Closed => return Ok(()),
 //!             }
 //!         }
 //!     };
-//!     // The thread that ends first closes both connections, which ends the other thread.
-//!     let close = |outcome: Outcome| {
-//!         outcome.unwrap_or_else(|error| eprintln!("{error}"));
+//!     // Closing both connections ends the other thread's read or write.
+//!     let close = || {
 //!         _ = client.shutdown(Shutdown::Both);
 //!         _ = broker.shutdown(Shutdown::Both);
 //!     };
 //!     std::thread::scope(|scope| {
-//!         scope.spawn(|| close({ forward_requests }()));
-//!         close({ forward_responses }());
-//!     });
+//!         let requests = scope.spawn(|| forward_requests().inspect_err(|_| close()));
+//!         let responses = forward_responses();
+//!         close();
+//!         drop(forward_responses); // drops `wake`, which ends a waiting thread
+//!         responses.and(requests.join().unwrap())
+//!     })
 //! }
 //! ```
 
@@ -132,7 +139,8 @@ where
     /// clients reach that broker through your gateway. If it returns `None`, clients get the unreachable address `invalid:0`, so that
     /// they cannot bypass the gateway.
     ///
-    /// `observe` gets the [`Report`]s of each response, before the client has received the end of that response.
+    /// `observe` gets the [`Report`]s of each response, before the client has received the end of that response. The response waits
+    /// while `observe` runs, so it should not block.
     pub fn new<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
         memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER>,
         advertise: A,

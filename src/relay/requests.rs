@@ -50,7 +50,8 @@ pub enum RequestStep<'r> {
     Flush,
     /// Too many requests are in flight. Wait until the other half returns [`Flush`](super::ResponseStep::Flush) or ends.
     Wait,
-    /// The client has closed its connection, and all of its requests were sent. Close both connections.
+    /// The client has closed its connection, and all of its requests were sent. Shut down writing to the broker, and let the other half
+    /// forward the remaining responses. Closing the broker's socket at once could lose requests.
     Closed,
 }
 

@@ -1,6 +1,6 @@
 //! Drives both halves of a relay in one future, on sockets of `embedded-io-async`.
 //!
-//! Each direction has a future that runs up to the start of the next frame, and then hands its half back. So only the outer future
+//! Each direction has a future that runs up to the boundary of a frame, and then hands its half back. So only the outer future
 //! touches the requests in flight. It needs neither a lock nor a `RefCell`, which would keep it from being `Send`.
 
 use super::Relay;
@@ -10,8 +10,10 @@ use super::requests::{RequestStep, Requests};
 use super::requests_in_flight::RequestsInFlight;
 use super::responses::{ResponseStep, Responses};
 use crate::rewrite::Address;
+use core::error::Error;
 use core::fmt;
 use core::future::poll_fn;
+use core::mem;
 use core::pin::pin;
 use core::task::{Poll, ready};
 use embedded_io_async::{Read, Write};
@@ -19,6 +21,7 @@ use embedded_io_async::{Read, Write};
 /// Why [`Relay::run`] has ended early. `C` and `B` are the errors of the client's and the broker's socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
 pub enum RunError<C, B> {
     /// An error of the client's socket.
     Client(C),
@@ -35,13 +38,23 @@ struct Direction<'h, H, R, W> {
     to: W,
 }
 
+/// What the direction from the client is doing.
+enum ClientState<D> {
+    Forwarding,
+    /// The next request has to enter the table.
+    Waiting(D),
+    /// The client has sent its last request, and may still read responses.
+    Closed,
+}
+
 impl<A, H, O> Relay<'_, A, O>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
     O: FnMut(Report<'_>),
 {
-    /// Relays until the client or the broker closes its connection. Close both connections afterwards.
+    /// Relays until the broker closes its connection, or until the client has closed its own and all of its requests are answered.
+    /// Close both connections afterwards.
     ///
     /// `client` and `broker` are the reading and the writing half of each socket. Turn off Nagle's algorithm on both sockets, or
     /// it delays the ends of messages.
@@ -63,25 +76,40 @@ where
             let mut responses = Direction { half: &mut self.responses, from: broker.0, to: client.1 };
             let mut next_request = pin!(forward_request(&mut requests));
             let mut next_response = pin!(forward_response(&mut responses));
-            // The requests' direction, while the table is full.
-            let mut waiting = None;
+            let mut client = ClientState::Forwarding;
+            let mut is_in_response = false;
             poll_fn(|context| {
                 // The responses come first, because they make room for requests.
                 while let Poll::Ready(responses) = next_response.as_mut().poll(context)? {
                     let Some(responses) = responses else { return Poll::Ready(Ok(())) };
-                    responses.half.begin(&mut in_flight)?;
+                    is_in_response = responses.half.can_begin()?;
+                    if is_in_response {
+                        responses.half.begin(&mut in_flight)?;
+                    }
                     next_response.set(forward_response(responses));
                 }
                 loop {
-                    if waiting.is_none() {
-                        waiting = ready!(next_request.as_mut().poll(context))?;
+                    match mem::replace(&mut client, ClientState::Forwarding) {
+                        ClientState::Forwarding => {
+                            let requests = ready!(next_request.as_mut().poll(context))?;
+                            client = requests.map_or(ClientState::Closed, ClientState::Waiting);
+                        }
+                        ClientState::Waiting(requests) => {
+                            if !requests.half.begin(&mut in_flight)? {
+                                client = ClientState::Waiting(requests);
+                                return Poll::Pending;
+                            }
+                            next_request.set(forward_request(requests));
+                        }
+                        ClientState::Closed if in_flight.table.is_empty() && !is_in_response => {
+                            return Poll::Ready(Ok(()));
+                        }
+                        // Closing the broker's socket now would lose the requests that it has not read yet.
+                        ClientState::Closed => {
+                            client = ClientState::Closed;
+                            return Poll::Pending;
+                        }
                     }
-                    let Some(requests) = waiting.take() else { return Poll::Ready(Ok(())) };
-                    if !requests.half.begin(&mut in_flight)? {
-                        waiting = Some(requests);
-                        return Poll::Pending;
-                    }
-                    next_request.set(forward_request(requests));
                 }
             })
             .await
@@ -100,7 +128,7 @@ async fn forward_request<'d, 'h, 'm, R: Read, W: Write>(
                 let len = from.read(half.space()).await.map_err(RunError::Client)?;
                 half.filled(len);
             }
-            RequestStep::Send(bytes) => write_all(to, bytes, Peer::Broker).await.map_err(RunError::Broker)??,
+            RequestStep::Send(bytes) => write_all(to, bytes, Peer::Broker, RunError::Broker).await?,
             RequestStep::Flush => to.flush().await.map_err(RunError::Broker)?,
             RequestStep::Wait => return Ok(Some(direction)),
             RequestStep::Closed => return Ok(None),
@@ -108,7 +136,7 @@ async fn forward_request<'d, 'h, 'm, R: Read, W: Write>(
     }
 }
 
-/// Forwards the current response, and receives the start of the next one. Returns `None` if the broker closes the connection.
+/// Forwards the current response, or else receives the start of the next one. Returns `None` if the broker closes the connection.
 async fn forward_response<'d, 'h, 'm, A, H, O, R: Read, W: Write>(
     direction: &'d mut Direction<'h, Responses<'m, A, O>, R, W>,
 ) -> Result<Option<&'d mut Direction<'h, Responses<'m, A, O>, R, W>>, RunError<W::Error, R::Error>>
@@ -124,8 +152,11 @@ where
                 let len = from.read(half.space()).await.map_err(RunError::Broker)?;
                 half.filled(len);
             }
-            ResponseStep::Send(bytes) => write_all(to, bytes, Peer::Client).await.map_err(RunError::Client)??,
-            ResponseStep::Flush => to.flush().await.map_err(RunError::Client)?,
+            ResponseStep::Send(bytes) => write_all(to, bytes, Peer::Client, RunError::Client).await?,
+            ResponseStep::Flush => {
+                to.flush().await.map_err(RunError::Client)?;
+                break;
+            }
             ResponseStep::Closed => return Ok(None),
         }
     }
@@ -133,14 +164,19 @@ where
 }
 
 /// Replaces `Write::write_all`, which panics if the socket accepts nothing.
-async fn write_all<W: Write>(socket: &mut W, mut bytes: &[u8], peer: Peer) -> Result<Result<(), RelayError>, W::Error> {
+async fn write_all<W: Write, C, B>(
+    socket: &mut W,
+    mut bytes: &[u8],
+    peer: Peer,
+    socket_error: impl Fn(W::Error) -> RunError<C, B>,
+) -> Result<(), RunError<C, B>> {
     while !bytes.is_empty() {
-        match socket.write(bytes).await? {
-            0 => return Ok(Err(RelayError::Truncated(peer))),
+        match socket.write(bytes).await.map_err(&socket_error)? {
+            0 => return Err(RelayError::Truncated(peer).into()),
             len => bytes = bytes.get(len..).unwrap_or_default(),
         }
     }
-    Ok(Ok(()))
+    Ok(())
 }
 
 impl<C, B> From<RelayError> for RunError<C, B> {
@@ -159,4 +195,12 @@ impl<C: fmt::Display, B: fmt::Display> fmt::Display for RunError<C, B> {
     }
 }
 
-impl<C: core::error::Error, B: core::error::Error> core::error::Error for RunError<C, B> {}
+impl<C: Error + 'static, B: Error + 'static> Error for RunError<C, B> {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        match self {
+            RunError::Client(error) => Some(error),
+            RunError::Broker(error) => Some(error),
+            RunError::Relay(error) => Some(error),
+        }
+    }
+}

@@ -79,7 +79,8 @@ fn advertise(broker: Address<'_>) -> Option<(&'static str, u16)> {
 
 /// Sends each chunk once the relay has stopped on the earlier ones. Then `last` closes its connection.
 fn converse(chunks: &[(Peer, &[u8])], last: Peer) -> Relayed {
-    let (client, broker) = (Socket::default(), Socket::default());
+    let client = Socket::default();
+    let broker = Socket::default();
     let socket = |peer| if peer == Peer::Client { &client } else { &broker };
     let mut memory = Memory::new();
     let mut reports = Vec::new();
@@ -93,7 +94,9 @@ fn converse(chunks: &[(Peer, &[u8])], last: Peer) -> Relayed {
         });
         socket(last).is_closed.replace(true);
         match early.unwrap_or_else(poll) {
-            Poll::Ready(result) => result.map_err(|RunError::Relay(error)| error),
+            Poll::Ready(Ok(())) => Ok(()),
+            Poll::Ready(Err(RunError::Relay(error))) => Err(error),
+            Poll::Ready(Err(error)) => panic!("{error}"),
             Poll::Pending => panic!("the relay has stalled"),
         }
     };
@@ -283,6 +286,25 @@ fn a_connection_that_ends_inside_a_message_is_an_error() {
     for len in [1, 4, 10_240, answer.len() - 1] {
         assert_eq!(exchange(&asked, &answer[..len]).result, Err(RelayError::Truncated(Peer::Broker)), "{len}");
     }
+}
+
+#[test]
+fn a_client_that_has_closed_its_side_gets_all_responses() {
+    let (asked, answer) = offset_fetch(1, &[4000; 5]);
+    let answers = answer.repeat(10);
+    let client = Socket::default();
+    let broker = Socket::default();
+    client.unread.borrow_mut().extend(asked.repeat(10));
+    client.is_closed.replace(true);
+    let mut memory = Memory::new();
+    let mut run = pin!(Relay::new(&mut memory, advertise, |_| {}).run((&client, &client), (&broker, &broker)));
+    let mut poll = || run.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+    for chunk in answers.chunks(500) {
+        assert_eq!(poll(), Poll::Pending);
+        broker.unread.borrow_mut().extend(chunk);
+    }
+    assert_eq!(poll(), Poll::Ready(Ok(())));
+    assert!(broker.received.take() == asked.repeat(10) && client.received.take() == answers);
 }
 
 #[test]
