@@ -106,9 +106,12 @@ impl<'m> Requests<'m> {
             Err(CorrelationError::Full) => return Ok(false),
             Err(error) => return Err(RelayError::Correlation(Peer::Client, error)),
         };
-        let is_cut = PREFIX + start.content.len() < start.size;
-        if !is_token && is_cut && gets_response(start.content).is_none() {
-            return Err(RelayError::RequestBufferTooSmall { size: self.client.window.capacity() });
+        // Without its header, a request passes for a SASL token. Without its `acks`, it may not get the response that the table awaits.
+        let is_unread = if is_token { is_known_request(&start) } else { gets_response(start.content).is_none() };
+        if is_unread {
+            let is_cut = PREFIX + start.content.len() < start.size;
+            let size = self.client.window.capacity();
+            return Err(if is_cut { RelayError::RequestBufferTooSmall { size } } else { RelayError::InvalidRequest });
         }
         self.state = match mask_api_versions(self.client.window.unread()).filter(|_| !is_token) {
             Some(masked_start) => {
@@ -147,6 +150,11 @@ fn unsupported(start: &FrameStart<'_>) -> Option<RequestPreamble> {
     let request = RequestHeaderView::preamble(start.content).ok()?;
     let is_supported = request.api_key == ApiKey::API_VERSIONS || request.api_key.has_version(request.api_version);
     (!is_supported).then_some(request)
+}
+
+/// Whether the frame starts with a known API and version.
+fn is_known_request(start: &FrameStart<'_>) -> bool {
+    RequestHeaderView::preamble(start.content).is_ok_and(|request| request.api_key.has_version(request.api_version))
 }
 
 /// The group ID of an OffsetFetch request up to version 7. `None` for other frames, and if the ID is too long.

@@ -252,6 +252,29 @@ fn the_acks_of_a_produce_request_have_to_fit() {
     assert_eq!(exchange(&request(&produce, 9), &[]).result, Err(RelayError::RequestBufferTooSmall { size: 3072 }));
 }
 
+/// Kafka reads this length as 0. It sends no response, so the next response would pass for that of Produce.
+#[test]
+fn a_produce_request_with_unreadable_acks_is_not_forwarded() {
+    let produce = b"\0\0\0\x18\0\0\0\x09\0\0\0\x05\xff\xff\0\x80\x80\x80\x80\x10\0\0\0\0\0\0\x01\0";
+    let relayed = exchange(produce, &[]);
+    assert_eq!(relayed.result, Err(RelayError::InvalidRequest));
+    assert!(relayed.to_broker.is_empty());
+}
+
+/// Its response would pass for a token too, with the broker's addresses.
+#[test]
+fn a_request_with_a_long_header_does_not_pass_for_a_sasl_token() {
+    let handshake = request(&SaslHandshakeRequest::default(), 0);
+    let agreed = response(&SaslHandshakeResponse::default(), 0);
+    let mut asked = Vec::new();
+    let client_id = "x".repeat(3100);
+    frame::append_request(&MetadataRequest::all_topics(), 9, 6, Some(client_id.as_str().into()), &mut asked).unwrap();
+    let relayed =
+        converse(&[(Peer::Client, &handshake), (Peer::Broker, &agreed), (Peer::Client, &asked)], Peer::Broker);
+    assert_eq!(relayed.result, Err(RelayError::RequestBufferTooSmall { size: 3072 }));
+    assert_eq!(relayed.to_broker, handshake);
+}
+
 #[test]
 fn the_ninth_request_waits_for_a_response() {
     let (asked, answer) = (request(&HeartbeatRequest::default(), 4), response(&HeartbeatResponse::default(), 4));
