@@ -9,11 +9,13 @@
 
 use embedded_io_adapters::tokio_1::FromTokio;
 use kafka_view::messages::offset_fetch::CommittedOffset;
+use kafka_view::messages::share_fetch::AcquiredRecordsView;
 use kafka_view::relay::{Memory, Relay, Report};
 use kafka_view::rewrite::Address;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
+use tokio::time::{Duration, sleep};
 
 type Outcome = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 
@@ -30,17 +32,26 @@ async fn main() -> Outcome {
         let port = port_of(id.parse()?, base_port).ok_or("a broker's ID is too large for a port")?;
         listeners.spawn(listen(TcpListener::bind((HOST, port)).await?, broker.to_owned(), base_port));
     }
-    listeners.join_next().await.ok_or(USAGE)??
+    Ok(listeners.join_next().await.ok_or(USAGE)??)
 }
 
 fn port_of(broker_id: i32, base_port: u16) -> Option<u16> {
     base_port.checked_add(broker_id.try_into().ok()?)
 }
 
-async fn listen(listener: TcpListener, broker: String, base_port: u16) -> Outcome {
+async fn listen(listener: TcpListener, broker: String, base_port: u16) {
     loop {
-        let connection = serve(listener.accept().await?.0, broker.clone(), base_port);
-        tokio::spawn(async { connection.await.unwrap_or_else(|error| eprintln!("{error}")) });
+        match listener.accept().await {
+            Ok((client, _)) => {
+                let connection = serve(client, broker.clone(), base_port);
+                tokio::spawn(async { connection.await.inspect_err(|error| eprintln!("{error}")) });
+            }
+            // The process may be out of file descriptors. Ending it would drop the responses of all open connections.
+            Err(error) => {
+                eprintln!("{error}");
+                sleep(Duration::from_millis(100)).await;
+            }
+        }
     }
 }
 
@@ -60,7 +71,7 @@ fn halves(socket: &mut TcpStream) -> std::io::Result<(FromTokio<ReadHalf<'_>>, F
 fn print(report: Report<'_>) {
     match report {
         Report::Acquired { topic_id, partition_index, range } => {
-            let (first, last, delivery) = (range.first_offset, range.last_offset, range.delivery_count);
+            let AcquiredRecordsView { first_offset: first, last_offset: last, delivery_count: delivery, .. } = range;
             println!("acquired {topic_id}-{partition_index}: offsets {first} to {last}, delivery {delivery}");
         }
         Report::Committed(CommittedOffset { group_id, topic_name, topic_id, partition_index, offset, .. }) => {

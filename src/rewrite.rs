@@ -28,7 +28,7 @@
 //! ```
 //!
 //! Every proxy also has to replace the addresses of brokers ([`Field::address`]), and keep clients to versions that it can read
-//! ([`narrow_api_versions`], [`refuse_api_versions`]).
+//! ([`narrow_api_versions`], [`refuse_api_versions`]). A [`Relay`](crate::relay::Relay) does both for you.
 
 mod address;
 mod draft;

@@ -312,6 +312,21 @@ impl<'a> OffsetFetchRequestTopicView<'a> {
     }
 }
 
+impl<'a> OffsetFetchResponsePartitionsView<'a> {
+    /// The same fields in the struct that this one replaces in version 8.
+    pub(crate) fn single(&self) -> OffsetFetchResponsePartitionView<'a> {
+        OffsetFetchResponsePartitionView {
+            partition_index: self.partition_index,
+            committed_offset: self.committed_offset,
+            committed_leader_epoch: self.committed_leader_epoch,
+            metadata: self.metadata,
+            error_code: self.error_code,
+            tag_section: self.tag_section,
+            ..Default::default()
+        }
+    }
+}
+
 impl<'a> OffsetFetchResponseView<'a> {
     /// Iterates over the partitions of all groups and topics, in any version. The [crate's tour](crate#tour) has an
     /// example.
@@ -400,7 +415,7 @@ impl<'a> Iterator for CommittedOffsets<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct CommittedOffset<'a> {
-    /// The group ID; `None` up to version 7, where it is the one group of the request.
+    /// The group ID. Up to version 7, the response has none, so this is `None` unless a relay supplies it from the request.
     pub group_id: Option<Str<'a>>,
     /// The topic name; `None` from version 10, or if it is empty.
     pub topic_name: Option<Str<'a>>,

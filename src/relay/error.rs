@@ -37,8 +37,8 @@ pub enum RelayError {
     Invalid(Peer, DecodeError),
     /// The peer sent a frame that does not fit into the conversation.
     Correlation(Peer, CorrelationError),
-    /// The client sent a request that the relay has not offered, or it does not speak Kafka's protocol. The request was not
-    /// forwarded, because the relay could not read the response.
+    /// The client used an API or a version that the relay has not offered, or does not speak Kafka's protocol. The relay did not
+    /// forward the request, because it could not have read the response.
     UnsupportedRequest {
         /// The API.
         api_key: ApiKey,
@@ -86,7 +86,10 @@ impl fmt::Display for RelayError {
             RelayError::Invalid(peer, error) => write!(f, "{peer} sent an invalid message: {error}"),
             RelayError::Correlation(peer, error) => write!(f, "{peer} sent an unexpected frame: {error}"),
             RelayError::UnsupportedRequest { api_key, version } => {
-                write!(f, "the client sent an unsupported request: API {api_key}, version {version}")
+                write!(
+                    f,
+                    "the client does not speak Kafka's protocol, or uses an unknown version: API {api_key}, version {version}"
+                )
             }
             RelayError::InvalidRequest => {
                 f.write_str("the client sent a request whose header or transactional ID is invalid")

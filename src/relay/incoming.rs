@@ -20,7 +20,7 @@ pub(super) struct FrameStart<'w> {
     /// The received bytes after the length prefix.
     pub(super) content: &'w [u8],
     /// Whether the window has the whole frame, or as much of it as it can hold.
-    pub(super) is_complete: bool,
+    pub(super) is_ready: bool,
 }
 
 impl<'m> Incoming<'m> {
@@ -42,8 +42,8 @@ impl<'m> Incoming<'m> {
         let len = frame::length(unread, FrameKind::Raw, usize::MAX);
         let len = len.map_err(|error| RelayError::Invalid(self.peer, error))?;
         let size = PREFIX + len;
-        let is_complete = unread.len() >= size.min(self.window.capacity());
-        Ok(Some(FrameStart { size, content: rest.get(..len).unwrap_or(rest), is_complete }))
+        let is_ready = unread.len() >= size.min(self.window.capacity());
+        Ok(Some(FrameStart { size, content: rest.get(..len).unwrap_or(rest), is_ready }))
     }
 
     /// Whether the peer has closed its connection, and all of its bytes have left.
@@ -56,7 +56,7 @@ impl<'m> Incoming<'m> {
         if self.is_closed { Err(RelayError::Truncated(self.peer)) } else { Ok(()) }
     }
 
-    /// Takes the received bytes among the `left` ones of a frame, and subtracts them. `None` if more have to arrive.
+    /// Takes up to `left` received bytes, and subtracts their number from `left`. Returns `None` if none have arrived.
     pub(super) fn pass(&mut self, left: &mut usize) -> Result<Option<&[u8]>, RelayError> {
         let len = self.window.unread().len().min(*left);
         if len == 0 {

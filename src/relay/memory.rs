@@ -10,7 +10,9 @@
 /// | `RESPONSES`, which exists twice | 10,240 | an ApiVersions response; a list of addresses, before and after the change | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
 /// | `OBSERVER` | 4,160 | a partition with its error messages, or with its committed offset's metadata of 4,096 bytes | [`Report::Missed`](super::Report::Missed) |
 ///
-/// The default has room for about 200 addresses. A FindCoordinator response has one for each group that an admin tool asks about.
+/// An address takes about 16 bytes plus its host. A FindCoordinator response has an address and the group ID for each group that an admin
+/// tool asks about, so the default has room for 100 to 200 groups. Whatever the sizes, a group ID of more than 255 bytes in an OffsetFetch
+/// causes `Report::Missed`.
 ///
 /// Produce, Fetch, ShareFetch and ShareAcknowledge responses can end with the addresses of new leaders. If the changed addresses do not
 /// fit, they are left out, and the client asks for them with a Metadata request.

@@ -2,7 +2,7 @@
 
 use crate::messages::offset_fetch::CommittedOffset;
 use crate::messages::share_fetch::AcquiredRecordsView;
-use crate::{ApiKey, BrokerError, DecodeError, ErrorCode, Str, Uuid};
+use crate::{ApiKey, DecodeError, ErrorCode, Str, Uuid};
 
 /// Something that a relay has seen in a ShareFetch, OffsetFetch or Metadata response. Reports come in wire order.
 ///
@@ -44,7 +44,8 @@ pub enum Report<'a> {
         code: ErrorCode,
     },
     /// A ShareFetch response had a throttle time, but neither an acquired range nor an error for the whole request. The broker may
-    /// have dropped records and still counted their delivery. This is the response's last report.
+    /// have dropped records and still counted their delivery. An idle fetch over a quota looks the same. This is the response's last
+    /// report.
     Throttled {
         /// The throttle time in milliseconds.
         throttle_time_ms: i32,
@@ -57,7 +58,7 @@ pub enum Report<'a> {
         /// The group ID.
         group_id: Str<'a>,
         /// The error.
-        error: BrokerError,
+        code: ErrorCode,
     },
     /// A topic of a Metadata response. ShareFetch, and OffsetFetch from version 10, identify topics only by ID.
     Topic {
@@ -85,7 +86,8 @@ pub enum MissCause {
         /// The size of the buffer in bytes.
         size: usize,
     },
-    /// A group ID or a topic name of an OffsetFetch has more than 255 bytes, or the group ID lies beyond the buffer `REQUESTS`.
+    /// A group ID or a topic name in an OffsetFetch request or response has more than 255 bytes, or the request's header and group ID
+    /// do not fit into the buffer `REQUESTS`.
     NameTooLong,
     /// The response is invalid. The offset counts from the start of its body.
     Invalid(DecodeError),

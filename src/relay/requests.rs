@@ -92,7 +92,7 @@ impl<'m> Requests<'m> {
         if self.client.window.unread().starts_with(&TLS_HANDSHAKE) {
             return Err(RelayError::TlsClient);
         }
-        Ok(self.client.frame_start()?.is_some_and(|start| start.is_complete || unsupported(&start).is_some()))
+        Ok(self.client.frame_start()?.is_some_and(|start| start.is_ready || unsupported(&start).is_some()))
     }
 
     /// Enters the next frame into the table. Returns `false` if the table is full.
@@ -123,7 +123,7 @@ impl<'m> Requests<'m> {
         Ok(true)
     }
 
-    /// Returns the next step, without the table. A frame that can begin has to wait.
+    /// Returns the next step that does not need the table, or `Wait` if the next frame has to enter the table first.
     pub(super) fn step(&mut self) -> Result<RequestStep<'_>, RelayError> {
         if self.can_begin()? {
             return Ok(RequestStep::Wait);
@@ -145,7 +145,9 @@ impl<'m> Requests<'m> {
     }
 }
 
-/// The request in this frame, if this crate could not read its response. A broker refuses unknown versions of ApiVersions readably.
+/// The request in this frame, if this crate could not read its response.
+///
+/// ApiVersions passes in any version, because a broker refuses an unknown one in the layout of version 0.
 fn unsupported(start: &FrameStart<'_>) -> Option<RequestPreamble> {
     let request = RequestHeaderView::preamble(start.content).ok()?;
     let is_supported = request.api_key == ApiKey::API_VERSIONS || request.api_key.has_version(request.api_version);

@@ -105,7 +105,7 @@ where
     /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it.
     pub(super) fn can_begin(&self) -> Result<bool, RelayError> {
         let State::BetweenFrames = self.state else { return Ok(false) };
-        Ok(self.broker.frame_start()?.is_some_and(|start| start.is_complete))
+        Ok(self.broker.frame_start()?.is_some_and(|start| start.is_ready))
     }
 
     /// Matches the next frame to its request. It calls none of the user's closures, because the table may be locked.

@@ -178,8 +178,8 @@ impl ChunkedRewrite {
         self.left -= n.min(self.passing());
     }
 
-    /// Takes the next bytes from the window, or asks for more. Changed bytes come from `out`, which should be at least as large as
-    /// the window. It then only has to hold the changed frame up to its last change.
+    /// Takes the next bytes from the window, or asks for more. Changed bytes come from `out`, which has to hold the changed frame
+    /// up to its last change. Make it at least as large as the window.
     ///
     /// The rewriter sees the selected fields again if it needs more bytes than there were. All attempts together take at most three
     /// times as long as the last one. Elements cannot be added in chunks, so only rewriters made from a closure are accepted, not those

@@ -111,7 +111,7 @@ fn summary(report: Report<'_>) -> String {
             format!("group of {}, metadata of {}", group.len(), metadata.len())
         }
         Report::AcknowledgementFailed { code, .. } => format!("not acknowledged: {code}"),
-        Report::OffsetFetchFailed { group_id, error } => format!("{group_id}: {error}"),
+        Report::OffsetFetchFailed { group_id, code } => format!("{group_id}: {code}"),
         other => format!("{other:?}"),
     }
 }
@@ -358,8 +358,7 @@ fn the_error_of_a_group_follows_its_partitions() {
     let groups =
         [good, OffsetFetchResponseGroup { group_id: "bad".into(), error_code: ErrorCode::NOT_COORDINATOR, ..good }];
     let answer = response(&OffsetFetchResponse { groups: (&groups).into(), ..Default::default() }, 9);
-    let expected =
-        ["group of 1, metadata of 0", "group of 3, metadata of 0", "bad: groups[1] failed with NOT_COORDINATOR"];
+    let expected = ["group of 1, metadata of 0", "group of 3, metadata of 0", "bad: NOT_COORDINATOR"];
     assert_eq!(reports(&request(&OffsetFetchRequest::new(&[]), 9), &answer), expected);
 }
 

@@ -109,13 +109,17 @@ impl<'h> Case<'h> {
         let relay = Relay::new(memory, advertise, |report| reports.borrow_mut().push(Seen::from(report)));
         let (mut requests, mut responses, mut in_flight) = relay.split();
         let from_client: Vec<u8> = self.exchanges.iter().flat_map(|exchange| exchange.request.clone()).collect();
-        let (mut client, mut broker) = (&from_client[..], &[][..]);
+        let mut client = &from_client[..];
+        let mut broker = &[][..];
         let mut from_broker = Vec::new();
-        let (mut rng, mut outcome, mut frame) = (Rng::new(self.seed.into()), Outcome::default(), Vec::new());
+        let mut rng = Rng::new(self.seed.into());
+        let mut outcome = Outcome::default();
+        let mut frame = Vec::new();
         let max_chunk = [1, 7, 100, 100_000][usize::from(self.seed % 4)];
         // Some brokers are slow, so that the table fills.
         let turns_of_client = if self.seed & 4 == 0 { 2 } else { 30 };
-        let (mut asked, mut answered) = (0, 0);
+        let mut asked = 0;
+        let mut answered = 0;
         self.exchanges.iter().for_each(|exchange| from_broker.extend(&exchange.response));
         let mut broker_end = 0;
         let mut is_client_idle = false;

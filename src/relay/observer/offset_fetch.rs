@@ -2,18 +2,15 @@
 
 use super::stream::{Observe, Reporter};
 use crate::messages::offset_fetch::{
-    CommittedOffset, OffsetFetchResponseEvent as Event, OffsetFetchResponsePartitionView,
-    OffsetFetchResponsePartitionsView, OffsetFetchResponseView,
+    CommittedOffset, OffsetFetchResponseEvent as Event, OffsetFetchResponsePartitionView, OffsetFetchResponseView,
 };
 use crate::relay::report::{MissCause, Report};
 use crate::relay::requests_in_flight::{Name, copy_name};
-use crate::{ErrorCode, ErrorScope, Str, Uuid};
+use crate::{ErrorCode, Str, Uuid};
 
 /// The current group and topic. Their names have left the window by the time that their partitions arrive.
 pub(super) struct OffsetFetch {
     group_id: Name,
-    /// The position of the group in the response.
-    position: usize,
     topic_name: Name,
     topic_id: Uuid,
 }
@@ -22,7 +19,7 @@ impl OffsetFetch {
     /// Starts on a response. Up to version 7, it needs the group ID of the request.
     pub(super) fn new(version: i16, group_id: Option<Name>) -> Result<Self, MissCause> {
         let group_id = if version <= 7 { group_id.ok_or(MissCause::NameTooLong)? } else { Name::new() };
-        Ok(OffsetFetch { group_id, position: 0, topic_name: Name::new(), topic_id: Uuid::ZERO })
+        Ok(OffsetFetch { group_id, topic_name: Name::new(), topic_id: Uuid::ZERO })
     }
 
     fn group_id(&self) -> Str<'_> {
@@ -35,9 +32,9 @@ impl OffsetFetch {
         observe(Report::Committed(CommittedOffset::new(Some(self.group_id()), topic_name, self.topic_id, &partition)));
     }
 
-    fn report_error(&self, scope: ErrorScope, code: Option<ErrorCode>, observe: Observe<'_>) {
-        if let Some(Err(error)) = code.map(|code| scope.check(code)) {
-            observe(Report::OffsetFetchFailed { group_id: self.group_id(), error });
+    fn report_error(&self, code: Option<ErrorCode>, observe: Observe<'_>) {
+        if let Some(code) = code.filter(|code| !code.is_ok()) {
+            observe(Report::OffsetFetchFailed { group_id: self.group_id(), code });
         }
     }
 }
@@ -47,13 +44,10 @@ impl Reporter for OffsetFetch {
 
     fn event(&mut self, event: Event<'_>, observe: Observe<'_>) -> Result<(), MissCause> {
         match event {
-            Event::OffsetFetchResponse(response) => {
-                self.report_error(ErrorScope::Request, response.error_code(), observe)
-            }
+            Event::OffsetFetchResponse(response) => self.report_error(response.error_code(), observe),
             Event::OffsetFetchResponseGroup(group) => {
                 remember(group.group_id(), &mut self.group_id)?;
-                self.report_error(ErrorScope::Group { position: self.position }, group.error_code(), observe);
-                self.position = self.position.saturating_add(group.is_end().into());
+                self.report_error(group.error_code(), observe);
             }
             Event::OffsetFetchResponseTopic(topic) => remember(topic.name(), &mut self.topic_name)?,
             Event::OffsetFetchResponseTopics(topic) => {
@@ -62,7 +56,7 @@ impl Reporter for OffsetFetch {
             }
             Event::OffsetFetchResponsePartition(partition) => self.report_partition(partition.whole(), observe),
             Event::OffsetFetchResponsePartitions(partition) => {
-                self.report_partition(partition.whole().map(in_single_layout), observe);
+                self.report_partition(partition.whole().map(|partition| partition.single()), observe);
             }
         }
         Ok(())
@@ -75,15 +69,4 @@ fn remember(name: Option<Str<'_>>, copy: &mut Name) -> Result<(), MissCause> {
         *copy = copy_name(name).ok_or(MissCause::NameTooLong)?;
     }
     Ok(())
-}
-
-/// The same fields in the struct that versions up to 7 use.
-fn in_single_layout(partition: OffsetFetchResponsePartitionsView<'_>) -> OffsetFetchResponsePartitionView<'_> {
-    let mut single = OffsetFetchResponsePartitionView::default();
-    single.partition_index = partition.partition_index;
-    single.committed_offset = partition.committed_offset;
-    single.committed_leader_epoch = partition.committed_leader_epoch;
-    single.metadata = partition.metadata;
-    single.error_code = partition.error_code;
-    single
 }

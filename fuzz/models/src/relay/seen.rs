@@ -26,7 +26,7 @@ pub enum Seen {
         leader_epoch: Option<i32>,
         metadata: Option<Vec<u8>>,
     },
-    OffsetFetchFailed(Vec<u8>, ErrorScope, ErrorCode),
+    OffsetFetchFailed(Vec<u8>, ErrorCode),
     Topic(Topic),
     Missed(MissCause),
 }
@@ -68,9 +68,7 @@ impl From<Report<'_>> for Seen {
                 leader_epoch: committed.leader_epoch,
                 metadata: committed.metadata.map(owned),
             },
-            Report::OffsetFetchFailed { group_id, error } => {
-                Seen::OffsetFetchFailed(owned(group_id), error.scope, error.code)
-            }
+            Report::OffsetFetchFailed { group_id, code } => Seen::OffsetFetchFailed(owned(group_id), code),
             Report::Topic { topic_name, topic_id } => Seen::Topic(Topic(topic_name.map(owned), topic_id)),
             Report::Missed { cause, .. } => Seen::Missed(cause),
             other => panic!("the model does not know {other:?}"),
@@ -144,16 +142,16 @@ fn in_offset_fetch(response: &OffsetFetchResponseView<'_>, requested_group: &[u8
         }
     }
     if let Some(code) = failure(response.error_code) {
-        seen.push(Seen::OffsetFetchFailed(requested_group.to_vec(), ErrorScope::Request, code));
+        seen.push(Seen::OffsetFetchFailed(requested_group.to_vec(), code));
     }
-    for (position, group) in response.groups.iter().enumerate() {
+    for group in response.groups {
         for topic in group.topics {
             for partition in topic.partitions {
                 seen.push(committed!(group.group_id.as_bytes(), Topic::on_wire(topic.name, topic.topic_id), partition));
             }
         }
         if let Some(code) = failure(group.error_code) {
-            seen.push(Seen::OffsetFetchFailed(owned(group.group_id), ErrorScope::Group { position }, code));
+            seen.push(Seen::OffsetFetchFailed(owned(group.group_id), code));
         }
     }
     seen
