@@ -15,9 +15,6 @@
 //! All protocol state is in the clients, and none in their futures. You can drop any future, for example in a `select!`,
 //! and keep using the client. Each method documents what cancellation means for its arguments.
 
-#[cfg(feature = "x509")]
-#[doc(hidden)]
-pub mod basic_constraints;
 mod cluster;
 mod connection;
 mod consumer;
@@ -37,6 +34,9 @@ mod flash;
 mod group;
 #[cfg(feature = "std")]
 mod host;
+#[cfg(feature = "x509")]
+#[doc(hidden)]
+pub mod issuer;
 #[cfg(feature = "tokio")]
 mod jobs;
 #[cfg(feature = "std")]

@@ -4,7 +4,7 @@ use crate::algorithms;
 use core::time::Duration;
 use heapless::Vec;
 use kafka_view_client::NetworkError;
-use kafka_view_client::adapters::basic_constraints::may_issue;
+use kafka_view_client::adapters::issuer::may_issue;
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use webpki::{EndEntityCert, Error, KeyUsage};
 

@@ -36,8 +36,8 @@ pub(crate) struct ClientIdentity<'a> {
 }
 
 impl<'a> TlsConfig<'a> {
-    /// Trusts these root CAs, each a certificate in DER. A broker's own self-signed certificate may be one of them. A root with
-    /// `CA:FALSE` matches only itself.
+    /// Trusts these root CAs, each a certificate in DER. A broker's own self-signed certificate may be one of them. A root that
+    /// is not marked as a CA matches only itself.
     pub const fn new(roots: &'a [&'a [u8]]) -> Self {
         TlsConfig { roots, date_policy: DatePolicy::Required, identity: None }
     }

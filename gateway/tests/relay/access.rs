@@ -252,19 +252,21 @@ fn a_reload_ends_only_the_connections_whose_certificates_it_refuses() {
 }
 
 #[test]
-fn a_client_ca_with_ca_false_admits_only_itself() {
+fn a_client_ca_that_is_not_a_ca_admits_only_itself() {
     let (site, broker) = (Site::new(), Broker::start());
-    let mut device = subject("device", DAY);
-    device.params.is_ca = rcgen::IsCa::ExplicitNoCa;
-    let device = Identity::self_signed(device);
-    let clients = [&device, &device.issue(subject("admin", DAY)), &site.ca.issue(subject("service", DAY))];
-    for (trusted, expected) in
-        [(device.pem(), [true, false, false]), (device.pem() + &site.ca.pem(), [true, false, true])]
-    {
-        site.files.write("ca.pem", trusted);
-        let gateway = Gateway::start(&broker.address, &site.mtls);
-        assert_eq!(clients.map(|client| site.connect(gateway.port, client).is_some()), expected);
-        gateway.wait_for("CA:FALSE");
+    for is_ca in [rcgen::IsCa::ExplicitNoCa, rcgen::IsCa::NoCa] {
+        let mut device = subject("device", DAY);
+        device.params.is_ca = is_ca;
+        let device = Identity::self_signed(device);
+        let clients = [&device, &device.issue(subject("admin", DAY)), &site.ca.issue(subject("service", DAY))];
+        for (trusted, expected) in
+            [(device.pem(), [true, false, false]), (device.pem() + &site.ca.pem(), [true, false, true])]
+        {
+            site.files.write("ca.pem", trusted);
+            let gateway = Gateway::start(&broker.address, &site.mtls);
+            assert_eq!(clients.map(|client| site.connect(gateway.port, client).is_some()), expected, "{is_ca:?}");
+            gateway.wait_for("is not a CA");
+        }
     }
 }
 

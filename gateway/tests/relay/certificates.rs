@@ -271,7 +271,7 @@ fn a_trusted_certificate_with_ca_false_vouches_for_no_other_broker() {
     let issued = pinned.issue(Entity::leaf(Key::P256, &["localhost"]));
     site.0.write("issued.pem", issued.pem());
     site.0.write("broker.key", issued.key_pem());
-    site.connect("localhost", "issued.pem", "pinned.pem").0.wait_for("CA:FALSE");
+    site.connect("localhost", "issued.pem", "pinned.pem").0.wait_for("is not a CA");
 }
 
 #[test]

@@ -6,7 +6,9 @@ use crate::scripted::Message::{Certificate, CertificateVerify, EmptyCertificate,
 use crate::scripted::{Framing, HONEST, Scripted};
 use crate::server::{Echo, Server, rustls_verdict};
 use kafka_view_client::NetworkError::{self, *};
-use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, NameConstraints, date_time_ymd};
+use rcgen::{
+    BasicConstraints, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa, KeyUsagePurpose, NameConstraints, date_time_ymd,
+};
 use rustls::{CertificateError, Error};
 use test_certificates::{Entity, Key};
 
@@ -281,14 +283,19 @@ fn a_self_signed_certificate_can_be_its_own_root() {
 
 /// rustls takes every root for a CA.
 #[test]
-fn a_root_with_ca_false_vouches_for_no_other_certificate() {
+fn a_root_that_is_not_a_ca_vouches_for_no_other_certificate() {
     for mut pki in [Pki::new(Key::P256, vec![Entity::ca("Root", Key::P256)]), Pki::private_ca()] {
         let authority = pki.root();
-        pki.entities[pki.trusted].params.is_ca = IsCa::NoCa;
-        assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Ok(()));
-        pki.entities[pki.trusted].params.is_ca = IsCa::ExplicitNoCa;
-        assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Err(TlsInvalidCertificate));
-        assert_eq!(Device::trusting(&[&pki.root(), &authority]).ping(Echo::new(&pki)), Ok(()));
+        for (is_ca, key_usages) in [
+            (IsCa::NoCa, vec![]),
+            (IsCa::ExplicitNoCa, vec![KeyUsagePurpose::KeyCertSign]),
+            (IsCa::Ca(BasicConstraints::Unconstrained), vec![KeyUsagePurpose::DigitalSignature]),
+        ] {
+            pki.entities[pki.trusted].params.is_ca = is_ca;
+            pki.entities[pki.trusted].params.key_usages = key_usages;
+            assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), Err(TlsInvalidCertificate), "{is_ca:?}");
+            assert_eq!(Device::trusting(&[&pki.root(), &authority]).ping(Echo::new(&pki)), Ok(()));
+        }
     }
 }
 

@@ -29,8 +29,8 @@ use std::{format, io};
 /// provider of rustls if the program has installed one, and otherwise ring. Errors never quote a key.
 ///
 /// To trust a broker with a self-signed certificate, name that certificate as the CA. Its dates and its name are still verified.
-/// If it has no subjectAltName, its common name must be the broker's host. A trusted certificate with `CA:FALSE` matches only
-/// itself.
+/// If it has no subjectAltName, its common name must be the broker's host. A trusted certificate that is not marked as a CA
+/// matches only itself.
 ///
 /// If a handshake fails, the [`ClientError`](crate::ClientError) gives the cause and the remedy. Without a `Client`, pass the
 /// settings to `with_tls` of a network, whose `last_error` gives the same explanation.

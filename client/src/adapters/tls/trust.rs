@@ -2,7 +2,7 @@
 
 use super::diagnosis::Defect;
 use super::pem::Pem;
-use crate::adapters::basic_constraints::may_issue;
+use crate::adapters::issuer::may_issue;
 use rustls::pki_types::CertificateDer;
 use rustls::{Error, RootCertStore};
 use std::io;
@@ -50,7 +50,7 @@ impl TrustedCertificates {
     }
 }
 
-/// Verifies chains with rustls's verifier `V`, for a server or a client. A trusted certificate with `CA:FALSE` matches only itself.
+/// Verifies chains with rustls's verifier `V`, for a server or a client. A trusted certificate that is not a CA matches only itself.
 #[derive(Debug)]
 pub struct ChainVerifier<V: ?Sized> {
     /// The verifier that treats every trusted certificate as a CA.

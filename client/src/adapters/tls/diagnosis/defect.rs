@@ -34,7 +34,7 @@ pub enum Defect {
     /// The certificate has CA:TRUE, and is known to come from another CA.
     IssuedAuthority,
     UnknownIssuer,
-    /// The chain ends at a trusted certificate with CA:FALSE.
+    /// The chain ends at a trusted certificate that may not issue others.
     IssuerIsNoAuthority,
     Signature,
     /// The peer's signature in the handshake does not match the certificate's public key.
@@ -87,9 +87,9 @@ impl Defect {
             Defect::UnknownIssuer => {
                 "is signed by an unknown authority, or comes without its intermediate certificates".into()
             }
-            Defect::IssuerIsNoAuthority => "is signed by a trusted certificate with the basic constraint CA:FALSE, which \
-                                            matches only itself: reissue the signer's certificate with CA:TRUE, or if this \
-                                            one is self-signed, trust it instead"
+            Defect::IssuerIsNoAuthority => "is signed by a trusted certificate that is not a CA, and so matches only itself: \
+                                            reissue the signer's certificate with CA:TRUE and the key usage keyCertSign, \
+                                            or if this one is self-signed, trust it instead"
                 .into(),
             Defect::Signature => "has a signature that does not verify: another authority of the same name signed it, \
                                   or an RSA key has fewer than 2048 bits"

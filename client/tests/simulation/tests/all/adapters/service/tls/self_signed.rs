@@ -190,20 +190,21 @@ fn a_certificate_from_a_ca_with_ca_true_is_to_be_reissued_by_that_ca() {
 }
 
 #[test]
-fn a_trusted_certificate_with_ca_false_vouches_for_no_other() {
+fn a_trusted_certificate_that_is_not_a_ca_vouches_for_no_other() {
     let authority = Authority::new();
     let connect = |trusted: &str, broker: &Identity| {
         let port = serve_identity(&broker.pem(), &broker.key_pem(), &TLS13);
         on_both(&Tls::from_ca_pem(trusted.as_bytes()).unwrap(), port, 1)
     };
     for params in kinds("other.example") {
+        let is_ca = matches!(params.is_ca, IsCa::Ca(_));
         for signer in [Identity::self_signed(with_new_key(&params)), authority.0.issue(with_new_key(&params))] {
             let issued = signer.issue(Entity::new("leaf", Key::P256, &[HOST]));
             let bundle = signer.pem() + &authority.0.pem();
             for trusted in [&signer.pem(), &bundle] {
                 match connect(trusted, &issued) {
-                    Ok(()) => assert_ne!(params.is_ca, IsCa::ExplicitNoCa),
-                    Err(error) => assert!(params.is_ca == IsCa::ExplicitNoCa && error.contains("CA:FALSE"), "{error}"),
+                    Ok(()) => assert!(is_ca, "{:?}", params.is_ca),
+                    Err(error) => assert!(!is_ca && error.contains("is not a CA"), "{error}"),
                 }
             }
             assert_eq!(connect(&bundle, &authority.issue(HOST)), Ok(()));

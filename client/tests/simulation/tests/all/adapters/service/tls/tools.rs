@@ -72,6 +72,52 @@ fn keytools_default_self_signed_certificate_is_accepted() {
     site.load_identity("store.pem", "store.key").unwrap();
     site.sh("cp store.pem broker.pem; cp store.key broker.key");
     assert_eq!(site.connect("store.pem"), Ok(()));
+
+    site.sh("openssl req -new -key ca.key -subj /CN=other -out csr; cp ca.key broker.key");
+    site.sh(&issue_for_localhost("store"));
+    let error = site.connect("store.pem").unwrap_err();
+    assert!(error.contains("is not a CA"), "{error}");
+}
+
+#[test]
+#[ignore = "needs openssl"]
+fn a_trusted_certificate_may_issue_exactly_if_openssl_lets_it() {
+    let site = Site::new("issuers");
+    site.sh("openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout signer.key -subj /CN=signer -out signer.csr");
+    for issuer in ["-key signer.key", "-CA ca.pem -CAkey ca.key"] {
+        let request = format!("-in signer.csr {issuer} -out signer.pem");
+        let version_1 = format!("openssl req -x509v1 -config /dev/null {request} || openssl x509 -req {request}");
+        let version_3 = [
+            "subjectKeyIdentifier=hash",
+            "keyUsage=keyCertSign",
+            "keyUsage=digitalSignature",
+            "basicConstraints=CA:TRUE",
+            "basicConstraints=CA:TRUE keyUsage=digitalSignature,keyCertSign",
+            "basicConstraints=CA:TRUE keyUsage=digitalSignature,cRLSign",
+            "basicConstraints=CA:FALSE keyUsage=keyCertSign",
+        ]
+        .map(|extensions| format!("printf '%s\\n' {extensions} > ext; openssl x509 -req {request} -extfile ext"));
+        for make in version_3.iter().chain([&version_1]) {
+            site.sh(make);
+            site.sh(&issue_for_localhost("signer"));
+            let verify = "openssl verify -partial_chain -CAfile signer.pem broker.pem";
+            match site.connect("signer.pem") {
+                Ok(()) => site.sh(verify),
+                Err(error) => {
+                    assert!(error.contains("is not a CA"), "{make}: {error}");
+                    site.sh(&format!("{verify} 2>&1 | grep 'invalid CA certificate'"));
+                }
+            }
+        }
+    }
+}
+
+/// The script with which `SIGNER.pem` and `SIGNER.key` issue `broker.pem`.
+fn issue_for_localhost(signer: &str) -> String {
+    format!(
+        "echo subjectAltName=DNS:localhost > ext
+        openssl x509 -req -in csr -CA {signer}.pem -CAkey {signer}.key -extfile ext -out broker.pem"
+    )
 }
 
 #[test]
