@@ -87,6 +87,7 @@ pub enum Start {
     /// At this offset.
     Offset(i64),
     /// At the first record with at least this timestamp, in milliseconds since the Unix epoch, or else after the newest.
+    /// Records behind an open transaction count too, although `read_committed` delivers them only once it has ended.
     Timestamp(i64),
 }
 

@@ -93,7 +93,7 @@ impl<'m> LeaderRequests<'m> {
         let partition = &positions.partitions[slot];
         let cursor = &positions.fetcher.cursors[slot];
         if let Some(lookup) = partition.next_offset_lookup() {
-            let read_committed = positions.config().read_committed && !lookup.is_for_high_watermark();
+            let read_committed = positions.config().read_committed && !lookup.ignores_isolation();
             return cursor.can_send_request(now).then_some(LeaderApi::ListOffsets { read_committed });
         }
         let is_in_session =

@@ -32,6 +32,12 @@ pub(super) enum PositionState {
     Unassigned,
     /// The start has to be looked up. It is never [`Start::Offset`].
     AwaitingLookup(Start),
+    /// The second stage of [`Start::Timestamp`]. If no record is that recent, reading starts at `high_watermark`. That offset is
+    /// looked up first, so that a record that arrives between the two lookups is not skipped.
+    AwaitingTimestamp {
+        timestamp: i64,
+        high_watermark: i64,
+    },
     /// The position after the last verified record that was delivered. This is what a commit stores.
     Valid(FetchPosition),
     /// The position belongs to an earlier topic of the same name.
@@ -60,6 +66,10 @@ enum EndQueryStage {
 pub(super) enum ListOffsetsTarget {
     /// The offset at which reading starts.
     Start,
+    /// The high watermark at which reading starts if no record is as recent as a timestamp.
+    TimestampFallback,
+    /// The first record that is as recent as a timestamp.
+    Timestamp,
     /// For the application's query.
     HighWatermark,
     /// For the application's query, with `read_committed`.
@@ -78,10 +88,17 @@ impl ListOffsetsLookup {
     const HIGH_WATERMARK: Self = ListOffsetsLookup { target: ListOffsetsTarget::HighWatermark, timestamp: LATEST };
     const LAST_STABLE_OFFSET: Self =
         ListOffsetsLookup { target: ListOffsetsTarget::LastStableOffset, timestamp: LATEST };
+    const TIMESTAMP_FALLBACK: Self =
+        ListOffsetsLookup { target: ListOffsetsTarget::TimestampFallback, timestamp: LATEST };
 
     /// Whether the request has to see past open transactions, whatever the consumer's isolation level.
-    pub fn is_for_high_watermark(&self) -> bool {
-        self.target == ListOffsetsTarget::HighWatermark
+    pub fn ignores_isolation(&self) -> bool {
+        match self.target {
+            ListOffsetsTarget::TimestampFallback | ListOffsetsTarget::Timestamp | ListOffsetsTarget::HighWatermark => {
+                true
+            }
+            ListOffsetsTarget::Start | ListOffsetsTarget::LastStableOffset => false,
+        }
     }
 
     const fn start_at(timestamp: i64) -> Self {
@@ -111,7 +128,18 @@ impl AssignedPartition {
     pub fn position(&self) -> Option<FetchPosition> {
         match self.state {
             PositionState::Valid(position) | PositionState::TopicRecreated(position) => Some(position),
-            PositionState::Unassigned | PositionState::AwaitingLookup(_) => None,
+            PositionState::Unassigned | PositionState::AwaitingLookup(_) | PositionState::AwaitingTimestamp { .. } => {
+                None
+            }
+        }
+    }
+
+    /// The start whose offset is being looked up, if any.
+    pub fn pending_start(&self) -> Option<Start> {
+        match self.state {
+            PositionState::AwaitingLookup(start) => Some(start),
+            PositionState::AwaitingTimestamp { timestamp, .. } => Some(Start::Timestamp(timestamp)),
+            PositionState::Unassigned | PositionState::Valid(_) | PositionState::TopicRecreated(_) => None,
         }
     }
 
@@ -135,6 +163,8 @@ impl AssignedPartition {
     pub fn on_topic_recreated(&mut self) {
         if let PositionState::Valid(position) = self.state {
             self.state = PositionState::TopicRecreated(position);
+        } else if let Some(start) = self.pending_start() {
+            self.state = PositionState::AwaitingLookup(start);
         }
     }
 
@@ -235,7 +265,10 @@ impl AssignedPartition {
         match self.state {
             PositionState::AwaitingLookup(Start::Earliest) => Some(ListOffsetsLookup::start_at(EARLIEST)),
             PositionState::AwaitingLookup(Start::Latest) => Some(ListOffsetsLookup::start_at(LATEST)),
-            PositionState::AwaitingLookup(Start::Timestamp(timestamp)) => Some(ListOffsetsLookup::start_at(timestamp)),
+            PositionState::AwaitingLookup(Start::Timestamp(_)) => Some(ListOffsetsLookup::TIMESTAMP_FALLBACK),
+            PositionState::AwaitingTimestamp { timestamp, .. } => {
+                Some(ListOffsetsLookup { target: ListOffsetsTarget::Timestamp, timestamp })
+            }
             PositionState::Unassigned => None,
             _ if self.query.needs_committed => None,
             _ => match self.query.end {
@@ -252,6 +285,13 @@ impl AssignedPartition {
         let lookup = self.next_offset_lookup().unwrap_or(ListOffsetsLookup::HIGH_WATERMARK);
         self.requested_lookup_target = lookup.target;
         lookup.timestamp
+    }
+
+    /// Continues the lookup of a [`Start::Timestamp`] after the high watermark.
+    pub fn on_timestamp_fallback_listed(&mut self, high_watermark: i64) {
+        if let PositionState::AwaitingLookup(Start::Timestamp(timestamp)) = self.state {
+            self.state = PositionState::AwaitingTimestamp { timestamp, high_watermark };
+        }
     }
 
     pub fn requested_lookup_target(&self) -> ListOffsetsTarget {
@@ -282,9 +322,9 @@ mod tests {
 
     #[test]
     fn a_start_is_listed_first_and_the_end_after_the_committed_offset() {
-        let mut partition = starting_at(Start::Timestamp(7));
+        let mut partition = starting_at(Start::Earliest);
         partition.join_offsets_query(true);
-        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::start_at(7)));
+        assert_eq!(partition.next_offset_lookup(), Some(ListOffsetsLookup::start_at(EARLIEST)));
         partition.set_position(FetchPosition::at(1));
         assert_eq!(partition.next_offset_lookup(), None);
         assert!(partition.finish_committed_offset_query());

@@ -296,8 +296,7 @@ impl Consumer<'_> {
         self.assignment.delay_commit_until_discovered(should_commit_start);
         for slot in self.cluster.brokers.topics.partition_slots() {
             let partition = &self.positions.partitions[slot];
-            let waits_for_start =
-                matches!(*partition.state(), PositionState::AwaitingLookup(start) if should_commit_start(start));
+            let waits_for_start = partition.pending_start().is_some_and(should_commit_start);
             self.offsets.set_awaiting_start_offset(slot, waits_for_start);
             let is_repeated = !partition.is_paused() && self.positions.should_commit_unchanged_offsets();
             match *partition.state() {

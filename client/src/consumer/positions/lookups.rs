@@ -5,7 +5,6 @@
 
 use super::Positions;
 use crate::cluster::{BrokerError, Brokers, Context};
-use crate::consumer::config::Start;
 use crate::consumer::partition::{AssignedPartition, ListOffsetsTarget, PositionState};
 use crate::coordination::CommittedOffsetLookup;
 use crate::error::Error;
@@ -138,18 +137,21 @@ impl Positions<'_> {
 
     /// Stores an offset from ListOffsets as the partition's position or as its end offset, whichever was requested.
     ///
-    /// The offset is negative if no record is as recent as the requested timestamp. The partition then starts at its end.
+    /// The offset is negative if no record is as recent as the requested timestamp.
     pub fn on_offset_listed(&mut self, slot: PartitionSlot, offset: i64) {
         let partition = &mut self.partitions[slot];
-        if offset < 0 {
-            if let PositionState::AwaitingLookup(Start::Timestamp(_)) = partition.state() {
-                self.restart(slot, Start::Latest);
-            }
-            return;
-        }
+        let offset = match *partition.state() {
+            _ if offset >= 0 => offset,
+            PositionState::AwaitingTimestamp { high_watermark, .. } => high_watermark,
+            _ => return,
+        };
         let cursor = &mut self.fetcher.cursors[slot];
         match partition.requested_lookup_target() {
-            ListOffsetsTarget::Start => {
+            ListOffsetsTarget::TimestampFallback => {
+                partition.on_timestamp_fallback_listed(offset);
+                cursor.stop_awaiting_response();
+            }
+            ListOffsetsTarget::Start | ListOffsetsTarget::Timestamp => {
                 // If a reset has caused this lookup, the cursor may still hold the error that will tell the application about the
                 // reset. A seek clears the cursor's error, so the error is put back afterwards.
                 let reset = cursor.unreported_reset();

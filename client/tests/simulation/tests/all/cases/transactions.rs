@@ -2,7 +2,7 @@
 
 use super::{ONE_SOCKET, requests, world};
 use client_simulation::app::{ConsumerApp, GroupApp, Size};
-use client_simulation::model::{Profile, Quirk};
+use client_simulation::model::{Fault, Profile, Quirk};
 use client_simulation::{App, BOOTSTRAP};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -195,6 +195,43 @@ fn a_position_inside_an_open_transaction_causes_no_busy_loop() {
             assert_eq!(app.received, [(0, 7), (0, 8)]);
         });
     }
+}
+
+#[test]
+fn a_start_at_a_timestamp_sees_past_an_open_transaction() {
+    for (size, has_recent_records) in [(ON_HEAP, true), (ON_HEAP, false), (ONE_SOCKET, true), (ONE_SOCKET, false)] {
+        ConsumerApp::with(&mut world(1), &config_with_group(), size, Codec::None, |app| {
+            write_around_open_transaction(app);
+            app.run_for(1000);
+            let start = Start::Timestamp(app.world.cluster.unix_ms());
+            if has_recent_records {
+                app.writer.write(app.world, 0, 2);
+            }
+            app.assign(0, start);
+            app.commit().unwrap();
+            assert_eq!(app.world.cluster.partitions[0].commits.last().map(|commit| commit.0), Some(9));
+            if !has_recent_records {
+                app.writer.write(app.world, 0, 2);
+            }
+            app.writer.end_transactions(app.world);
+            app.catch_up();
+            assert_eq!(app.received, [(0, 9), (0, 10)]);
+        });
+    }
+}
+
+#[test]
+fn a_start_at_a_timestamp_skips_no_record_that_arrives_during_the_lookup() {
+    ConsumerApp::with(&mut world(1), &config_with_group(), ONE_SOCKET, Codec::None, |app| {
+        app.writer.write(app.world, 0, 2);
+        app.run_for(1000);
+        app.world.cluster.faults.script(ApiKey::LIST_OFFSETS, [Fault::Stall(1000)]);
+        app.assign(0, Start::Timestamp(app.world.cluster.unix_ms()));
+        app.run_until("one lookup has its answer", |app| app.world.cluster.partitions[0].listed.len() == 1);
+        app.writer.write(app.world, 0, 1);
+        app.catch_up();
+        assert_eq!(app.received, [(0, 2)]);
+    });
 }
 
 #[test]
