@@ -11,6 +11,7 @@
 //! from one provisional record of a streamed batch. Whenever the queue is empty, it returns to the start of its memory.
 
 use super::unreadable::Unreadable;
+use crate::bytes::take_varint;
 use crate::slot::{PartitionSlot, Slot};
 use core::cell::Cell;
 use kafka_view::records::{BatchHeader, HEADER_LEN, Record, RecordPrefix};
@@ -53,6 +54,8 @@ pub(super) struct PendingBufferEntry {
     pub records_len: usize,
     /// The bytes of an unwanted record that have yet to arrive.
     pub skip_len: usize,
+    /// The record count in the batch's header, minus the records that have left the entry.
+    pub remaining_count: i64,
     pub first_unstored: Option<FirstUnstoredRecord>,
 }
 
@@ -212,7 +215,14 @@ impl<'m> RecordBuffer<'m> {
     pub(super) fn start_entry(&mut self, header: &[u8], first_wanted_delta: i64) -> Option<PendingBufferEntry> {
         let header: &[u8; HEADER_LEN] = header.first_chunk()?;
         *self.next_entry_space().first_chunk_mut()? = *header;
-        Some(PendingBufferEntry { first_wanted_delta, records_len: 0, skip_len: 0, first_unstored: None })
+        let remaining_count = i32::from_be_bytes(*header.last_chunk()?).into();
+        Some(PendingBufferEntry {
+            first_wanted_delta,
+            records_len: 0,
+            skip_len: 0,
+            remaining_count,
+            first_unstored: None,
+        })
     }
 
     /// Appends the next bytes of the batch's records. The records are parsed only when the memory runs out.
@@ -248,9 +258,13 @@ impl<'m> RecordBuffer<'m> {
         entry: &mut PendingBufferEntry,
         slot: PartitionSlot,
     ) -> Result<(), Unreadable> {
-        entry.remove_unwanted_records(self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default());
+        let memory = self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default();
+        entry.remove_unwanted_records(memory);
         if entry.skip_len > 0 {
             return Err(Unreadable::Inconsistent); // a record extends beyond the batch
+        }
+        if entry.first_unstored.is_none() {
+            check_record_count(memory.get(..entry.records_len).unwrap_or_default(), entry.remaining_count)?;
         }
         self.push_entry(slot, entry.records_len);
         Ok(())
@@ -299,6 +313,7 @@ impl PendingBufferEntry {
                 break;
             }
             unwanted_len += size;
+            self.remaining_count -= 1;
         }
         if unwanted_len > 0 {
             // This is `copy_within`, without the code for its panic.
@@ -338,4 +353,29 @@ impl PendingBufferEntry {
 pub(super) fn record_size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
     let (prefix, prefix_len) = RecordPrefix::read(bytes)?;
     Some((prefix_len + prefix.content_len, prefix.offset_delta.into()))
+}
+
+/// Counts the complete records at the front of `bytes`, and returns the bytes after them. It reads only their lengths.
+pub(super) fn count_whole_records(mut bytes: &[u8]) -> (i64, &[u8]) {
+    let mut count = 0;
+    while let Some(rest) = after_first_record(bytes) {
+        bytes = rest;
+        count += 1;
+    }
+    (count, bytes)
+}
+
+fn after_first_record(mut bytes: &[u8]) -> Option<&[u8]> {
+    let len = take_varint(&mut bytes)?;
+    bytes.get(usize::try_from(len).ok()?..)
+}
+
+/// Checks the number of the records that end a batch. The offsets cannot reveal a missing record, because compaction leaves gaps.
+///
+/// A record with an invalid length passes, because it is reported when the application reaches it.
+pub(super) fn check_record_count(records: &[u8], expected: i64) -> Result<(), Unreadable> {
+    match count_whole_records(records) {
+        (count, []) if count != expected => Err(Unreadable::RecordCount),
+        _ => Ok(()),
+    }
 }

@@ -129,6 +129,14 @@ impl RecordsReader {
     }
 }
 
+impl PendingBufferEntry {
+    /// Empties the entry of a streamed batch, which holds one record at a time.
+    fn remove_streamed_record(&mut self) {
+        self.records_len = 0;
+        self.remaining_count -= 1;
+    }
+}
+
 /// Reads the next batch header or payload in the ordinary way. After a header, it decides whether to stream the batch.
 fn read_until_streamed_batch(
     reader: &mut RecordsReader,
@@ -191,7 +199,7 @@ fn read_streamed_batch(
             Ok(RecordCopyOutcome::Incomplete) => return Err(RecordsReadInterruption::NeedsInput),
             Ok(RecordCopyOutcome::Provisional) => {
                 buffer.push_provisional(destination.slot, entry.records_len);
-                entry.records_len = 0;
+                entry.remove_streamed_record();
                 return Err(RecordsReadInterruption::BufferFull);
             }
             Ok(RecordCopyOutcome::EndOfBatch) => {
@@ -244,7 +252,7 @@ impl BatchStreamingState {
                         return Err(Unreadable::Inconsistent);
                     }
                     entry.skip_len = size.saturating_sub(entry.records_len);
-                    entry.records_len = 0;
+                    entry.remove_streamed_record();
                     continue;
                 }
                 Some((size, offset_delta)) if size > memory.len() => {
@@ -264,7 +272,7 @@ impl BatchStreamingState {
                     if is_new {
                         return Ok(RecordCopyOutcome::Provisional);
                     }
-                    entry.records_len = 0;
+                    entry.remove_streamed_record();
                     continue;
                 }
             };

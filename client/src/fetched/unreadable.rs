@@ -21,6 +21,8 @@ pub enum Unreadable {
     Batch(ReadError),
     /// An offset or a length contradicts the batch or its neighbors.
     Inconsistent,
+    /// The batch holds more or fewer records than its header says.
+    RecordCount,
     /// A [streamed](super::BatchMode::STREAMED) batch was fetched again, and differs from the records that have been handed
     /// over. They were damaged on the way, or the log has changed.
     Changed,
@@ -43,7 +45,7 @@ impl Unreadable {
             | Self::Batch(ReadError::WindowTooSmall { .. }) => true,
             Self::Batch(ReadError::Decompress(error)) => error.kind.is_configuration(),
             Self::Batch(ReadError::Decode(error)) => matches!(error.kind, DecodeErrorKind::UnsupportedMagic(0 | 1)),
-            Self::Batch(_) | Self::Inconsistent | Self::Changed => false,
+            Self::Batch(_) | Self::Inconsistent | Self::RecordCount | Self::Changed => false,
         }
     }
 }
@@ -62,6 +64,7 @@ impl fmt::Display for Unreadable {
             Self::Compressed(codec) => write!(f, "the batch needs a decompressor for {codec}"),
             Self::Batch(error) => error.fmt(f),
             Self::Inconsistent => f.write_str("the batch has inconsistent offsets or lengths"),
+            Self::RecordCount => f.write_str("the batch's record count does not match its records"),
             Self::Changed => {
                 f.write_str("the batch differs from the records that were handed over before its checksum")
             }

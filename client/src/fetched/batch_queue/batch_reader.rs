@@ -1,10 +1,12 @@
 //! Delivers the records of one verified batch.
 //!
 //! The reader works through *runs* of whole records. An uncompressed batch is a single run. In a compressed batch, a run is what
-//! one step of the decompressor has produced.
+//! one step of the decompressor has produced. The last record is a run of its own, so that it waits for the check of the record count.
 
 use super::decompression::GrowingDecompressor;
-use crate::fetched::buffer::{ENTRY_OVERHEAD, MAX_RECORD_PREFIX_LEN, record_size_and_delta};
+use crate::fetched::buffer::{
+    ENTRY_OVERHEAD, MAX_RECORD_PREFIX_LEN, check_record_count, count_whole_records, record_size_and_delta,
+};
 use crate::fetched::lane::Lane;
 use crate::fetched::unreadable::Unreadable;
 use crate::heap_bytes::HeapBytes;
@@ -32,6 +34,8 @@ pub(in crate::fetched) struct BatchReader {
     /// The undelivered part of the run, in the batch's bytes or in the decompressor's window.
     run: Range<usize>,
     after_run: AfterRun,
+    /// How many records follow the run of a compressed batch, according to the header.
+    remaining_count: i64,
     max_record_len: usize,
     decompressor: GrowingDecompressor,
 }
@@ -65,6 +69,7 @@ impl BatchReader {
             is_compressed: false,
             run: 0..0,
             after_run: AfterRun::EndOfBatch,
+            remaining_count: 0,
             max_record_len,
             decompressor: GrowingDecompressor::new(max_record_len),
         }
@@ -89,11 +94,13 @@ impl BatchReader {
         let (header, mut records) = BatchHeader::decode_prefix(&batch.bytes)?;
         self.base_offset = header.base_offset();
         self.last_offset = header.last_offset();
+        self.remaining_count = header.records_count().unwrap_or_default().into();
         self.is_compressed = header.codec() != Codec::None && !records.is_empty();
         if self.is_compressed {
             self.decompressor.start(header.codec());
             return Ok(AfterRun::CompressedRecords);
         }
+        check_record_count(records, self.remaining_count)?;
         while let Some((size, _)) = record_size_and_delta(records).filter(|(_, delta)| batch.is_unwanted(*delta)) {
             records = records.get(size..).ok_or(Unreadable::Inconsistent)?;
         }
@@ -129,6 +136,7 @@ impl BatchReader {
         let (size, delta) = loop {
             let prefix = self.decompressor.fill(payload, MAX_RECORD_PREFIX_LEN)?;
             if prefix.is_empty() {
+                check_record_count(&[], self.remaining_count)?;
                 return Ok(AfterRun::EndOfBatch);
             }
             let (size, delta) = record_size_and_delta(prefix).ok_or(Unreadable::Inconsistent)?;
@@ -136,6 +144,7 @@ impl BatchReader {
                 break (size, delta);
             }
             self.decompressor.skip(size);
+            self.remaining_count -= 1;
         };
         // From here on, a lower offset is an error.
         batch.first_wanted_delta = 0;
@@ -146,13 +155,28 @@ impl BatchReader {
             let cause = Unreadable::TooLarge { needed: size.saturating_add(ENTRY_OVERHEAD) };
             return Ok(AfterRun::Error(cause, self.base_offset + delta));
         }
-        let records = match self.decompressor.fill(payload, size) {
+        // One more byte shows whether the record is the last one.
+        let records = match self.decompressor.fill(payload, size.saturating_add(1)) {
             // Skipping the record needs no memory, so the later records stay readable.
             Err(cause @ Unreadable::OutOfMemory { .. }) => return Ok(AfterRun::Error(cause, self.base_offset + delta)),
             result => result?,
         };
-        self.run = 0..whole_records_len(records);
-        if self.run.is_empty() { Err(Unreadable::Inconsistent) } else { Ok(AfterRun::CompressedRecords) }
+        if records.len() == size {
+            check_record_count(records, self.remaining_count)?;
+            self.run = 0..size;
+            return Ok(AfterRun::EndOfBatch);
+        }
+        let (_, records) = records.split_last().ok_or(Unreadable::Inconsistent)?;
+        let (count, rest) = count_whole_records(records);
+        if count == 0 {
+            return Err(Unreadable::Inconsistent);
+        }
+        self.remaining_count -= count;
+        if self.remaining_count <= 0 {
+            return Err(Unreadable::RecordCount);
+        }
+        self.run = 0..records.len() - rest.len();
+        Ok(AfterRun::CompressedRecords)
     }
 }
 
@@ -218,13 +242,4 @@ impl WholeBatch {
     fn is_unwanted(&self, offset_delta: i64) -> bool {
         (0..self.first_wanted_delta).contains(&offset_delta)
     }
-}
-
-/// The length of the complete records at the front of `bytes`.
-fn whole_records_len(bytes: &[u8]) -> usize {
-    let mut rest = bytes;
-    while let Some(next) = record_size_and_delta(rest).and_then(|(size, _)| rest.get(size..)) {
-        rest = next;
-    }
-    bytes.len() - rest.len()
 }

@@ -430,6 +430,7 @@ mod tests {
     fn the_message_for_corrupt_records_offers_to_discard_them() {
         for cause in [
             Unreadable::Inconsistent,
+            Unreadable::RecordCount,
             Unreadable::Changed,
             decompress_failure(DecompressErrorKind::InvalidData),
             decode_failure(DecodeErrorKind::CrcMismatch),

@@ -16,6 +16,7 @@ mod keyless;
 mod limits;
 mod memory;
 mod narrow_links;
+mod odd_batches;
 mod other_brokers;
 mod outage;
 mod outbox;
