@@ -191,10 +191,11 @@ impl Consumer<'_> {
 
     /// The assigned partition that an error is about, if there is one.
     pub(crate) fn partition_of_error(&self, error: &ConsumeError) -> Option<PartitionSlot> {
-        use ConsumeError::{Client, NoOffset, OutOfRange, Partition, Truncated, Unreadable};
+        use ConsumeError::{BadResponse, Client, NoOffset, OutOfRange, Partition, Truncated, Unreadable};
         match *error {
             Partition { topic, partition: Some(partition), .. }
             | Unreadable { topic, partition, .. }
+            | BadResponse { topic, partition, .. }
             | OutOfRange { topic, partition, .. }
             | Truncated { topic, partition, .. }
             | NoOffset { topic, partition } => self.topics().find_partition(topic.slot(self.topics())?, partition),

@@ -22,6 +22,11 @@ pub enum ConsumeError {
     /// The records from `first_offset` through `last_offset` cannot be read. Nothing is skipped until you say so.
     #[non_exhaustive]
     Unreadable { topic: TopicName, partition: i32, first_offset: i64, last_offset: i64, cause: Unreadable },
+    /// The broker has repeatedly cut off the batch at the fetch `offset`, or has sent batches out of order. The records may be
+    /// intact, so `skip` ignores this error, and the consumer fetches from `offset` again. Only a seek gives
+    /// them up.
+    #[non_exhaustive]
+    BadResponse { topic: TopicName, partition: i32, offset: i64 },
     /// The log does not contain `offset`, for example because retention has deleted it, or the topic was created anew.
     #[non_exhaustive]
     OutOfRange { topic: TopicName, partition: i32, offset: i64 },
@@ -47,6 +52,9 @@ impl fmt::Display for ConsumeError {
             Self::Partition { topic, partition: Some(partition), code } => write!(f, "{topic}-{partition}: {code}"),
             Self::Unreadable { topic, partition, first_offset, last_offset, cause } => {
                 write!(f, "{topic}-{partition}, offsets {first_offset} to {last_offset}: {cause}")
+            }
+            Self::BadResponse { topic, partition, offset } => {
+                write!(f, "{topic}-{partition}: the broker's batches at offset {offset} are cut short or out of order")
             }
             Self::OutOfRange { topic, partition, offset } => {
                 write!(f, "{topic}-{partition}: offset {offset} is out of range")
@@ -127,6 +135,7 @@ pub(crate) enum PartitionError {
     Broker(ErrorCode),
     /// Records are unreadable, up to and including this offset.
     Unreadable(Unreadable, i64),
+    BadResponse,
     OutOfRange,
     /// The leader's log diverges from the fetched records at `end_offset` (KIP-595).
     Truncated {
@@ -174,6 +183,7 @@ impl PartitionError {
             PartitionError::Unreadable(cause, last_offset) => {
                 ConsumeError::Unreadable { topic, partition, first_offset: offset, last_offset, cause }
             }
+            PartitionError::BadResponse => ConsumeError::BadResponse { topic, partition, offset },
             PartitionError::OutOfRange => ConsumeError::OutOfRange { topic, partition, offset },
             PartitionError::Truncated { end_offset, .. } => {
                 ConsumeError::Truncated { topic, partition, position: offset, end_offset }

@@ -5,7 +5,7 @@
 use super::aborted_transactions::RefetchPlan;
 use super::consume_error::PartitionError;
 use super::partition_end::PartitionEnd;
-use super::progress::{FetchPosition, FetchProgress};
+use super::progress::{FetchPosition, FetchProgress, ResponseFlaw};
 use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
 use crate::cluster::{Backoff, BrokerError, Brokers, Context};
@@ -24,6 +24,8 @@ pub(crate) struct FetchCursor {
     pub end: PartitionEnd,
     pub(super) refetch_plan: RefetchPlan,
     change_since_request: CursorChange,
+    /// Whether the first batch of the previous Fetch response was cut short.
+    was_first_batch_cut: bool,
 }
 
 /// What has happened to a cursor, apart from reading records, since a broker was last told its position.
@@ -44,6 +46,7 @@ impl FetchCursor {
         end: PartitionEnd::UNKNOWN,
         refetch_plan: RefetchPlan::NONE,
         change_since_request: CursorChange::None,
+        was_first_batch_cut: false,
     };
 
     // The position
@@ -151,7 +154,12 @@ impl FetchCursor {
         if self.has_error() {
             return;
         }
-        if self.is_inside_open_transaction() && !response_has_records {
+        let is_cut = self.progress.flaw == Some(ResponseFlaw::CutFirstBatch);
+        let was_cut = core::mem::replace(&mut self.was_first_batch_cut, is_cut);
+        if (is_cut && was_cut) || self.progress.flaw == Some(ResponseFlaw::Disorder) {
+            self.set_error(PartitionError::BadResponse);
+        }
+        if is_cut || (self.is_inside_open_transaction() && !response_has_records) {
             context.back_off(&mut self.backoff);
         } else {
             self.backoff = Backoff::NONE;
@@ -211,6 +219,12 @@ impl FetchCursor {
         self.progress.unreadable_error()
     }
 
+    /// Whether the offsets of the latest batches contradict each other or themselves.
+    pub fn has_inconsistent_offsets(&self) -> bool {
+        matches!(self.progress.flaw, Some(ResponseFlaw::Overlap | ResponseFlaw::Disorder))
+            || matches!(self.unreadable_error(), Some((Unreadable::Inconsistent, _)))
+    }
+
     /// Removes and returns the error. An error about unreadable records also covers the provisional records that the application
     /// has received, so the cursor forgets them, and they will be delivered again.
     pub fn take_error(&mut self) -> Option<PartitionError> {
@@ -225,9 +239,9 @@ impl FetchCursor {
         self.progress.error.take_if(|error| !matches!(error, PartitionError::Unreadable(..)))
     }
 
-    /// Removes and returns the error if it is a broker's error code.
+    /// Removes and returns the error if it is a broker's error code or bad response.
     pub fn take_broker_error(&mut self) -> Option<PartitionError> {
-        self.progress.error.take_if(|error| matches!(error, PartitionError::Broker(_)))
+        self.progress.error.take_if(|error| matches!(error, PartitionError::Broker(_) | PartitionError::BadResponse))
     }
 }
 

@@ -135,6 +135,7 @@ fn update_cursor_from_response(
     let is_first_part = part.error_code().is_some();
     if is_first_part {
         cursor.end = end;
+        cursor.progress.flaw = None;
         if let Some(aborted) = &mut aborted {
             aborted.start_partition(&cursor.refetch_plan, cursor.progress.offset);
         }

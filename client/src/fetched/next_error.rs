@@ -90,11 +90,12 @@ impl NextConsumeError {
     ///
     /// An application that acted on such an error after a seek would undo the seek.
     pub fn discard_position_error(&mut self, topics: &TopicCache<'_>, slot: TopicSlot, index: Option<i32>) {
-        use ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
+        use ConsumeError::{BadResponse, NoOffset, OutOfRange, Truncated, Unreadable};
         if let Some(
             OutOfRange { topic, partition, .. }
             | Truncated { topic, partition, .. }
             | Unreadable { topic, partition, .. }
+            | BadResponse { topic, partition, .. }
             | NoOffset { topic, partition },
         ) = &self.error
         {

@@ -29,11 +29,24 @@ pub(super) struct FetchProgress {
     /// Why nothing can be read at the offset. The error is reported after the buffered records.
     pub error: Option<PartitionError>,
     pub provisional: ProvisionalRecords,
+    /// Why reading has stopped early in the latest response.
+    pub flaw: Option<ResponseFlaw>,
+}
+
+/// A fault of a response that says nothing against the records at the offset, so they must not be skipped.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum ResponseFlaw {
+    /// The batch for the fetch offset extends beyond the response. Kafka truncates only later batches (KIP-74).
+    CutFirstBatch,
+    /// A batch starts inside the previous one. Nisshi sends that for a compacted topic.
+    Overlap,
+    /// A batch starts before the previous one.
+    Disorder,
 }
 
 impl FetchProgress {
     pub const fn new(offset: i64, leader_epoch: i32) -> Self {
-        FetchProgress { offset, leader_epoch, error: None, provisional: ProvisionalRecords::NONE }
+        FetchProgress { offset, leader_epoch, error: None, provisional: ProvisionalRecords::NONE, flaw: None }
     }
 
     /// Marks the records from the current offset through `last_offset` as unreadable. If the cause is a record that is too large,

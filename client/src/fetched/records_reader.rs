@@ -5,7 +5,7 @@
 
 use super::buffer::PendingBufferEntry;
 use super::lane::Lane;
-use super::progress::FetchProgress;
+use super::progress::{FetchProgress, ResponseFlaw};
 use super::provisional::RecordsDigest;
 use super::store::{BatchPlace, RecordStore};
 use super::unreadable::Unreadable;
@@ -21,8 +21,11 @@ use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
 pub(crate) struct RecordsReader {
     /// The bytes of the field after the current batch.
     remaining_len: usize,
-    /// The last offset of the previous batch in the field, or -1.
+    /// The last offset of the previous batch in the field, or -1. Batches that end before the fetch offset do not count, so the
+    /// position has moved before anything is left to the next Fetch on account of this batch.
     previous_last_offset: i64,
+    /// The base offset of that batch.
+    previous_base_offset: i64,
     pub(super) batch: Option<IncomingBatch>,
     /// Whether the rest of the field is being skipped.
     pub(super) is_skipping: bool,
@@ -202,9 +205,14 @@ impl RecordsReader {
 
         let base_offset = header.base_offset();
         let last_offset = header.last_offset();
-        if base_offset <= self.previous_last_offset || last_offset < base_offset || last_offset == i64::MAX {
+        if base_offset < 0 || last_offset < base_offset || last_offset == i64::MAX {
             destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
             return Ok(RestOfRecordsField::Skip);
+        }
+        if base_offset <= self.previous_last_offset {
+            let is_inside = base_offset >= self.previous_base_offset;
+            destination.progress.flaw = Some(if is_inside { ResponseFlaw::Overlap } else { ResponseFlaw::Disorder });
+            return Ok(self.leave_rest_to_next_fetch());
         }
 
         let codec = if header.size() == HEADER_LEN { Codec::None } else { header.codec() };
@@ -259,16 +267,18 @@ impl RecordsReader {
             allocation_error,
         });
         self.remaining_len -= header.size();
-        self.previous_last_offset = last_offset;
+        if last_offset >= fetch_offset {
+            self.previous_base_offset = base_offset;
+            self.previous_last_offset = last_offset;
+        }
         window.consume(HEADER_LEN);
         Ok(RestOfRecordsField::Read)
     }
 
-    /// Skips a batch that extends beyond the field. A broker may truncate the last batch of a field, but never the first one
-    /// (KIP-74), so a truncated first batch is an error.
+    /// Skips a batch that extends beyond the field.
     fn on_truncated_batch(&self, destination: &mut RecordsDestination<'_, '_>) -> RestOfRecordsField {
         if self.previous_last_offset < 0 {
-            destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
+            destination.progress.flaw = Some(ResponseFlaw::CutFirstBatch);
         }
         RestOfRecordsField::Skip
     }
@@ -350,6 +360,7 @@ impl RecordsReader {
                 window.consume(size);
                 self.remaining_len -= size;
                 self.previous_last_offset = offset.max(0);
+                self.previous_base_offset = self.previous_last_offset;
                 Ok(RestOfRecordsField::Read)
             }
             Ok(LegacyStoreOutcome::UntilBufferFull) => self.wait_or_skip(destination.when_full),

@@ -2,7 +2,7 @@
 
 use super::aborted_transactions::{AbortedTransactions, RefetchPlan};
 use super::buffer::{ENTRY_OVERHEAD, RecordBuffer};
-use super::progress::FetchProgress;
+use super::progress::{FetchProgress, ResponseFlaw};
 use super::records_reader::{RecordsDestination, RecordsReadInterruption, RecordsReader};
 use super::unreadable::Unreadable;
 use super::{HeapDecompressor, RecordStore, WhenBufferFull, lane::Lane};
@@ -53,6 +53,8 @@ struct ConsumedLog {
     records: Vec<TestRecord>,
     failures: Vec<(RangeInclusive<i64>, Unreadable)>,
     fetches: usize,
+    /// The offset at which a batch that extends beyond its response has stopped the reader.
+    cut_at: Option<i64>,
 }
 
 impl TestLog {
@@ -148,6 +150,10 @@ impl TestLog {
                 }
             }
             assert!(rest.is_empty() && window.unread().is_empty());
+            if progress.flaw == Some(ResponseFlaw::CutFirstBatch) {
+                outcome.cut_at = Some(progress.offset);
+                break;
+            }
             if let Some((cause, last)) = progress.unreadable_error() {
                 outcome.failures.push((progress.offset..=last, cause));
                 progress = FetchProgress::new(last + 1, -1);
@@ -262,11 +268,20 @@ fn no_record_of_a_corrupt_batch_is_handed_over() {
         // No checksum covers the base offset and the leader epoch.
         for at in (8..12).chain(16..len) {
             log.batches[1].1[at] ^= 0x14;
-            let ConsumedLog { records, failures, .. } = log.consume(0, SMALL);
+            let ConsumedLog { records, failures, cut_at, .. } = log.consume(0, SMALL);
+            log.batches[1].1[at] ^= 0x14;
+            // A length that has grown beyond the response looks like a response that is cut short.
+            if (8..11).contains(&at) {
+                assert_eq!(
+                    (&records[..], &failures[..], cut_at),
+                    (&[(0, 5)][..], &[][..], Some(1)),
+                    "{codec}, byte {at}"
+                );
+                continue;
+            }
             assert_eq!(records, [(0, 5), (4, 5)], "{codec}, byte {at}");
             assert!(failures.iter().all(|(_, cause)| !cause.is_configuration()), "{failures:?}");
             assert!(failures.into_iter().flat_map(|(offsets, _)| offsets).eq(1..=3));
-            log.batches[1].1[at] ^= 0x14;
         }
     }
 }

@@ -60,7 +60,8 @@ pub(super) fn action_for_next_offset(
         return wait_for_broker(brokers, sessions, slot, front);
     }
     if let Some(error) = fetcher.cursors[slot].take_broker_error() {
-        fetcher.next_error.set(error.as_consume_error(&brokers.topics, slot, -1));
+        let offset = fetcher.cursors[slot].position().offset;
+        fetcher.next_error.set(error.as_consume_error(&brokers.topics, slot, offset));
         return AcquiredOffsetAction::Wait;
     }
     let Some(range) = sessions.first_unread_range(slot) else {
@@ -164,10 +165,10 @@ fn action_for_missing_record(
 /// Decides what happens to the acquired offsets below `next_record`, which have no record.
 fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> AcquiredOffsetAction {
     let last = next_record - 1;
-    match sessions.fetcher.cursors[slot].unreadable_error() {
-        // A batch's checksum does not cover its base offset. If batches contradict each other, the gap may not be real, and
-        // acknowledging it could lose records for good.
-        Some((cause @ Unreadable::Inconsistent, _)) => AcquiredOffsetAction::ReportUnreadable { last, cause },
-        _ => AcquiredOffsetAction::AcknowledgeInternally { last, kind: AcknowledgeType::GAP },
+    // A batch's checksum does not cover its base offset. If batches contradict each other, the gap may not be real, and
+    // acknowledging it could lose records for good.
+    if sessions.fetcher.cursors[slot].has_inconsistent_offsets() {
+        return AcquiredOffsetAction::ReportUnreadable { last, cause: Unreadable::Inconsistent };
     }
+    AcquiredOffsetAction::AcknowledgeInternally { last, kind: AcknowledgeType::GAP }
 }

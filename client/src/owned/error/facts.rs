@@ -172,11 +172,12 @@ impl ErrorPeer {
 
 /// The topic that a consumer's error names, or whose metadata has the error.
 fn topic_at_fault<'a, 'm: 'a>(kind: ErrorKind, client: &'a impl ClusterClient<'m>) -> Option<&'a str> {
-    use ConsumeError::{NoOffset, OutOfRange, Partition, Truncated, Unreadable};
+    use ConsumeError::{BadResponse, NoOffset, OutOfRange, Partition, Truncated, Unreadable};
     let topics = &client.as_brokers().topics;
     if let ErrorKind::Consume(
         Partition { topic, .. }
         | Unreadable { topic, .. }
+        | BadResponse { topic, .. }
         | OutOfRange { topic, .. }
         | Truncated { topic, .. }
         | NoOffset { topic, .. },

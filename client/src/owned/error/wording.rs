@@ -214,6 +214,9 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
         }) => "check the topic's name, and its number of partitions",
         ErrorKind::Consume(ConsumeError::Partition { code, .. }) => return remedy_for_code(code, facts),
         ErrorKind::Consume(ConsumeError::Unreadable { cause, .. }) => remedy_for_unreadable(cause),
+        ErrorKind::Consume(ConsumeError::BadResponse { .. }) => {
+            "receive again to retry, and check the broker and any proxy in front of it"
+        }
         ErrorKind::Consume(ConsumeError::OutOfRange { .. } | ConsumeError::Truncated { .. }) => {
             "receive again to continue at the reset position, or choose a position if `reset` is `Reset::Fail`"
         }

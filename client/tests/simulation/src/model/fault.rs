@@ -30,6 +30,8 @@ pub enum Fault {
     ErrorAfterAppend(ErrorCode),
     /// A byte of the fetched records changes on the way.
     Corrupt,
+    /// The fetched records end within their first batch, which Kafka never does.
+    CutFirstBatch,
     /// A long poll without records returns at once.
     NoWait,
     /// A ShareFetch also acquires records of this partition, whether or not its session has it.

@@ -184,6 +184,10 @@ pub(super) fn transmit(request: &Request<'_>, batches: &[Batch]) -> Vec<u8> {
             event!("batch corrupted", "byte {byte} at offset {}", batch.first);
             bytes[start + byte] ^= 1 << (arbitrary % 8);
         }
+        if request.fault == Fault::CutFirstBatch {
+            bytes.pop();
+            break;
+        }
     }
     bytes
 }

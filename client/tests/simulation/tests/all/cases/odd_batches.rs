@@ -1,10 +1,11 @@
 //! Batches that have a right checksum, but are not what Kafka sends.
 
-use super::world;
+use super::{requests, world};
 use client_simulation::app::{ConsumerApp, ShareApp, Size};
-use client_simulation::model::{Batch, Entry};
+use client_simulation::model::{Batch, Entry, Fault};
 use client_simulation::writer::{Writer, batch};
 use client_simulation::{App, BOOTSTRAP, World};
+use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchSettings, HEADER_LEN, crc32c};
 use kafka_view_client::consumer::{BatchMode, ConsumeError, ConsumerConfig, Start, Unreadable};
@@ -143,5 +144,106 @@ fn a_share_consumer_does_not_take_the_records_that_a_batch_lacks_for_a_gap() {
                 assert!([0, 4].iter().all(|offset| app.received.contains(&(0, *offset, 1))), "{:?}", app.received);
             });
         }
+    }
+}
+
+/// Makes the last batch of [`write_three_batches`] start with the last record of the previous batch.
+fn write_overlapping_batches(writer: &mut Writer, world: &mut World) {
+    let repeated = write_three_batches(writer, world).entries[2].clone();
+    let last = &mut world.cluster.partitions[0].log.batches[2];
+    last.bytes = encode(3, 4, &[repeated, last.entries[0].clone()], Codec::None);
+}
+
+#[test]
+fn a_batch_that_starts_inside_the_previous_one_loses_and_repeats_no_record() {
+    for repeats_earlier_batches in [false, true] {
+        with_each_consumer(|app| {
+            write_overlapping_batches(&mut app.writer, app.world);
+            let batches = &mut app.world.cluster.partitions[0].log.batches;
+            recount(&mut batches[1], &[1, 3], 2, Codec::None);
+            if repeats_earlier_batches {
+                batches[2].bytes = [&batches[1].bytes[..], &batches[2].bytes].concat();
+            }
+            assert_eq!(read_and_skip(app, 0), (vec![0, 1, 3, 4], vec![]));
+        });
+    }
+    with_each_share_consumer(|app| {
+        app.run_for(2000);
+        write_overlapping_batches(&mut app.writer, app.world);
+        app.catch_up();
+        assert_eq!(app.received, [0, 1, 2, 3, 4].map(|offset| (0, offset, 1)));
+        assert_eq!(app.errors, []);
+    });
+}
+
+#[test]
+fn a_share_consumer_does_not_trust_the_gap_before_batches_that_overlap() {
+    ShareApp::with(&mut world(1), &ShareConfig::new(BOOTSTRAP, "group", &["t"]), SIZES[1], Codec::None, |app| {
+        app.unreadable_verdict = AcknowledgeType::REJECT;
+        app.run_for(2000);
+        let batch = write_three_batches(&mut app.writer, app.world);
+        batch.bytes = [encode(2, 4, &[], Codec::None), encode(4, 4, &[], Codec::None)].concat();
+        app.run_until("there is an error", |app| !app.errors.is_empty());
+        assert!(matches!(app.errors[0], ConsumeError::Unreadable { first_offset: 1, .. }), "{:?}", app.errors);
+    });
+}
+
+#[test]
+fn a_batch_that_starts_before_the_previous_one_is_an_error_that_skips_nothing() {
+    ConsumerApp::with(&mut world(1), &ConsumerConfig::new(BOOTSTRAP), SIZES[1], Codec::None, |app| {
+        write_three_batches(&mut app.writer, app.world);
+        let batches = &mut app.world.cluster.partitions[0].log.batches;
+        batches[1].bytes = [&batches[1].bytes[..], &batches[0].bytes].concat();
+        let (offsets, errors) = read_and_skip(app, 0);
+        assert_eq!(offsets, [0, 1, 2, 3, 4]);
+        assert!(matches!(errors[..], [ConsumeError::BadResponse { offset: 4, .. }]), "{errors:?}");
+    });
+}
+
+fn assert_bad_responses(errors: &[ConsumeError], count: usize, fetch_offset: i64) {
+    let names_fetch_offset =
+        |error: &_| matches!(error, ConsumeError::BadResponse { offset, .. } if *offset == fetch_offset);
+    assert!(errors.len() == count && errors.iter().all(names_fetch_offset), "{errors:?}");
+}
+
+#[test]
+fn a_cut_first_batch_is_fetched_again_after_a_pause() {
+    with_each_consumer(|app| {
+        write_three_batches(&mut app.writer, app.world);
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::CutFirstBatch]);
+        assert_eq!(read_and_skip(app, 1), (vec![1, 2, 3, 4], vec![]));
+        let fetches = requests(app.world, ApiKey::FETCH);
+        assert!(fetches.windows(2).any(|pair| pair[1].1 - pair[0].1 >= 50), "{fetches:?}");
+    });
+}
+
+#[test]
+fn a_first_batch_that_stays_cut_is_an_error_that_skips_nothing() {
+    with_each_consumer(|app| {
+        write_three_batches(&mut app.writer, app.world);
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::CutFirstBatch; 20]);
+        app.assign(0, Start::Offset(1));
+        app.run_until("the error repeats", |app| app.errors.len() == 2);
+        assert_bad_responses(&app.errors, 2, 1);
+        app.consumer.skip(&app.errors[1]);
+        app.world.cluster.faults.clear_script();
+        app.catch_up();
+        assert_eq!(app.received, [1, 2, 3, 4].map(|offset| (0, offset)));
+    });
+}
+
+#[test]
+fn a_share_consumer_keeps_the_records_of_a_cut_first_batch() {
+    for cuts in 1..=3 {
+        with_each_share_consumer(|app| {
+            app.run_for(2000);
+            app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::CutFirstBatch; 10]);
+            app.world.cluster.faults.script(ApiKey::FETCH, vec![Fault::CutFirstBatch; cuts]);
+            app.run_for(2000);
+            write_three_batches(&mut app.writer, app.world);
+            app.catch_up();
+            assert_eq!(app.received, [0, 1, 2, 3, 4].map(|offset| (0, offset, 1)));
+            assert_bad_responses(&app.errors, cuts - 1, 0);
+        });
     }
 }
