@@ -9,7 +9,8 @@ use core::time::Duration;
 pub struct Time {
     /// Milliseconds since any fixed moment. It never decreases.
     pub uptime_ms: u64,
-    /// Milliseconds since 1970, or `None` while the date is unknown. It may jump.
+    /// Milliseconds since 1970, or `None` while the date is unknown. It may jump. A date before September 2001 counts as
+    /// unknown, because a clock that has not been set starts in 1970 or 2000.
     pub unix_ms: Option<i64>,
 }
 
@@ -24,7 +25,15 @@ impl Time {
     pub(crate) const fn uptime(self) -> u64 {
         self.uptime_ms & (u64::MAX >> 2)
     }
+
+    /// The milliseconds since 1970, if the wall clock has been set.
+    pub(crate) fn date(self) -> Option<i64> {
+        self.unix_ms.filter(|unix_ms| *unix_ms >= MIN_UNIX_MS)
+    }
 }
+
+/// A wall clock that shows a time before this one (September 2001) has not been set.
+pub(crate) const MIN_UNIX_MS: i64 = 1_000_000_000_000;
 
 /// The deadline of something that is not scheduled.
 pub(crate) const NEVER: u64 = u64::MAX;

@@ -132,7 +132,7 @@ mod tests {
     use super::*;
     use crate::adapters::block_on;
     use crate::producer::Memory;
-    use crate::time::Time;
+    use crate::time::{MIN_UNIX_MS, Time};
     use std::vec;
 
     const BUFFER_LEN: usize = 516;
@@ -143,7 +143,7 @@ mod tests {
     fn append_with_appender(storage: &mut TestStorage, record: &Record<'_>) -> AppendResult {
         let mut buffer = [0; BUFFER_LEN];
         let mut appender = Appender::new(storage, &mut buffer, [1; 32])?;
-        block_on(appender.append(record, Some(1234)))?;
+        block_on(appender.append(record, Some(MIN_UNIX_MS)))?;
         block_on(appender.sync())
     }
 
@@ -152,7 +152,7 @@ mod tests {
         config.buffer_len = BUFFER_LEN;
         let mut memory = Memory::<_, 3>::new(vec![0; config.memory_len(3, 4, 1024)]);
         let mut outbox = Outbox::new(storage, &config, &mut memory, [2; 32])?;
-        block_on(outbox.send(record, Time::new(0, Some(1234))))?;
+        block_on(outbox.send(record, Time::new(0, Some(MIN_UNIX_MS))))?;
         block_on(outbox.sync())
     }
 

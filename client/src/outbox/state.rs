@@ -23,7 +23,7 @@ use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
 use crate::producer::{Memory, OutboxProducer, Record};
-use crate::time::Time;
+use crate::time::{MIN_UNIX_MS, Time};
 use core::fmt;
 use kafka_view::Str;
 
@@ -107,7 +107,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// The record is invalid or can never fit, the storage has failed or is no outbox, or it is full ([`OutboxError::Full`]).
     pub async fn send(&mut self, record: &Record<'_>, now: Time) -> Result<(), OutboxError<S::Error>> {
-        let accepted_at = now.unix_ms.unwrap_or(-1).max(-1);
+        let accepted_at = now.date().unwrap_or(-1);
         let len = self.writer.check_record(record, accepted_at)?;
         self.forwarder.producer.check_record_is_sendable(record.topic, record.content_len(), now)?;
         if !self.can_append_without_io(len) {
@@ -227,8 +227,8 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     pub fn status(&self, now: Time) -> Status {
         let mut status = self.writer.status(&self.forwarder.checkpoint);
         let accepted_at = self.writer.oldest_accepted_at;
-        if accepted_at >= 0 && status.records > 0 {
-            status.age_ms = now.unix_ms.map(|now| now.saturating_sub(accepted_at).max(0) as u64);
+        if accepted_at >= MIN_UNIX_MS && status.records > 0 {
+            status.age_ms = now.date().map(|now| now.saturating_sub(accepted_at).max(0) as u64);
         }
         status.obstacle = self.forwarder.obstacle();
         status

@@ -8,9 +8,6 @@ use super::encoded_batch::BatchFront;
 use crate::time::Time;
 use kafka_view::records::TimestampType;
 
-/// A wall clock that shows a time before this one (September 2001) has not been set.
-pub(super) const MIN_UNIX_MS: i64 = 1_000_000_000_000;
-
 /// Compares the timestamps of batches with the current time, to tell whether a broker may have forgotten the producer.
 #[derive(Clone, Copy)]
 pub(super) struct ProducerExpiryClock {
@@ -51,7 +48,7 @@ impl ProducerExpiryClock {
         let (time, timestamp_type) = if config.log_append_time {
             (Some(now.uptime() as i64), TimestampType::LogAppend)
         } else {
-            (now.unix_ms.filter(|time| *time >= MIN_UNIX_MS), TimestampType::Create)
+            (now.date(), TimestampType::Create)
         };
         // The margins are for a clock that lags, and for the time until a request arrives.
         let safe_ms = (config.producer_expiry_ms / 16 * 15).saturating_sub(config.client.request_timeout_ms);

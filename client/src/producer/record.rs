@@ -52,7 +52,8 @@ impl<'a> Record<'a> {
         Record { headers, ..self }
     }
 
-    /// Sets the timestamp, in milliseconds since 1970. The default is the wall clock, or -1 if there is none.
+    /// Sets the timestamp, in milliseconds since 1970. The default is the wall clock, or -1 while there is none or it
+    /// [has not been set](crate::Time::unix_ms).
     pub const fn timestamp(self, unix_ms: i64) -> Self {
         Record { timestamp: Some(unix_ms), ..self }
     }

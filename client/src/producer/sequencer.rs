@@ -555,11 +555,10 @@ fn for_each_in_sent_range(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dy
 #[cfg(test)]
 mod tests {
     use super::super::encoded_batch::{EncodedBatch, RecordInfo};
-    use super::super::expiry_clock::MIN_UNIX_MS;
     use super::super::pool::{AllocationPolicy, with_pool};
     use super::super::window::SendWindow;
     use super::*;
-    use crate::time::Time;
+    use crate::time::{MIN_UNIX_MS, Time};
 
     const NOW: i64 = 2 * MIN_UNIX_MS;
 

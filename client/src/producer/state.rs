@@ -70,7 +70,7 @@ impl<'m> Producer<'m> {
     }
 
     pub(crate) fn send_within(&mut self, queue_limit: QueueLimit, record: &Record<'_>, now: Time) -> Result<(), Error> {
-        let timestamp = record.timestamp.or(now.unix_ms).unwrap_or(-1);
+        let timestamp = record.timestamp.or(now.date()).unwrap_or(-1);
         if timestamp < -1 {
             return Err(Invalid::Timestamp.into());
         }

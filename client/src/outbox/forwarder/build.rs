@@ -309,7 +309,7 @@ impl OutboxForwarder<'_> {
         round.attempt = Some(RoundAttempt {
             producer_id: numbers.producer_id,
             epoch: numbers.epoch,
-            started_at: now.unix_ms.unwrap_or(-1),
+            started_at: now.date().unwrap_or(-1),
             started_uptime: Some(now.uptime()),
         });
         if !round.is_open() {

@@ -6,10 +6,10 @@ use super::{FirstEpoch, OutboxProducer};
 use crate::platform::HostOnly;
 use crate::producer::accumulator::RecordAccumulator;
 use crate::producer::encoded_batch::ProducerFields;
-use crate::producer::expiry_clock::{FirstAttemptTime, MIN_UNIX_MS, ProducerExpiryClock};
+use crate::producer::expiry_clock::{FirstAttemptTime, ProducerExpiryClock};
 use crate::producer::retry::RetryHistory;
 use crate::producer::sequence_state::{SequenceReset, SequenceState};
-use crate::time::Time;
+use crate::time::{MIN_UNIX_MS, Time};
 
 /// A new producer ID keeps at least half of its epochs.
 const MAX_SKIPPED_EPOCHS: u32 = 1 << 14;

@@ -20,6 +20,8 @@ pub struct World {
     pub rng: Rng,
     /// Whether the client knows the date.
     pub has_clock: bool,
+    /// What the client's wall clock shows while it does not know the date.
+    pub unset_clock: Option<i64>,
     /// The client's uptime when the simulation starts.
     pub uptime_offset: u64,
     deadline: u64,
@@ -35,6 +37,7 @@ impl World {
             network: Network::new(seed),
             rng: Rng::new(seed),
             has_clock: true,
+            unset_clock: (seed % 2 == 1).then_some(600_000),
             uptime_offset: 0,
             deadline: 0,
             idle_calls: 0,
@@ -47,7 +50,15 @@ impl World {
     }
 
     pub fn time(&self) -> Time {
-        Time::new(self.uptime_offset + self.now(), self.has_clock.then(|| self.cluster.unix_ms()))
+        Time::new(
+            self.uptime_offset + self.now(),
+            if self.has_clock { Some(self.cluster.unix_ms()) } else { self.unset_clock },
+        )
+    }
+
+    /// The timestamp that the client has to give a record that has none.
+    pub fn default_timestamp(&self) -> i64 {
+        if self.has_clock { self.cluster.unix_ms() } else { -1 }
     }
 
     pub fn entropy(&mut self) -> [u8; 32] {

@@ -217,7 +217,7 @@ impl OutboxApp<'_, '_> {
     /// The next record for a partition, with a value of `len` bytes.
     pub fn record(&self, partition: usize, len: usize) -> Sent {
         let partition = &self.world.cluster.partitions[partition];
-        let timestamp = self.world.time().unix_ms.unwrap_or(-1);
+        let timestamp = self.world.default_timestamp();
         let entry = Entry { timestamp, value: writer::value(self.site.records.len(), len), ..Default::default() };
         Sent { topic: partition.topic.name, partition: Some(partition.index), entry, ..Default::default() }
     }

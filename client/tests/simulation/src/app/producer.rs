@@ -123,7 +123,7 @@ impl ProducerApp<'_, '_> {
     /// The next record for a partition, with a value of `len` bytes.
     pub fn record(&self, partition: usize, len: usize) -> Sent {
         let partition = &self.world.cluster.partitions[partition];
-        let timestamp = self.world.time().unix_ms.unwrap_or(-1);
+        let timestamp = self.world.default_timestamp();
         let entry = Entry { timestamp, value: writer::value(self.sent.len(), len), ..Default::default() };
         Sent { topic: partition.topic.name, partition: Some(partition.index), entry, ..Default::default() }
     }
@@ -305,7 +305,7 @@ impl Sent {
         if let Some(partition) = self.partition {
             record = record.partition(partition);
         }
-        if self.entry.timestamp != world.time().unix_ms.unwrap_or(-1) {
+        if self.entry.timestamp != world.default_timestamp() {
             record = record.timestamp(self.entry.timestamp);
         }
         record

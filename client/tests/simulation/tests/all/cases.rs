@@ -31,6 +31,7 @@ mod share_start;
 mod split;
 mod streaming;
 mod transactions;
+mod unset_clock;
 mod wake;
 
 use client_simulation::World;
