@@ -37,6 +37,8 @@ mod storage_for_tests;
 mod writer;
 
 pub use appender::Appender;
+#[cfg(all(feature = "file", unix))]
+pub(crate) use appender::bookmark::Bookmark;
 pub use config::{OutboxConfig, WhenFull};
 pub use contents::Contents;
 pub use error::OutboxError;

@@ -5,7 +5,7 @@
 
 use super::{FileStorage, block_on};
 use crate::error::Error;
-use crate::outbox::{Appender, OutboxError, StoredRecord};
+use crate::outbox::{Appender, Bookmark, OutboxError, StoredRecord};
 use crate::producer::Record;
 use kafka_view::records::RecordHeader;
 use std::path::{Path, PathBuf};
@@ -22,34 +22,54 @@ pub struct RefusedRecordsFile {
     pub path: PathBuf,
     /// The size of a new file.
     pub size: u64,
-    /// At least the `buffer_len` of the outbox that the records come from. It also ends up in the file: each sector's header
-    /// stores the length of the longest entry that the buffer allows.
-    pub buffer_len: usize,
+    buffer_len: usize,
+    /// Where the previous call has stopped.
+    bookmark: Option<Bookmark>,
 }
 
 impl RefusedRecordsFile {
+    /// `buffer_len` is at least that of the outbox that the records come from. It also ends up in the file: each sector's header
+    /// stores the length of the longest entry that the buffer allows.
+    #[must_use]
+    pub fn new(path: PathBuf, size: u64, buffer_len: usize) -> Self {
+        RefusedRecordsFile { path, size, buffer_len, bookmark: None }
+    }
+
     /// Appends and syncs a copy of the record, with `cause` in an extra header. The file is open only during this call, so that
-    /// an operator can move it away at any time.
+    /// an operator can rename and open it at any time.
     ///
     /// # Errors
     ///
     /// The file cannot be created, opened or written, or it is full.
-    pub fn append(&self, record: &StoredRecord<'_>, cause: Error) -> Result<(), OutboxError<io::Error>> {
+    pub fn append(&mut self, record: &StoredRecord<'_>, cause: Error) -> Result<(), OutboxError<io::Error>> {
         let mut buffer = vec![0; self.buffer_len];
         let mut appender = new_appender(&self.path, self.size, &mut buffer)?;
-        let mut append_with = |headers: &[RecordHeader<'_>]| {
-            block_on(appender.append(&record_to_resend(record, headers), record.accepted_at))
-        };
-        let reason = cause.to_string();
-        let reason_header = RecordHeader::new(REASON_HEADER, Some(reason.as_bytes()));
-        let own_headers = Vec::from_iter(record.headers.iter());
-        match append_with(&[own_headers.as_slice(), &[reason_header]].concat()) {
-            // The record fit into its outbox, so only the extra header can have made it too large.
-            Err(OutboxError::Client(Error::TooSmall { .. })) => append_with(&own_headers)?,
-            result => result?,
+        if let Some(bookmark) = self.bookmark.take() {
+            block_on(appender.resume_at(bookmark));
         }
-        block_on(appender.sync())
+        let result = append_with_reason(&mut appender, record, cause);
+        self.bookmark = block_on(appender.into_bookmark());
+        result
     }
+}
+
+fn append_with_reason(
+    appender: &mut Appender<'_, FileStorage>,
+    record: &StoredRecord<'_>,
+    cause: Error,
+) -> Result<(), OutboxError<io::Error>> {
+    let mut append_with = |headers: &[RecordHeader<'_>]| {
+        block_on(appender.append(&record_to_resend(record, headers), record.accepted_at))
+    };
+    let reason = cause.to_string();
+    let reason_header = RecordHeader::new(REASON_HEADER, Some(reason.as_bytes()));
+    let own_headers = Vec::from_iter(record.headers.iter());
+    match append_with(&[own_headers.as_slice(), &[reason_header]].concat()) {
+        // The record fit into its outbox, so only the extra header can have made it too large.
+        Err(OutboxError::Client(Error::TooSmall { .. })) => append_with(&own_headers)?,
+        result => result?,
+    }
+    block_on(appender.sync())
 }
 
 /// Opens a file for records that are set aside, and creates it with `size` bytes if it is missing.

@@ -1,5 +1,8 @@
 //! Appends to an outbox without forwarding it. This is the outbox's `LogWriter` with a checkpoint that never changes.
 
+#[cfg(all(feature = "file", unix))]
+pub(super) mod bookmark;
+
 use super::checkpoint::Checkpoint;
 use super::error::{LogError, OutboxError};
 use super::log::AppendTarget;

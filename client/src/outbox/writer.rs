@@ -205,7 +205,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     }
 
     /// Frees the sectors before the oldest waiting record. The checkpoint must be durable.
-    fn release_sectors(&mut self, checkpoint: &Checkpoint) {
+    pub fn release_sectors(&mut self, checkpoint: &Checkpoint) {
         let has_backlog = checkpoint.cursor < self.log.next_record_number();
         self.log.release_sectors_before(has_backlog.then_some(self.oldest_position));
     }

@@ -19,19 +19,19 @@ pub struct RefusedRecords {
 
 impl RefusedRecords {
     pub fn new(path: PathBuf, size: u64) -> Self {
-        RefusedRecords { file: RefusedRecordsFile { path, size, buffer_len: SET_ASIDE_BUFFER_LEN }, is_failing: false }
+        RefusedRecords { file: RefusedRecordsFile::new(path, size, SET_ASIDE_BUFFER_LEN), is_failing: false }
     }
 
     /// Appends a record and logs the outcome. Returns whether the record is synced to the file.
     pub fn store(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
         let topic = record.topic;
-        let file = self.file.path.display();
         let result = self.file.append(record, cause);
+        let file = self.file.path.display();
         match &result {
             Ok(()) => warn!(%file, "the cluster refuses a record for {topic}, which is set aside: {cause}"),
             Err(_) if self.is_failing => {}
             Err(OutboxError::Full) => {
-                error!(topic, %file, "the file of refused records is full: move it away")
+                error!(topic, %file, "the file of refused records is full: rename it")
             }
             Err(failure) => error!(topic, %file, "a refused record cannot be set aside: {failure}"),
         }

@@ -201,7 +201,7 @@ pub(super) fn remedy(kind: ErrorKind, facts: &ErrorFacts) -> Option<&'static str
         });
     }
     if facts.refused_file_failure.is_some() {
-        return Some("move that file away, or make sure that the program can create and write it");
+        return Some("rename that file, or make sure that the program can create and write it");
     }
     if let Some(reason) = kind.reason() {
         return remedy_for_cause(facts.connection_error.unwrap_or(reason), facts);

@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::outbox::{Handler, OutboxError, StoredRecord};
 use crate::owned::settings::RefusalHandler;
 use core::cell::RefCell;
+use std::boxed::Box;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -42,7 +43,7 @@ impl RefusedRecord {
 /// Where refused records go.
 pub(super) enum RefusalSink {
     Handler(RefusalHandler),
-    File(RefusedRecordsFile),
+    File(Box<RefusedRecordsFile>),
 }
 
 impl RefusalSink {
@@ -52,7 +53,7 @@ impl RefusalSink {
         let mut path = std::path::absolute(path)?.into_os_string();
         path.push(".refused");
         let size = outbox.size().min(MAX_REFUSED_FILE_LEN);
-        Ok(RefusalSink::File(RefusedRecordsFile { path: path.into(), size, buffer_len: REFUSED_BUFFER_LEN }))
+        Ok(RefusalSink::File(Box::new(RefusedRecordsFile::new(path.into(), size, REFUSED_BUFFER_LEN))))
     }
 
     pub fn file_path(&self) -> Option<&Path> {
@@ -70,29 +71,28 @@ pub(super) struct RefusalRecorder<'a> {
     pub sink: RefusalSink,
 }
 
-impl RefusalRecorder<'_> {
-    /// Returns whether the record is synced to the file. It logs a failure only once.
-    fn move_to_file(&self, file: &RefusedRecordsFile, record: &StoredRecord<'_>, cause: Error) -> bool {
-        let failure = match file.append(record, cause) {
+impl LatestRefusals {
+    /// Notes the result of moving a record to the file, and returns whether it is synced there. It logs a failure only once.
+    fn on_appended(&mut self, result: Result<(), OutboxError<io::Error>>) -> bool {
+        let failure = match result {
             Ok(()) => None,
             Err(OutboxError::Full) => Some("that file is full".into()),
             Err(OutboxError::Storage(error)) => Some(error.to_string()),
             Err(error) => Some(error.to_string()),
         };
-        let mut latest = self.latest.borrow_mut();
-        if let Some(failure) = failure.as_deref().filter(|_| failure != latest.file_failure) {
+        if let Some(failure) = failure.as_deref().filter(|_| failure != self.file_failure) {
             warn!("the outbox waits, because a refused record cannot be set aside: {}", failure);
         }
-        latest.file_failure = failure;
-        latest.file_failure.is_none()
+        self.file_failure = failure;
+        self.file_failure.is_none()
     }
 }
 
 impl Handler for RefusalRecorder<'_> {
     fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
-        let may_leave = match &self.sink {
+        let may_leave = match &mut self.sink {
             RefusalSink::Handler(handler) => catch_unwind(AssertUnwindSafe(|| handler(record, cause))).is_ok(),
-            RefusalSink::File(file) => self.move_to_file(file, record, cause),
+            RefusalSink::File(file) => self.latest.borrow_mut().on_appended(file.append(record, cause)),
         };
         let refused = Some(RefusedRecord { topic: record.topic.into(), partition: record.partition, cause });
         if may_leave {

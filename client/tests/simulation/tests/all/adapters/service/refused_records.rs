@@ -5,11 +5,12 @@ use super::tcp_broker::{TcpBroker, TestFile};
 use crate::adapters::TOPIC;
 use client_simulation::model::HOUR;
 use kafka_view::records::RecordHeader;
-use kafka_view_client::ClientError;
+use kafka_view_client::adapters::refused::RefusedRecordsFile;
 use kafka_view_client::adapters::{FileStorage, block_on};
-use kafka_view_client::outbox::{Contents, Obstacle, OutboxError};
+use kafka_view_client::outbox::{Appender, Contents, Obstacle, OutboxError};
 use kafka_view_client::owned::ErrorKind;
 use kafka_view_client::producer::Record;
+use kafka_view_client::{ClientError, Error};
 use std::fs;
 use std::path::Path;
 
@@ -140,4 +141,60 @@ fn the_largest_records_fill_the_file_and_can_be_sent_from_it() {
     broker.cluster().partitions.iter_mut().for_each(|partition| partition.topic.max_message_bytes = 3 << 20);
     client.outbox(&moved.0).unwrap().flush().unwrap();
     assert!(broker.values().iter().map(String::len).eq([len; 2]));
+}
+
+/// The bytes that this thread has read from files.
+#[cfg(target_os = "linux")]
+fn bytes_read() -> u64 {
+    let counters = fs::read_to_string("/proc/thread-self/io").unwrap();
+    counters.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn setting_a_record_aside_reads_little_of_the_file() {
+    let source = TestFile::new("linear.outbox");
+    let mut storage = FileStorage::open(&source.0, SIZE).unwrap();
+    let mut buffer = vec![0; 4096];
+    let mut appender = Appender::new(&mut storage, &mut buffer, [1; 32]).unwrap();
+    block_on(appender.append(&Record::new(TOPIC, &[7; 600]), None)).unwrap();
+    block_on(appender.sync()).unwrap();
+    let mut contents = block_on(Contents::open(storage, &mut buffer)).unwrap();
+    let record = block_on(contents.next_record()).unwrap().unwrap();
+
+    let mut file = RefusedRecordsFile::new(source.refused_path(), SIZE, 2 << 20);
+    file.append(&record, Error::RequestTooLarge).unwrap();
+    let before = bytes_read();
+    for _ in 0..20 {
+        file.append(&record, Error::RequestTooLarge).unwrap();
+    }
+    assert!(bytes_read() - before < 20 * 1000, "{} bytes", bytes_read() - before);
+    assert_eq!(read_set_aside(&source.refused_path()).len(), 21);
+}
+
+#[test]
+fn the_file_can_be_renamed_sent_and_put_back_between_two_refusals() {
+    let broker = TcpBroker::start();
+    let file = TestFile::new("renamed.outbox");
+    let renamed = TestFile::new("renamed.moved");
+    let client = broker.client().outbox_size(SIZE);
+    let outbox = client.outbox(&file.0).unwrap();
+    let refuse = |value: &str| {
+        outbox.send_record(&Record::new(TOPIC, value.as_bytes()).timestamp(fast_clock(&broker))).unwrap();
+        assert_eq!(refused_count(&outbox.flush().unwrap_err()), 1);
+    };
+    let values = |path: &Path| Vec::from_iter(read_set_aside(path).into_iter().map(|record| record.value.unwrap()));
+    refuse("a");
+    refuse("b");
+    fs::rename(file.refused_path(), &renamed.0).unwrap();
+    refuse("c");
+    assert_eq!(values(&renamed.0), [b"a", b"b"]);
+
+    fs::rename(file.refused_path(), &renamed.0).unwrap();
+    let resending = client.clone().on_refusal(|_, _| ()).outbox(&renamed.0).unwrap();
+    wait_until(|| resending.status().refused == 1);
+    resending.close().unwrap();
+    fs::rename(&renamed.0, file.refused_path()).unwrap();
+    refuse("d");
+    assert_eq!(values(&file.refused_path()), [b"d"]);
 }
