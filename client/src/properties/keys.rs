@@ -1,7 +1,6 @@
 //! The supported keys, each with its names in the Java client and in librdkafka.
 
-/// All names of one setting. If the Java client has the setting, its name comes first. kcat's names for topic settings start
-/// with `topic.`.
+/// All names of one setting. If the Java client has the setting, its name comes first.
 pub(super) type PropertyKey = &'static [&'static str];
 
 /// Declares a constant for each key, and one for the list of them all.
@@ -39,20 +38,20 @@ keys! { GENERAL:
     COMPRESSION          "compression.type" "compression.codec";
     DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
     TRANSACTIONAL_ID     "transactional.id";
-    PARTITIONER          "partitioner" "topic.partitioner";
+    PARTITIONER          "partitioner";
     PARTITIONER_CLASS    "partitioner.class";
     IGNORE_KEYS          "partitioner.ignore.keys";
     GAPLESS              "enable.gapless.guarantee";
 
     GROUP                "group.id";
-    RESET                "auto.offset.reset" "topic.auto.offset.reset";
+    RESET                "auto.offset.reset";
     ISOLATION            "isolation.level";
     FETCH_WAIT           "fetch.max.wait.ms" "fetch.wait.max.ms";
     FETCH_MIN_BYTES      "fetch.min.bytes";
     FETCH_MAX_BYTES      "fetch.max.bytes";
     PARTITION_BYTES      "max.partition.fetch.bytes" "fetch.message.max.bytes";
     MAX_RECORDS          "max.poll.records";
-    OFFSET_STORE         "offset.store.method" "topic.offset.store.method";
+    OFFSET_STORE         "offset.store.method";
 
     GROUP_PROTOCOL       "group.protocol";
     ASSIGNOR             "group.remote.assignor";
@@ -87,9 +86,13 @@ keys! { TLS:
     VERIFICATION         "enable.ssl.certificate.verification";
 }
 
-/// The supported key that has this name.
+/// The supported key that has this name. As in kcat, a name may have the prefix `topic.`, unless it is for SASL or TLS.
 pub(super) fn find(name: &str) -> Option<PropertyKey> {
-    [GENERAL, SASL, TLS].into_iter().flatten().copied().find(|key| key.contains(&name))
+    find_in(&[GENERAL, SASL, TLS], name).or_else(|| find_in(&[GENERAL], name.strip_prefix("topic.")?))
+}
+
+fn find_in(lists: &[&[PropertyKey]], name: &str) -> Option<PropertyKey> {
+    lists.iter().copied().flatten().copied().find(|key| key.contains(&name))
 }
 
 /// The keys whose values are names or paths of the user's choice.
@@ -99,7 +102,8 @@ pub(super) const NAMES_AND_PATHS: [PropertyKey; 10] =
 /// Whether `#` can be part of this property's value, so that it does not start a comment.
 pub(super) fn can_value_contain_hash(name: &str) -> bool {
     let secrets_and_pem = [JAAS, PASSWORD, CA_PEM, CERTIFICATE_PEM, KEY_PEM];
-    name.ends_with(".password") || NAMES_AND_PATHS.iter().chain(&secrets_and_pem).any(|key| key.contains(&name))
+    name.ends_with(".password")
+        || find(name).is_some_and(|key| NAMES_AND_PATHS.contains(&key) || secrets_and_pem.contains(&key))
 }
 
 /// Whether ignoring a pair could leave a connection less secure than its author thinks.

@@ -26,8 +26,8 @@ impl PropertyPairs {
     /// Removes a setting under all of its names.
     pub fn remove(&mut self, name: &str) {
         let name = name.trim();
-        let key = keys::find(name).unwrap_or_default();
-        self.0.retain(|(other, _)| other != name && !key.contains(&other.as_str()));
+        let key = keys::find(name);
+        self.0.retain(|(other, _)| other != name && (key.is_none() || keys::find(other) != key));
     }
 
     /// The pairs as they were given, including any comments after their values.
@@ -51,7 +51,7 @@ impl PropertyPairs {
 
     /// The pairs that have any name of this key.
     pub fn all_with_key(&self, key: PropertyKey) -> impl Iterator<Item = PropertyPair<'_>> {
-        self.iter().filter(|pair| key.contains(&pair.name))
+        self.iter().filter(move |pair| keys::find(pair.name) == Some(key))
     }
 
     /// The last pair that has any name of this key. Returns `None` if there is no such pair, or if its value is empty.

@@ -340,6 +340,20 @@ fn a_setting_that_would_change_where_records_go_or_which_are_delivered_is_an_err
 }
 
 #[test]
+fn a_key_may_have_kcats_prefix_unless_its_full_name_is_known() {
+    let properties = parse(
+        "topic.acks=1\nenable.idempotence=false\ntopic.message.timeout.ms=7000\ntopic.metadata.refresh.interval.ms=9000\ntopic.name=own",
+    );
+    let config = properties.producer().unwrap();
+    assert_eq!((config.acks, config.delivery_timeout_ms), (Acks::Leader, Some(7000)));
+    assert_eq!(config.client.metadata_max_age_ms, 9000);
+    assert!(properties.unsupported().eq(["topic.name"]));
+    assert_eq!(properties.without("request.required.acks").producer().unwrap().acks, Acks::All);
+    assert_eq!(refusals("topic.acks=0"), [true, false, false, false]);
+    assert_eq!(refusals("topic.sasl.password=secret"), [true; 4]);
+}
+
+#[test]
 fn a_setting_that_describes_what_the_client_does_is_accepted() {
     for lines in [
         "partitioner=murmur2_random",
