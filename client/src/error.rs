@@ -47,6 +47,9 @@ pub enum Error {
     /// A job of a share consumer's `serve` has panicked, and its record is released. A [`ClientError`](crate::ClientError) has
     /// the kind `Job` instead, which names the record.
     JobPanicked,
+    /// The broker does not answer a share consumer's check of its group's [start offset](Invalid::StartOffset). The member keeps
+    /// asking, and does not join.
+    StartOffsetUnanswered,
 }
 
 impl Error {
@@ -56,7 +59,7 @@ impl Error {
         match self {
             Error::Network(error) => error.is_retriable(),
             Error::Protocol(ProtocolError::Tls) => false,
-            Error::Protocol(_) | Error::TimedOut | Error::Full => true,
+            Error::Protocol(_) | Error::TimedOut | Error::Full | Error::StartOffsetUnanswered => true,
             Error::Broker(_, code) => code.is_retriable(),
             _ => false,
         }
@@ -102,6 +105,10 @@ impl fmt::Display for Error {
                 f.write_str("the broker keeps closing the connection on a large record, which may exceed its request limit")
             }
             Error::JobPanicked => f.write_str("a job has panicked, so its record is released"),
+            Error::StartOffsetUnanswered => {
+                f.write_str("the broker does not answer DescribeConfigs for the share group's start offset; check the broker")?;
+                f.write_str(OR_SKIP_START_OFFSET_CHECK)
+            }
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
     }
@@ -359,7 +366,16 @@ pub enum Invalid {
     /// The share group has not chosen its `share.auto.offset.reset`, and Kafka's default can skip records without an error. The
     /// member keeps asking, and joins once the group has any value.
     StartOffset,
+    /// The broker does not show whether the share group has chosen its [start offset](Self::StartOffset), usually because the user
+    /// lacks the ACL `DescribeConfigs` for the group. The member keeps asking, and does not join.
+    ///
+    /// The code is the broker's, `UNSUPPORTED_VERSION` if it lacks the API, or `NONE` if its response is of no use.
+    StartOffsetUnreadable(ErrorCode),
 }
+
+/// Ends the message of an error that keeps a share consumer from checking its group's start offset.
+const OR_SKIP_START_OFFSET_CHECK: &str =
+    ", or if the group has chosen its start offset, set `skip_start_offset_check` (skip.start.offset.check=true)";
 
 impl fmt::Display for Invalid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -397,6 +413,7 @@ impl fmt::Display for Invalid {
             Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
             Invalid::StartOffset if IS_HOST => return write_start_offset_advice(f, "HOST:PORT", "GROUP"),
             Invalid::StartOffset => "the share group must choose its share.auto.offset.reset",
+            Invalid::StartOffsetUnreadable(code) => return write_unreadable_start_offset(f, *code),
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })
     }
@@ -413,6 +430,17 @@ pub(crate) fn write_start_offset_advice(f: &mut fmt::Formatter<'_>, bootstrap: &
          --group {group:?} --add-config share.auto.offset.reset=earliest`; `earliest` misses nothing, but replays the \
          partitions without a stored start, and `latest` can skip jobs"
     )
+}
+
+fn write_unreadable_start_offset(f: &mut fmt::Formatter<'_>, code: ErrorCode) -> fmt::Result {
+    f.write_str("the share group's share.auto.offset.reset cannot be read (")?;
+    if code.is_ok() {
+        f.write_str("the response lacks it, or exceeds window_len")?;
+    } else {
+        write!(f, "{code}")?;
+    }
+    f.write_str("); grant the user the ACL DescribeConfigs for the group")?;
+    f.write_str(OR_SKIP_START_OFFSET_CHECK)
 }
 
 impl From<Invalid> for Error {

@@ -70,8 +70,9 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The login fails, the broker lacks share groups or refuses the member, the group has [no start offset](Invalid::StartOffset),
-    /// or it takes longer than [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    /// The login fails, the broker lacks share groups or refuses the member, the group has [no start offset](Invalid::StartOffset)
+    /// or that [cannot be read](Invalid::StartOffsetUnreadable), or it takes longer than
+    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
         let context = self.machine.context();
         // The group may take the whole grace period to choose its start offset.

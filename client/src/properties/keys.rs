@@ -59,6 +59,8 @@ keys! { GENERAL:
     AUTO_COMMIT          "enable.auto.commit";
     AUTO_COMMIT_INTERVAL "auto.commit.interval.ms";
     AUTO_OFFSET_STORE    "enable.auto.offset.store";
+
+    SKIP_START_CHECK     "skip.start.offset.check";
 }
 
 keys! { SASL:

@@ -46,6 +46,9 @@ pub struct ShareConfig<'a> {
     /// The size of each socket's receive buffer. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
+    /// Joins without checking that the group has chosen its start offset, which needs the ACL `DescribeConfigs` for the group.
+    /// If the group has not, it can skip jobs without an error. Default: `false`.
+    pub skip_start_offset_check: bool,
 }
 
 impl<'a> ShareConfig<'a> {
@@ -68,6 +71,7 @@ impl<'a> ShareConfig<'a> {
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
             window_len: DEFAULT_WINDOW_LEN,
+            skip_start_offset_check: false,
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! By default, a share group starts at the end of a partition. Kafka stores no position until a record is acknowledged, so the
 //! group can jump to the end again, and skip jobs without any error. Before its first join, the member therefore asks the
-//! coordinator for the source of the group's `share.auto.offset.reset`.
+//! coordinator for the source of the group's `share.auto.offset.reset`. It joins only after an answer that shows a chosen value.
 //!
 //! The member never sets the start offset itself. It cannot tell an idle group from one without a position, so it could discard
 //! a backlog.
@@ -10,13 +10,13 @@
 use super::config::ShareConfig;
 use crate::cluster::{Brokers, CoordinatorFinder, RequestSender, RetryingRequest, SentRequest};
 use crate::coordination::MembershipIntent;
-use crate::error::{Error, Invalid, ProtocolError, Resource};
+use crate::error::{Error, Invalid, ProtocolError};
 use crate::slot::SocketSlot;
-use core::task::Poll;
+use core::task::{Poll, ready};
 use kafka_view::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResponseView,
 };
-use kafka_view::{ApiKey, Str};
+use kafka_view::{ApiKey, ErrorCode, Str};
 
 const API: ApiKey = ApiKey::DESCRIBE_CONFIGS;
 const KEY: &str = "share.auto.offset.reset";
@@ -24,35 +24,40 @@ const GROUP_RESOURCE_TYPE: i8 = 32;
 /// The `config_source` of a value that is built into the broker.
 const DEFAULT_SOURCE: i8 = 5;
 const NOT_CHOSEN: Error = Error::Invalid(Invalid::StartOffset);
+const UNANSWERED: Error = Error::StartOffsetUnanswered;
 
 /// Finds out whether the group has chosen its start offset.
 pub(super) struct StartOffsetCheck {
     state: CheckState,
     request: RetryingRequest,
     /// When the request in flight counts as unanswered.
-    times_out_at: u64,
+    overdue_at: u64,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum CheckState {
-    /// No request has ended yet.
     Unknown,
+    /// The latest request is lost or overdue, or has failed with a retriable code.
+    Unanswered,
     /// The group has Kafka's default. A recent setting may not have reached the broker, so the error waits for a grace period.
-    NotChosen { report_at: u64 },
-    /// The group has chosen, or the member cannot find out.
+    NotChosen {
+        report_at: u64,
+    },
     Passed,
 }
 
-/// Where the group's start offset comes from.
+/// What one request has shown of the group's start offset.
 #[derive(Clone, Copy)]
-enum Source {
-    Default,
+enum Outcome {
     Chosen,
+    Default,
+    /// The answer does not show it, and a retry is unlikely to.
+    Unreadable(ErrorCode),
+    Unanswered,
 }
 
 impl StartOffsetCheck {
-    pub const NEW: Self =
-        StartOffsetCheck { state: CheckState::Unknown, request: RetryingRequest::NEW, times_out_at: 0 };
+    pub const NEW: Self = StartOffsetCheck { state: CheckState::Unknown, request: RetryingRequest::NEW, overdue_at: 0 };
 
     /// Ready once the member may act on its intent. A member that is closing has no need to wait, because it does not join.
     #[inline(never)]
@@ -63,7 +68,7 @@ impl StartOffsetCheck {
         config: &ShareConfig<'_>,
         intent: MembershipIntent,
     ) -> Poll<()> {
-        if intent != MembershipIntent::Stay {
+        if intent != MembershipIntent::Stay || config.skip_start_offset_check {
             self.request.abandon(&mut brokers.sockets);
             return Poll::Ready(());
         }
@@ -72,14 +77,14 @@ impl StartOffsetCheck {
             return Poll::Ready(());
         }
         self.send_request_if_due(brokers, coordinator, config);
-        self.fail_connection_if_overdue(brokers);
+        self.explain_wait(brokers);
         Poll::Pending
     }
 
     fn receive_response(&mut self, brokers: &mut Brokers<'_>, config: &ShareConfig<'_>) {
-        let result = self.request.poll_attempt(|sent_request| poll_source(brokers, sent_request, config.window_len));
-        if let Poll::Ready((socket, source)) = result {
-            self.on_attempt_ended(brokers, socket, source);
+        let result = self.request.poll_attempt(|sent_request| poll_outcome(brokers, sent_request, config.window_len));
+        if let Poll::Ready((socket, outcome)) = result {
+            self.on_attempt_ended(brokers, socket, outcome);
         }
     }
 
@@ -103,54 +108,62 @@ impl StartOffsetCheck {
             Ok(version) => {
                 let sent_request = send_describe_configs(brokers, RequestSender { socket, version }, config.group);
                 self.request.start_attempt(sent_request);
-                // The other half of the timeout is left for joining, so that `ready` still succeeds.
-                self.times_out_at = brokers.context.time_after_ms(config.client.request_timeout_ms / 2);
+                // `ready` gives up before the request times out, and has to name the cause.
+                self.overdue_at = brokers.context.time_after_ms(config.client.request_timeout_ms / 2);
             }
-            Err(error) => {
-                self.on_attempt_ended(brokers, socket, Err(error));
-                brokers.context.wake_now();
-            }
+            Err(_) => self.on_attempt_ended(brokers, socket, Outcome::Unreadable(ErrorCode::UNSUPPORTED_VERSION)),
         }
     }
 
-    /// A broker answers in order, so the unanswered request would block every heartbeat on this connection.
-    fn fail_connection_if_overdue(&self, brokers: &mut Brokers<'_>) {
-        let Some(sent_request) = self.request.sent_request() else { return };
-        if brokers.context.poll_timer(self.times_out_at).is_ready() {
-            brokers.sockets[sent_request.socket()].connection.fail(Error::TimedOut);
+    /// Names the check as the last error while no answer comes. Reconnecting would replace or clear that error.
+    fn explain_wait(&mut self, brokers: &mut Brokers<'_>) {
+        let context = &mut brokers.context;
+        let is_overdue = self.request.sent_request().is_some() && context.poll_timer(self.overdue_at).is_ready();
+        if is_overdue && self.state == CheckState::Unknown {
+            self.state = CheckState::Unanswered;
+        }
+        if self.state == CheckState::Unanswered && context.last_error().is_none_or(Error::is_retriable) {
+            context.set_last_error(UNANSWERED);
         }
     }
 
-    fn on_attempt_ended(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot, source: Result<Source, Error>) {
-        let report_at = match (source, self.state) {
-            (Ok(Source::Chosen), _) => {
-                if brokers.context.last_error() == Some(NOT_CHOSEN) {
-                    brokers.context.clear_last_error();
+    fn on_attempt_ended(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot, outcome: Outcome) {
+        let context = &mut brokers.context;
+        let error = match (outcome, self.state) {
+            (Outcome::Chosen, _) => {
+                if context.last_error().is_some_and(is_about_start_offset) {
+                    context.clear_last_error();
                 }
                 self.state = CheckState::Passed;
                 return;
             }
-            // A failed request does not undo an earlier answer.
-            (_, CheckState::NotChosen { report_at }) => report_at,
-            (Ok(Source::Default), _) => brokers.context.time_after_ms(brokers.context.grace_period_ms()),
-            (Err(error), _) => {
-                warn!(
-                    "the group's share.auto.offset.reset cannot be checked, and its default can skip jobs: {}",
-                    error
-                );
-                self.state = CheckState::Passed;
-                return;
+            (Outcome::Unreadable(code), _) => {
+                self.state = CheckState::Unknown;
+                Invalid::StartOffsetUnreadable(code).into()
+            }
+            // A lost request does not undo an earlier answer.
+            (Outcome::Default | Outcome::Unanswered, CheckState::NotChosen { .. }) => NOT_CHOSEN,
+            (Outcome::Default, _) => {
+                self.state = CheckState::NotChosen { report_at: context.time_after_ms(context.grace_period_ms()) };
+                NOT_CHOSEN
+            }
+            (Outcome::Unanswered, _) => {
+                self.state = CheckState::Unanswered;
+                UNANSWERED
             }
         };
-        self.state = CheckState::NotChosen { report_at };
-        self.request.back_off(&mut brokers.context);
-        if brokers.context.now() < report_at {
-            brokers.context.set_last_error(NOT_CHOSEN);
+        self.request.back_off(context);
+        if matches!(self.state, CheckState::NotChosen { report_at } if context.now() < report_at) {
+            context.set_last_error(error);
         } else {
-            warn_if!(brokers.admit_broker_warning(socket, NOT_CHOSEN), "{}", NOT_CHOSEN);
-            brokers.context.report_error(NOT_CHOSEN);
+            warn_if!(brokers.admit_broker_warning(socket, error), "{}", error);
+            brokers.context.report_error(error);
         }
     }
+}
+
+fn is_about_start_offset(error: Error) -> bool {
+    matches!(error, NOT_CHOSEN | UNANSWERED | Error::Invalid(Invalid::StartOffsetUnreadable(_)))
 }
 
 /// Asks for the one key, so that the response fits into a device's window.
@@ -166,27 +179,33 @@ fn send_describe_configs(brokers: &mut Brokers<'_>, sender: RequestSender, group
     sender.send(&mut brokers.sockets, &request, 0)
 }
 
-fn poll_source(brokers: &mut Brokers<'_>, sent_request: SentRequest, window_len: usize) -> Poll<Result<Source, Error>> {
-    // Reading such a response would fail the connection with an error that stops the application.
-    if let Some(len) = sent_request.response_len(&brokers.sockets).filter(|len| *len > window_len) {
+fn poll_outcome(brokers: &mut Brokers<'_>, sent_request: SentRequest, window_len: usize) -> Poll<Outcome> {
+    // Reading such a response would fail the connection, with an error that does not name the check.
+    if sent_request.response_len(&brokers.sockets).is_some_and(|len| len > window_len) {
         sent_request.abandon(&mut brokers.sockets);
-        return Poll::Ready(Err(Resource::Window.too_small_error(len)));
+        return Poll::Ready(Outcome::Unreadable(ErrorCode::NONE));
     }
-    let response =
-        sent_request.poll_whole_response::<DescribeConfigsRequest<'_>, _>(brokers, |response, _| read_source(response));
-    response.map(|source| source?)
+    let response = sent_request
+        .poll_whole_response::<DescribeConfigsRequest<'_>, _>(brokers, |response, _| read_outcome(response));
+    Poll::Ready(match ready!(response) {
+        Ok(Some(outcome)) => outcome,
+        Ok(None) | Err(Error::Protocol(ProtocolError::Malformed(API))) => Outcome::Unreadable(ErrorCode::NONE),
+        Err(_) => Outcome::Unanswered,
+    })
 }
 
-fn read_source(response: &DescribeConfigsResponseView<'_>) -> Result<Source, Error> {
-    let malformed = Error::from(ProtocolError::Malformed(API));
-    let group = response.results.iter().next().ok_or(malformed)?;
-    if !group.error_code.is_ok() {
-        return Err(Error::Broker(API, group.error_code));
+/// Returns `None` if the response lacks the setting or its source.
+fn read_outcome(response: &DescribeConfigsResponseView<'_>) -> Option<Outcome> {
+    let group = response.results.iter().next()?;
+    if group.error_code.is_retriable() {
+        return Some(Outcome::Unanswered);
     }
-    let config = group.configs.iter().find(|config| config.name == KEY).ok_or(malformed)?;
-    match config.config_source {
-        ..=0 => Err(malformed), // the broker does not know the source
-        DEFAULT_SOURCE => Ok(Source::Default),
-        _ => Ok(Source::Chosen),
+    if !group.error_code.is_ok() {
+        return Some(Outcome::Unreadable(group.error_code));
+    }
+    match group.configs.iter().find(|config| config.name == KEY)?.config_source {
+        ..=0 => None,
+        DEFAULT_SOURCE => Some(Outcome::Default),
+        _ => Some(Outcome::Chosen),
     }
 }

@@ -1,9 +1,9 @@
-//! A share consumer joins only a group that has chosen its start offset, unless it cannot find out.
+//! A share consumer joins only a group that has chosen its start offset, and has shown that.
 
 use super::{ONE_SOCKET, ROOMY, requests, world};
 use client_simulation::app::ShareApp;
 use client_simulation::model::{Fault, Profile, Quirk};
-use client_simulation::{App, BOOTSTRAP, World, trace};
+use client_simulation::{App, BOOTSTRAP, Incident, World, trace};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::share::ShareConfig;
@@ -84,32 +84,85 @@ fn a_setting_that_arrives_within_the_grace_period_causes_no_error() {
     assert_eq!(warnings_about_the_start(), [""; 0]);
 }
 
+/// Runs a script with one socket and with several, in a group that has chosen its start offset.
+fn with_obstacle(fault: Fault, quirk: Option<Quirk>, script: impl Fn(&mut ShareApp<'_, '_>)) {
+    println!("{fault:?}, {quirk:?}");
+    let script = |app: &mut ShareApp<'_, '_>| {
+        app.world.cluster.faults.script(API, [fault; 1000]);
+        app.world.cluster.quirk = quirk;
+        script(app);
+        assert_eq!(requests(app.world, ApiKey::SHARE_GROUP_HEARTBEAT), []);
+        assert!(requests(app.world, API).len() < 250, "the retries should back off");
+
+        app.world.cluster.faults.clear_script();
+        app.world.cluster.quirk = None;
+        // Only a new connection shows that the broker has got an API.
+        (0..3).for_each(|node| app.world.cause(Incident::Reset(node)));
+        assert_receives_a_record(app);
+        assert_eq!(app.consumer.last_error(), None);
+    };
+    with_member(&mut world(1), script);
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.window_len = 512;
+    ShareApp::sized::<1>(&mut world(1), &config, ONE_SOCKET, Codec::None, script);
+}
+
 #[test]
-fn a_member_that_cannot_read_the_setting_joins_in_time_and_warns_once() {
-    let faults = [
-        Fault::Error(ErrorCode::GROUP_AUTHORIZATION_FAILED),
-        Fault::Error(ErrorCode::INVALID_REQUEST),
-        Fault::LoseRequest,
-        Fault::CutResponse,
-        Fault::Silence,
-    ];
-    let quirks = [Quirk::Lacks(API), Quirk::OmitsConfigSources, Quirk::AddsConfigs(30)];
-    let obstacles = faults.map(|fault| (fault, None)).into_iter().chain(quirks.map(|quirk| (Fault::None, Some(quirk))));
-    for (fault, quirk) in obstacles {
-        let script = |app: &mut ShareApp<'_, '_>| {
-            app.world.cluster.faults.script(API, [fault; 100]);
-            app.world.cluster.quirk = quirk;
-            assert_receives_a_record(app);
-            assert!(app.world.now() < 20_000, "{fault:?}, {quirk:?}: {} ms", app.world.now());
-            app.run_for(200_000);
-            assert_eq!(app.errors, [], "{fault:?}, {quirk:?}");
-            assert_eq!(warnings_about_the_start().len(), 1, "{fault:?}, {quirk:?}");
-        };
-        with_member(&mut world_with_default_start(), script);
-        let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
-        config.window_len = 512;
-        ShareApp::sized::<1>(&mut world_with_default_start(), &config, ONE_SOCKET, Codec::None, script);
+fn an_answer_that_does_not_show_the_setting_is_a_configuration_error() {
+    let refusal = |code| (Fault::Error(code), None, code);
+    for (fault, quirk, code) in [
+        refusal(ErrorCode::GROUP_AUTHORIZATION_FAILED),
+        refusal(ErrorCode::INVALID_REQUEST),
+        refusal(ErrorCode(999)),
+        (Fault::None, Some(Quirk::Lacks(API)), ErrorCode::UNSUPPORTED_VERSION),
+        (Fault::None, Some(Quirk::OmitsConfigSources), ErrorCode::NONE),
+        (Fault::None, Some(Quirk::AddsConfigs(30)), ErrorCode::NONE),
+    ] {
+        let expected = Error::Invalid(Invalid::StartOffsetUnreadable(code));
+        with_obstacle(fault, quirk, |app| {
+            app.run_for(20_000);
+            assert!(
+                !app.errors.is_empty() && app.errors.iter().all(|error| *error == expected.into()),
+                "{:?}",
+                app.errors
+            );
+        });
+        let message = expected.to_string();
+        assert!(message.contains("ACL DescribeConfigs") && message.contains("skip_start_offset_check"), "{message}");
     }
+}
+
+#[test]
+fn a_check_without_an_answer_is_retried_like_an_outage() {
+    for fault in [Fault::LoseRequest, Fault::CutResponse, Fault::Silence, Fault::Error(ErrorCode::REQUEST_TIMED_OUT)] {
+        with_obstacle(fault, None, |app| {
+            app.run_for(GRACE_MS - 1000);
+            for _ in 0..1000 {
+                assert_eq!(app.consumer.last_error(), Some(Error::StartOffsetUnanswered), "at {} ms", app.world.now());
+                app.run_for(73);
+            }
+            assert_eq!(app.errors, []);
+        });
+    }
+}
+
+#[test]
+fn a_slow_answer_counts_until_the_request_times_out() {
+    with_member(&mut world(1), |app| {
+        app.world.cluster.faults.script(API, [Fault::Delay(25_000); 10]);
+        assert_receives_a_record(app);
+        assert_eq!(requests(app.world, API).len(), 1);
+    });
+}
+
+#[test]
+fn a_member_that_skips_the_check_does_not_ask() {
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.skip_start_offset_check = true;
+    ShareApp::with(&mut world_with_default_start(), &config, ROOMY, Codec::None, |app| {
+        assert_receives_a_record(app);
+        assert_eq!((&app.errors[..], requests(app.world, API).len()), (&[][..], 0));
+    });
 }
 
 #[test]
@@ -124,7 +177,7 @@ fn other_configs_in_the_response_are_ignored() {
 #[test]
 fn a_failed_request_does_not_undo_an_earlier_answer() {
     let mut world = world_with_default_start();
-    world.cluster.faults.script(API, [Fault::None, Fault::LoseResponse, Fault::Error(ErrorCode(999)), Fault::Silence]);
+    world.cluster.faults.script(API, [Fault::None, Fault::LoseResponse, Fault::Error(ErrorCode::REQUEST_TIMED_OUT)]);
     with_member(&mut world, |app| {
         app.run_until("the error is reported", |app| !app.errors.is_empty());
         assert_eq!((&app.errors[..], app.world.cluster.group.joins), (&[NOT_CHOSEN.into()][..], 0));

@@ -1,11 +1,13 @@
 //! The errors with which a `Client`'s share consumer protects its jobs.
 
-use super::deadline::{HOUR_MS, until};
+use super::deadline::{HOUR_MS, until, wait_until};
 use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
-use kafka_view::ApiKey;
+use client_simulation::model::Fault;
+use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::owned::ErrorKind;
-use kafka_view_client::{Error, Invalid};
+use kafka_view_client::{Client, ClientError, Error, Invalid, Properties};
+use std::cell::RefCell;
 use std::future::pending;
 use std::time::Duration;
 
@@ -30,6 +32,41 @@ fn a_group_without_a_start_offset_is_refused_with_the_command() {
         assert_eq!(error.reason(), Some(Error::Invalid(Invalid::StartOffset)));
         assert_eq!(error.to_string(), expected);
     }
+    assert_eq!(broker.cluster().group.joins, 0);
+}
+
+#[test]
+fn a_worker_without_the_acl_joins_only_if_it_skips_the_check() {
+    let broker = TcpBroker::start();
+    broker
+        .cluster()
+        .faults
+        .script(ApiKey::DESCRIBE_CONFIGS, [Fault::Error(ErrorCode::GROUP_AUTHORIZATION_FAILED); 1000]);
+    let message = broker.client().share_consumer("workers", &[TOPIC]).unwrap_err().to_string();
+    for part in ["GROUP_AUTHORIZATION_FAILED", "ACL DescribeConfigs", "skip.start.offset.check=true"] {
+        assert!(message.contains(part), "{message}");
+    }
+    assert_eq!(broker.cluster().group.joins, 0);
+
+    let properties =
+        Properties::new().with("bootstrap.servers", &broker.address).with("skip.start.offset.check", "true");
+    Client::from_properties(properties).unwrap().share_consumer("workers", &[TOPIC]).unwrap().close().unwrap();
+    assert_eq!(broker.cluster().group.joins, 1);
+}
+
+#[test]
+fn an_unanswered_check_names_the_setting_that_skips_it() {
+    let broker = TcpBroker::start();
+    broker.cluster().faults.script(ApiKey::DESCRIBE_CONFIGS, vec![Fault::LoseRequest; 10_000]);
+    let client =
+        broker.client().lazy().grace_period(Duration::ZERO).configure(|config| config.request_timeout_ms = 500);
+    let worker = RefCell::new(client.share_consumer("workers", &[TOPIC]).unwrap());
+    // On a slow machine, other requests time out too.
+    let names_setting = |error: ClientError| error.to_string().contains("skip_start_offset_check");
+    wait_until(|| {
+        let mut worker = worker.borrow_mut();
+        names_setting(worker.ready().unwrap_err()) && worker.last_failure().is_some_and(names_setting)
+    });
     assert_eq!(broker.cluster().group.joins, 0);
 }
 
