@@ -41,6 +41,15 @@ impl<R: Reporter> Stream<R> {
     ) -> Result<(), MissCause> {
         let size = window.capacity();
         while let Some(events) = &mut self.events {
+            let skipped = self.records_left.min(piece.len());
+            self.records_left -= skipped;
+            piece = piece.get(skipped..).unwrap_or_default();
+            if self.records_left > 0 {
+                break;
+            }
+            if window.unread().is_empty() {
+                piece = copy_some(piece, window);
+            }
             let (next, records_len) = events.next_part(window).map_err(|error| miss_cause(error, size))?;
             match next {
                 Next::Event(event) => {
@@ -48,24 +57,24 @@ impl<R: Reporter> Stream<R> {
                     self.records_left = records_len.saturating_sub(window.unread().len());
                     window.consume(records_len);
                 }
-                Next::More => {
-                    let skipped = self.records_left.min(piece.len());
-                    self.records_left -= skipped;
-                    piece = piece.get(skipped..).unwrap_or_default();
-                    if piece.is_empty() {
-                        break;
-                    }
-                    let space = window.space();
-                    let len = space.len().min(piece.len());
-                    fill(space, piece);
-                    window.filled(len);
-                    piece = piece.get(len..).unwrap_or_default();
-                }
+                Next::More if piece.is_empty() => break,
+                Next::More => piece = copy_some(piece, window),
                 Next::End | Next::Records(_) | Next::Bytes { .. } => self.events = None,
             }
         }
         Ok(())
     }
+}
+
+/// Copies the start of a piece into the window, and returns the rest. It copies little at first, because records may follow, and then
+/// doubles the unread bytes.
+fn copy_some<'p>(piece: &'p [u8], window: &mut Window<'_>) -> &'p [u8] {
+    let wanted = window.unread().len().max(256);
+    let space = window.space();
+    let (copied, rest) = piece.split_at_checked(wanted.min(space.len())).unwrap_or((piece, &[]));
+    fill(space, copied);
+    window.filled(copied.len());
+    rest
 }
 
 fn miss_cause(error: ReadError, size: usize) -> MissCause {
