@@ -571,7 +571,7 @@ fn the_throttled_responses_of_real_brokers_stop_every_reader() {
 fn only_an_acquired_range_shows_that_a_throttle_has_dropped_nothing() {
     let body = response(&batch(&[0, 1], Codec::None), &[(0, 1)]);
     let (_, acquired) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
-    let unacquired = PartitionData { records: acquired.records.map(Into::into), ..Default::default() };
+    let unacquired = PartitionData { records: acquired.records, ..Default::default() };
     let throttled = |partitions: &[PartitionData<'_>], version| {
         let body = with_partitions(partitions);
         let response = ShareFetchResponseView::decode(&body, 1).unwrap();
