@@ -49,6 +49,7 @@ impl<'m> Observer<'m> {
     }
 
     /// Reads the next piece of the response.
+    #[inline] // see "Programs compile their own decoders" in docs/contributing/architecture.md
     pub(super) fn read(&mut self, piece: &[u8], observe: Observe<'_>) {
         if let Err(cause) = self.try_read(piece, observe) {
             self.state = State::Idle;
@@ -56,6 +57,7 @@ impl<'m> Observer<'m> {
         }
     }
 
+    #[inline]
     fn try_read(&mut self, mut piece: &[u8], observe: Observe<'_>) -> Result<(), MissCause> {
         if let State::Start { version, group_id } = &mut self.state {
             let version = *version;
