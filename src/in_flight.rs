@@ -51,9 +51,10 @@
 //! After SaslHandshake version 0, the next frames are tokens of the SASL mechanism without a Kafka header (KIP-43). How
 //! many depends on the mechanism. Since version 1, tokens travel in ordinary requests, SaslAuthenticate (KIP-152).
 //!
-//! - From the client, every frame after the handshake is a token, up to the first frame that starts with a whole Kafka
-//!   header of a known API and version. Tokens of SCRAM, OAUTHBEARER and GSSAPI never do. A token of PLAIN would need a
-//!   user name of one letter and a password that starts with a control character.
+//! - From the client, every frame after the handshake is a token, up to the first frame that starts with an API key below
+//!   256 and a version below 32. So no request passes for a token, even if this crate cannot read it. Tokens of SCRAM,
+//!   OAUTHBEARER and GSSAPI never start like that. A token of PLAIN would need a user name of one letter and a password that
+//!   starts with a control character.
 //! - From the broker, every frame after a successful handshake response is a token, until the client sends that
 //!   request.
 //!
@@ -190,6 +191,14 @@ impl<const N: usize, T> InFlight<N, T> {
         if self.sasl == Sasl::On { FrameKind::Raw } else { FrameKind::Response }
     }
 
+    /// Whether the next frame from the client is a [SASL token](self#sasl-tokens). The first four bytes of its content are enough.
+    #[must_use]
+    pub fn is_token(&self, frame: &[u8]) -> bool {
+        // These limits on the API key and the version leave room for future releases.
+        let starts_like_request = matches!(frame, [0, _, 0, 0..32, ..]);
+        self.sasl != Sasl::Off && !starts_like_request
+    }
+
     /// Takes the content of the next frame from the client. The start of a long frame is enough, up to the `acks` of a
     /// Produce request. `context` comes back with the response. It is dropped if there will be none.
     ///
@@ -214,12 +223,10 @@ impl<const N: usize, T> InFlight<N, T> {
     /// # Errors
     /// [`FrameTooSmall`](CorrelationError::FrameTooSmall), [`Full`](CorrelationError::Full). An error changes nothing.
     pub fn request_with(&mut self, frame: &[u8], context: T) -> Result<Sent, CorrelationError> {
-        let request = RequestHeaderView::preamble(frame).map_err(|_| CorrelationError::FrameTooSmall);
-        let header_version = |request: RequestPreamble| request.api_key.request_header_version(request.api_version);
-        if self.sasl != Sasl::Off && skip_request_header(frame, request.ok().and_then(header_version)).is_none() {
+        if self.is_token(frame) {
             return Ok(Sent::Token);
         }
-        let request = request?;
+        let request = RequestHeaderView::preamble(frame).map_err(|_| CorrelationError::FrameTooSmall)?;
         let one_way = request.api_key == ApiKey::PRODUCE && acks(frame, request.api_version) == Some(0);
         if !one_way {
             self.requests.push_back((request, context)).map_err(|_| CorrelationError::Full)?;
@@ -640,6 +647,7 @@ mod tests {
         b"\0alice\0secret",
         b"Alice\0Alice\0secret",
         b"\0A\0secret",
+        b"\0A\0 secret",
         b"n,,n=alice,r=fyko+d2lbbFgONRv9qkxdawL",
         b"c=biws,r=fyko,p=v0X8v3Bz2T0CJGbJQyF0X+HI4Ts=",
         b"n,,\x01auth=Bearer abc\x01\x01",
@@ -665,11 +673,21 @@ mod tests {
         }
         // Up to the next Kafka request.
         let metadata = request(ApiKey::METADATA, 13, 3);
-        assert_eq!(table.request(&metadata[..metadata.len() - 1]), Ok(Sent::Token));
         assert!(matches!(table.request(&metadata), Ok(Sent::Request(_))));
         assert_eq!((table.request_kind(), table.response_kind()), (FrameKind::Request, FrameKind::Response));
         assert_eq!(answer(table.response(&response(3, &[]))).request.api_key, ApiKey::METADATA);
         assert!(table.is_empty());
+    }
+
+    /// A proxy forwards a token without checking it, and a broker may read what this crate cannot.
+    #[test]
+    fn an_unreadable_request_does_not_pass_for_a_token() {
+        for (api, version) in [(ApiKey::METADATA, 13), (ApiKey::FETCH, 31), (ApiKey(255), 0)] {
+            let mut table = InFlight::<2>::new();
+            table.request(&request(ApiKey::SASL_HANDSHAKE, 0, 1)).unwrap();
+            let start = &request(api, version, 2)[..8];
+            assert_eq!(table.request(start), Ok(Sent::Request(preamble(api, version, 2))));
+        }
     }
 
     /// With the old handshake, and with a token that comes before its response.

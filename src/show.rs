@@ -41,6 +41,31 @@ macro_rules! show {
     (@ $field:expr, $value:expr) => { $value };
 }
 
+/// Implements `Debug` and `defmt::Format` for an enum of the variant `Send(&[u8])` and the listed ones, which have no fields. The
+/// bytes may hold a credential, so only their length is printed.
+macro_rules! show_step {
+    ($name:ident: $($variant:ident),+) => {
+        impl core::fmt::Debug for $name<'_> {
+            fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+                match self {
+                    $name::Send(bytes) => write!(f, "Send({:?})", $crate::show::ByteCount(bytes.len())),
+                    $($name::$variant => f.write_str(stringify!($variant)),)+
+                }
+            }
+        }
+
+        #[cfg(feature = "defmt")]
+        impl defmt::Format for $name<'_> {
+            fn format(&self, f: defmt::Formatter<'_>) {
+                match self {
+                    $name::Send(bytes) => defmt::write!(f, "Send({})", $crate::show::ByteCount(bytes.len())),
+                    $($name::$variant => $crate::show::format_value(f, &interned!($variant)),)+
+                }
+            }
+        }
+    };
+}
+
 /// A value that `defmt` prints as this identifier.
 #[cfg(feature = "defmt")]
 macro_rules! interned {

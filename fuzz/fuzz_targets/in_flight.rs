@@ -108,7 +108,9 @@ struct Model {
 
 impl Model {
     fn request(&mut self, frame: &[u8], turn: usize, most: usize) -> Result<Sent, CorrelationError> {
-        if (self.expects_tokens || self.tokens) && RequestHeaderView::split(frame).is_err() {
+        let starts_like_request =
+            frame.first_chunk().is_some_and(|start| u32::from_be_bytes(*start) & 0xff00_ffe0 == 0);
+        if (self.expects_tokens || self.tokens) && !starts_like_request {
             return Ok(Sent::Token);
         }
         let request = RequestHeaderView::preamble(frame).map_err(|_| CorrelationError::FrameTooSmall)?;

@@ -45,14 +45,14 @@ pub enum RelayError {
         /// The version.
         version: i16,
     },
-    /// The client sent a request with an invalid header, or a Produce request that is invalid before its `acks`. The relay did not
-    /// forward the request, because it could not have matched later responses.
+    /// The client sent a Produce request that is invalid before its `acks`. The relay did not forward the request, because it could not
+    /// have matched later responses.
     InvalidRequest,
     /// The client has started a TLS handshake. The relay needs plaintext, so terminate TLS in the sockets that you give it.
     TlsClient,
     /// An advertised address cannot be encoded, because its host is too long.
     InvalidAddress(EncodeError),
-    /// A request's header, or the start of a Produce request, does not fit into the buffer `REQUESTS` of the [`Memory`](super::Memory).
+    /// The start of a Produce request, up to its `acks`, does not fit into the buffer `REQUESTS` of the [`Memory`](super::Memory).
     RequestBufferTooSmall {
         /// The size of the buffer in bytes.
         size: usize,
@@ -92,7 +92,7 @@ impl fmt::Display for RelayError {
                 )
             }
             RelayError::InvalidRequest => {
-                f.write_str("the client sent a request whose header or transactional ID is invalid")
+                f.write_str("the client sent a Produce request whose header or transactional ID is invalid")
             }
             RelayError::TlsClient => f.write_str("the client speaks TLS, but the relay expects plaintext"),
             RelayError::InvalidAddress(error) => write!(f, "an advertised address cannot be encoded: {error}"),

@@ -6,7 +6,7 @@
 ///
 /// | buffer | bytes by default | has to hold | otherwise |
 /// |---|--:|---|---|
-/// | `REQUESTS` | 3,072 | a request's header, and the transactional ID of a Produce request | [`RequestBufferTooSmall`](super::RelayError::RequestBufferTooSmall) |
+/// | `REQUESTS` | 3,072 | the header and the transactional ID of a Produce request | [`RequestBufferTooSmall`](super::RelayError::RequestBufferTooSmall) |
 /// | `RESPONSES`, which exists twice | 10,240 | an ApiVersions response; a list of addresses, before and after the change | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
 /// | `OBSERVER` | 4,160 | a partition with its error messages, or with its committed offset's metadata of 4,096 bytes | [`Report::Missed`](super::Report::Missed) |
 ///

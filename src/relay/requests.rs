@@ -6,15 +6,13 @@ use super::error::{Peer, RelayError};
 use super::incoming::{FrameStart, Incoming};
 use super::requests_in_flight::{Name, RequestsInFlight, copy_name};
 use crate::error::DecodeError;
-use crate::frame::{FrameKind, PREFIX};
+use crate::frame::PREFIX;
 use crate::in_flight::{CorrelationError, Sent, gets_response};
 use crate::messages::header::{RequestHeaderView, RequestPreamble};
 use crate::messages::offset_fetch::OffsetFetchRequestView;
 use crate::rewrite::mask_api_versions;
 use crate::schema::{ChunkedSelect, Entity, Value};
-use crate::show::ByteCount;
 use crate::{ApiKey, Decode};
-use core::fmt;
 use core::ops::DerefMut;
 
 /// The start of a ClientHello. Its next bytes can look like a valid request.
@@ -92,28 +90,32 @@ impl<'m> Requests<'m> {
         if self.client.window.unread().starts_with(&TLS_HANDSHAKE) {
             return Err(RelayError::TlsClient);
         }
-        Ok(self.client.frame_start()?.is_some_and(|start| start.is_ready || unsupported(&start).is_some()))
+        let Some(start) = self.client.frame_start()? else { return Ok(false) };
+        Ok(start.is_ready || RequestHeaderView::preamble(start.content).is_ok_and(|request| !is_supported(request)))
     }
 
     /// Enters the next frame into the table. Returns `false` if the table is full.
     pub(super) fn begin(&mut self, in_flight: &mut RequestsInFlight) -> Result<bool, RelayError> {
         let Some(start) = self.client.frame_start()? else { return Ok(false) };
-        if let (FrameKind::Request, Some(request)) = (in_flight.table.request_kind(), unsupported(&start)) {
-            return Err(RelayError::UnsupportedRequest { api_key: request.api_key, version: request.api_version });
-        }
-        let is_token = match in_flight.table.request_with(start.content, single_group_id(&start)) {
-            Ok(sent) => sent == Sent::Token,
+        let request = match in_flight.table.request_with(start.content, single_group_id(&start)) {
+            Ok(Sent::Request(request) | Sent::OneWay(request)) => request,
+            Ok(Sent::Token) => {
+                self.state = State::Passing { left: start.size };
+                return Ok(true);
+            }
             Err(CorrelationError::Full) => return Ok(false),
             Err(error) => return Err(RelayError::Correlation(Peer::Client, error)),
         };
-        // Without its header, a request passes for a SASL token. Without its `acks`, it may not get the response that the table awaits.
-        let is_unread = if is_token { is_known_request(&start) } else { gets_response(start.content).is_none() };
-        if is_unread {
+        if !is_supported(request) {
+            return Err(RelayError::UnsupportedRequest { api_key: request.api_key, version: request.api_version });
+        }
+        // Without its `acks`, a Produce request may not get the response that the table awaits.
+        if gets_response(start.content).is_none() {
             let is_cut = PREFIX + start.content.len() < start.size;
             let size = self.client.window.capacity();
             return Err(if is_cut { RelayError::RequestBufferTooSmall { size } } else { RelayError::InvalidRequest });
         }
-        self.state = match mask_api_versions(self.client.window.unread()).filter(|_| !is_token) {
+        self.state = match mask_api_versions(self.client.window.unread()) {
             Some(masked_start) => {
                 self.masked_start = masked_start;
                 State::Masking { left: start.size - masked_start.len() }
@@ -145,18 +147,11 @@ impl<'m> Requests<'m> {
     }
 }
 
-/// The request in this frame, if this crate could not read its response.
+/// Whether this crate can read the response to a request.
 ///
 /// ApiVersions passes in any version, because a broker refuses an unknown one in the layout of version 0.
-fn unsupported(start: &FrameStart<'_>) -> Option<RequestPreamble> {
-    let request = RequestHeaderView::preamble(start.content).ok()?;
-    let is_supported = request.api_key == ApiKey::API_VERSIONS || request.api_key.has_version(request.api_version);
-    (!is_supported).then_some(request)
-}
-
-/// Whether the frame starts with a known API and version.
-fn is_known_request(start: &FrameStart<'_>) -> bool {
-    RequestHeaderView::preamble(start.content).is_ok_and(|request| request.api_key.has_version(request.api_version))
+fn is_supported(request: RequestPreamble) -> bool {
+    request.api_key == ApiKey::API_VERSIONS || request.api_key.has_version(request.api_version)
 }
 
 /// The group ID of an OffsetFetch request up to version 7. `None` for other frames, and if the ID is too long.
@@ -180,28 +175,4 @@ fn single_group_id(start: &FrameStart<'_>) -> Option<Name> {
 }
 
 show!(Requests<'_>, |requests| { window: requests.client.window });
-
-impl fmt::Debug for RequestStep<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RequestStep::Receive => f.write_str("Receive"),
-            RequestStep::Send(bytes) => write!(f, "Send({:?})", ByteCount(bytes.len())),
-            RequestStep::Flush => f.write_str("Flush"),
-            RequestStep::Wait => f.write_str("Wait"),
-            RequestStep::Closed => f.write_str("Closed"),
-        }
-    }
-}
-
-#[cfg(feature = "defmt")]
-impl defmt::Format for RequestStep<'_> {
-    fn format(&self, f: defmt::Formatter<'_>) {
-        match self {
-            RequestStep::Receive => defmt::write!(f, "Receive"),
-            RequestStep::Send(bytes) => defmt::write!(f, "Send({})", ByteCount(bytes.len())),
-            RequestStep::Flush => defmt::write!(f, "Flush"),
-            RequestStep::Wait => defmt::write!(f, "Wait"),
-            RequestStep::Closed => defmt::write!(f, "Closed"),
-        }
-    }
-}
+show_step!(RequestStep: Receive, Flush, Wait, Closed);

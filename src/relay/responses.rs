@@ -10,8 +10,6 @@ use crate::frame::PREFIX;
 use crate::in_flight::Received;
 use crate::rewrite::{Address, ChunkedRewrite, Field, Piece, RewriteError, Rewriter, narrow_api_versions};
 use crate::schema::Entity;
-use crate::show::ByteCount;
-use core::fmt;
 use core::ops::DerefMut;
 
 /// The address of a broker that the gateway does not serve. The name is reserved, and never resolves (RFC 6761).
@@ -191,26 +189,4 @@ fn after_prefix(error: RewriteError) -> RewriteError {
 }
 
 show!([A, O] Responses<'_, A, O>, |responses| { window: responses.broker.window });
-
-impl fmt::Debug for ResponseStep<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ResponseStep::Receive => f.write_str("Receive"),
-            ResponseStep::Send(bytes) => write!(f, "Send({:?})", ByteCount(bytes.len())),
-            ResponseStep::Flush => f.write_str("Flush"),
-            ResponseStep::Closed => f.write_str("Closed"),
-        }
-    }
-}
-
-#[cfg(feature = "defmt")]
-impl defmt::Format for ResponseStep<'_> {
-    fn format(&self, f: defmt::Formatter<'_>) {
-        match self {
-            ResponseStep::Receive => defmt::write!(f, "Receive"),
-            ResponseStep::Send(bytes) => defmt::write!(f, "Send({})", ByteCount(bytes.len())),
-            ResponseStep::Flush => defmt::write!(f, "Flush"),
-            ResponseStep::Closed => defmt::write!(f, "Closed"),
-        }
-    }
-}
+show_step!(ResponseStep: Receive, Flush, Closed);

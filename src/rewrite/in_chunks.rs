@@ -12,10 +12,8 @@ use crate::ApiKey;
 use crate::error::DecodeError;
 use crate::frame::PREFIX;
 use crate::schema::{ChunkedSelect, Entity, Found, Schema};
-use crate::show::ByteCount;
 use crate::window::Window;
 use crate::wire::Buffer;
-use core::fmt;
 
 /// Changes a frame that arrives in chunks, and may be larger than memory.
 ///
@@ -105,26 +103,7 @@ pub enum Piece<'w> {
     End,
 }
 
-impl fmt::Debug for Piece<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Piece::More => f.write_str("More"),
-            Piece::Send(bytes) => write!(f, "Send({:?})", ByteCount(bytes.len())),
-            Piece::End => f.write_str("End"),
-        }
-    }
-}
-
-#[cfg(feature = "defmt")]
-impl defmt::Format for Piece<'_> {
-    fn format(&self, f: defmt::Formatter<'_>) {
-        match self {
-            Piece::More => defmt::write!(f, "More"),
-            Piece::Send(bytes) => defmt::write!(f, "Send({})", ByteCount(bytes.len())),
-            Piece::End => defmt::write!(f, "End"),
-        }
-    }
-}
+show_step!(Piece: More, End);
 
 impl ChunkedRewrite {
     /// A request whose frame starts with these bytes, its length included. `limit` is the largest content to accept.

@@ -269,9 +269,25 @@ fn a_request_with_a_long_header_does_not_pass_for_a_sasl_token() {
     let mut asked = Vec::new();
     let client_id = "x".repeat(3100);
     frame::append_request(&MetadataRequest::all_topics(), 9, 6, Some(client_id.as_str().into()), &mut asked).unwrap();
-    let relayed =
-        converse(&[(Peer::Client, &handshake), (Peer::Broker, &agreed), (Peer::Client, &asked)], Peer::Broker);
-    assert_eq!(relayed.result, Err(RelayError::RequestBufferTooSmall { size: 3072 }));
+    let brokers = [MetadataResponseBroker { node_id: 1, host: "private".into(), port: 9092, ..Default::default() }];
+    let mut answer = Vec::new();
+    let metadata = MetadataResponse { brokers: (&brokers).into(), ..Default::default() };
+    frame::append_response(&metadata, 9, 6, &mut answer).unwrap();
+    let chunks = [(Peer::Client, &handshake), (Peer::Broker, &agreed), (Peer::Client, &asked), (Peer::Broker, &answer)];
+    let relayed = converse(&chunks.map(|(peer, bytes)| (peer, &bytes[..])), Peer::Broker);
+    assert_eq!(relayed.result, Ok(()));
+    assert!(relayed.to_broker == [handshake, asked].concat());
+    let to_client = String::from_utf8_lossy(&relayed.to_client);
+    assert!(to_client.contains("gateway") && !to_client.contains("private"));
+}
+
+#[test]
+fn a_request_in_an_unknown_version_does_not_pass_for_a_sasl_token() {
+    let handshake = request(&SaslHandshakeRequest::default(), 0);
+    let agreed = response(&SaslHandshakeResponse::default(), 0);
+    let asked = b"\0\0\0\x0a\0\x03\0\x1f\0\0\0\x06\xff\xff";
+    let relayed = converse(&[(Peer::Client, &handshake), (Peer::Broker, &agreed), (Peer::Client, asked)], Peer::Broker);
+    assert_eq!(relayed.result, Err(RelayError::UnsupportedRequest { api_key: ApiKey::METADATA, version: 31 }));
     assert_eq!(relayed.to_broker, handshake);
 }
 

@@ -123,7 +123,7 @@ impl Session<'_> {
         self.refresh_limits(client);
         let kind = lock(&self.in_flight).request_kind();
         let mut frame = client.next(kind, START).await?;
-        if kind == FrameKind::Raw && !starts_request(frame.content()) {
+        if lock(&self.in_flight).is_token(frame.content()) {
             return Ok(Incoming::Token(frame));
         }
         if !frame.is_whole() && !is_clear(frame.content()) {
@@ -165,10 +165,4 @@ fn is_clear(content: &[u8]) -> bool {
     /// The fields that decide come within these bytes of the body.
     const MIN_BODY: usize = 1 << 10;
     RequestHeaderView::split(content).is_ok_and(|(_, body)| body.len() >= MIN_BODY) && gets_response(content).is_some()
-}
-
-/// Whether a frame starts like a request, although its header may be invalid. No SASL token does: those of PLAIN start with a 0 and a
-/// name, and others with a letter or a larger number.
-fn starts_request(content: &[u8]) -> bool {
-    matches!(content, [0, _, 0, version, ..] if *version < b' ')
 }

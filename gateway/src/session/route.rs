@@ -102,7 +102,7 @@ impl Session<'_> {
         match self.register(request, Pending::Client(context))? {
             Sent::Request(_) => Ok(true),
             Sent::OneWay(_) => Ok(false),
-            // Only logins have frames without a header, and this one starts like a request.
+            // `receive` has sorted out the tokens.
             Sent::Token => Err(Violation::Header.into()),
         }
     }

@@ -207,6 +207,7 @@ fn in_flight() {
     let mut table = black_box(InFlight::<3, u64>::new());
     while black_box(true) {
         output((table.request_kind(), table.response_kind(), table.len(), table.is_empty()));
+        output(table.is_token(input()));
         show(table.request_with(input(), u64::from(number().unsigned_abs())));
         let received = table.response(input());
         if let Err(error) = received {
