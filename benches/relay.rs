@@ -60,6 +60,7 @@ impl Workload {
                 while broker.read_exact(&mut request).is_ok() {
                     broker.write_all(&self.response).unwrap();
                 }
+                _ = broker.shutdown(Shutdown::Both);
             });
             let mut response = vec![1; self.response.len()];
             let mut rates = Vec::new();

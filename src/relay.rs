@@ -96,6 +96,22 @@
 //!         responses.and(requests.join().unwrap())
 //!     })
 //! }
+//! # // The client sends a Heartbeat and closes its side at once. It still gets the response.
+//! # let (request, response) = (b"\0\0\0\x0a\0\x0c\0\0\0\0\0\x07\xff\xff", b"\0\0\0\x06\0\0\0\x07\0\0");
+//! # let listener = std::net::TcpListener::bind("127.0.0.1:0")?;
+//! # let connect = || std::io::Result::Ok((TcpStream::connect(listener.local_addr()?)?, listener.accept()?.0));
+//! # let ((mut client, from_client), (to_broker, mut broker)) = (connect()?, connect()?);
+//! # let relay = std::thread::spawn(move || serve(&from_client, &to_broker));
+//! # client.write_all(request)?;
+//! # client.shutdown(Shutdown::Write)?;
+//! # let (mut at_broker, mut at_client) = (Vec::new(), Vec::new());
+//! # broker.read_to_end(&mut at_broker)?;
+//! # broker.write_all(response)?;
+//! # drop(broker);
+//! # client.read_to_end(&mut at_client)?;
+//! # assert_eq!((&at_broker[..], &at_client[..]), (&request[..], &response[..]));
+//! # relay.join().unwrap()?;
+//! # Ok::<(), Box<dyn std::error::Error + Send + Sync>>(())
 //! ```
 
 mod error;

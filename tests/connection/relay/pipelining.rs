@@ -7,7 +7,7 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, Produc
 use kafka_view::messages::share_fetch::{AcquiredRecords, PartitionData};
 use kafka_view::relay::{Memory, Relay, Report};
 use std::io::{Read, Write};
-use std::net::{Shutdown, TcpStream};
+use std::net::TcpStream;
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -48,7 +48,7 @@ fn pipeline(relay: fn(TcpStream, TcpStream) -> usize) {
         });
         conversation().for_each(|(_, response)| expect(&client, response));
     });
-    client.shutdown(Shutdown::Both).unwrap();
+    drop((client, broker));
     assert_eq!(acquired.recv_timeout(stall), Ok(ROUNDS + 1));
 }
 

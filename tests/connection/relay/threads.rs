@@ -15,7 +15,7 @@ pub fn connected() -> (TcpStream, TcpStream) {
     (near, far)
 }
 
-/// Relays until the client closes its connection.
+/// Relays until both peers have closed their connections.
 pub fn relay(mut client: &TcpStream, mut broker: &TcpStream, observe: impl FnMut(Report<'_>)) {
     let mut memory = Memory::new();
     let (mut requests, mut responses, in_flight) = Relay::new(&mut memory, |_| Some(("gateway", 1)), observe).split();
@@ -32,7 +32,7 @@ pub fn relay(mut client: &TcpStream, mut broker: &TcpStream, observe: impl FnMut
                     RequestStep::Send(bytes) => broker.write_all(bytes).unwrap(),
                     RequestStep::Flush => {}
                     RequestStep::Wait => woken.recv().unwrap(),
-                    RequestStep::Closed => return broker.shutdown(Shutdown::Both).unwrap(),
+                    RequestStep::Closed => return broker.shutdown(Shutdown::Write).unwrap(),
                 }
             }
         });
