@@ -27,18 +27,26 @@ fn the_member_id_is_a_uuid() {
     member_id.parse::<Uuid>().unwrap();
 }
 
-mod inspect {
+mod read {
     use crate::manual::printed;
 
-    program!("inspect.rs" in "README.md");
+    program!("read.rs" in "README.md");
 
     #[test]
     fn continues_after_a_failed_partition_and_a_corrupt_batch() {
-        inspect(&super::body(), 1).unwrap();
+        let content = [&[0, 0, 0, 7, 0][..], &super::body()].concat();
+        let received = [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], &content].concat();
+        read(&received, 1, &mut Decompressor::new(&mut [], 0)).unwrap();
         let lines = printed();
-        assert_eq!(lines[1..4], ["partition 0: NOT_LEADER_OR_FOLLOWER", "partition 1: NONE", "offsets 0 to 2"]);
-        assert!(lines[4].starts_with("error: checksum mismatch"), "{lines:?}");
-        assert_eq!(lines[5..], ["offsets 6 to 8"]);
+        let with_prefix = |prefix| Vec::from_iter(lines.iter().filter_map(|line| line.strip_prefix(prefix)));
+        assert_eq!(with_prefix("partition ").len(), 2);
+        assert!(with_prefix("offset ").iter().map(|line| &line[..2]).eq(["0:", "1:", "2:", "6:", "7:", "8:"]));
+        let errors = with_prefix("error: ");
+        assert_eq!(errors.len(), 3, "{errors:?}");
+        for (error, cause) in errors.iter().zip(["NOT_LEADER_OR_FOLLOWER", "INVALID_RECORD_STATE", "checksum"]) {
+            assert!(error.contains(cause), "{errors:?}");
+        }
+        assert_eq!(with_prefix("put ").len(), 1);
     }
 }
 

@@ -1,22 +1,29 @@
-use kafka_view::{Decode, DecodeError, messages::share_fetch::ShareFetchResponseView};
+use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseView};
+use kafka_view::share::{AcknowledgeType, ShareDelivery, Step};
+use kafka_view::{compression::Decompressor, frame};
 
-fn inspect(body: &[u8], version: i16) -> Result<(), DecodeError> {
-    let response = ShareFetchResponseView::decode(body, version)?; // borrows `body`
-    println!("request: {}", response.error_code);
+fn read(received: &[u8], version: i16, decompressor: &mut Decompressor<'_>) -> Result<(), Box<dyn std::error::Error>> {
+    let (content, _rest) = frame::split(received, frame::FrameKind::Response, 1 << 20)?;
+    let response: ShareFetchResponseView<'_> = frame::decode_response::<ShareFetchRequest>(content, version)?.1;
     for topic in response.responses {
         for partition in topic.partitions {
-            println!("partition {}: {}", partition.partition_index, partition.error_code);
-            for batch in partition.records.unwrap_or_default().batches() {
-                match batch.and_then(|batch| batch.verify_crc().map(|()| batch)) {
-                    Ok(batch) => println!("offsets {} to {}", batch.base_offset(), batch.last_offset()),
-                    Err(error) if error.is_incomplete() => break, // truncated by max_bytes
-                    Err(error) => eprintln!("{error}"),
-                }
-            }
+            println!("partition {}: {:?}", partition.partition_index, partition.acquired_records);
         }
     }
     for field in response.unknown_tagged_fields() {
         println!("tag {}: {:?}", field.tag, field.bytes);
+    }
+
+    let mut delivery = ShareDelivery::<32>::new(&response, decompressor);
+    while let Some((topic_id, partition, step)) = delivery.next_step()? {
+        match step {
+            Step::Process(record) => {
+                println!("offset {}: {:?}", record.offset, record.value);
+                delivery.acknowledge(AcknowledgeType::ACCEPT);
+            }
+            Step::Report(error) => eprintln!("{topic_id}-{partition}: {error}"),
+            Step::Send(acks) => println!("put {acks:?} into your next request"),
+        }
     }
     Ok(())
 }
