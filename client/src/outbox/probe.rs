@@ -34,7 +34,7 @@ impl RepairPieceKind {
     pub fn restorable_end(self, checkpoint: &Checkpoint) -> Option<u64> {
         let round = &checkpoint.round;
         let end = match self {
-            // A checkpoint of release `c303e06` may hold an attempt whose first records were dropped.
+            // A stored checkpoint may hold an attempt whose first records were dropped.
             // The restored batch would have other records than the batch that the broker has.
             RepairPieceKind::FromCheckpoint if checkpoint.dropped > 0 => return None,
             RepairPieceKind::FromCheckpoint | RepairPieceKind::Probe => round.probed_batch_end,

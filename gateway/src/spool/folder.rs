@@ -172,7 +172,7 @@ impl TopicFolder {
             .sum()
     }
 
-    /// The file in which release `c303e06` creates an outbox.
+    /// A half-created outbox, which a crash may have left in an existing folder.
     fn legacy_leftover_path(&self) -> PathBuf {
         self.0.join("outbox.creating")
     }
@@ -195,7 +195,7 @@ impl TopicFolder {
     }
 
     pub fn remove_resized(&self) -> io::Result<()> {
-        // A crash of release `c303e06` can leave this file.
+        // An existing folder may have this half-created file from a crash.
         remove_if_present(&self.0.join("outbox.resized.creating"))?;
         remove_if_present(&self.resized_path())
     }
@@ -285,8 +285,8 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         let Some(spool) = &listener.spool else { continue };
         let dir = spool.path();
         if spool.expects_expansion() {
-            // Release `c303e06` used a path with `~` or a variable literally. If it has left an outbox there, the path is
-            // accepted so that the backlog can drain.
+            // A folder that is literally named with `~` or a variable may already hold an outbox. The path is then accepted,
+            // so that the backlog can drain.
             if TopicFolder::topics_in(&dir).is_empty() {
                 return Err(DiskError::Unexpanded(spool.dir.clone()));
             }

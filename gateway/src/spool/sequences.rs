@@ -79,7 +79,7 @@ impl ProducerStateEntry {
     const NO_PRODUCER: i64 = -1;
 
     /// Builds a dummy entry that stores the topic's codec in its partition field. This is the only way to add the codec to a
-    /// summary note that release `c303e06` can still read.
+    /// summary note without changing version 1 of its format.
     pub fn of_codec(codec: Codec) -> Self {
         let mut entry = ProducerStateEntry::new_zeroed();
         entry.latest.producer_id = ProducerStateEntry::NO_PRODUCER.into();

@@ -85,7 +85,7 @@ fn a_round_in_doubt_is_split_when_the_link_collapses() {
     }
 }
 
-/// Release `c303e06` has left such rounds behind.
+/// An outbox that was written without a limit on the size of its rounds can hold such a round.
 #[test]
 fn a_stored_round_that_never_arrived_is_split_after_a_start() {
     for link in LINKS.into_iter().step_by(one_of(3)) {
