@@ -6,7 +6,7 @@ use heapless::Vec;
 use kafka_view_client::NetworkError;
 use kafka_view_client::adapters::issuer::may_issue;
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
-use webpki::{EndEntityCert, Error, KeyUsage};
+use webpki::{EndEntityCert, Error, KeyUsage, VerifiedPath};
 
 /// embedded-tls refuses longer chains.
 pub(crate) const MAX_CHAIN_LEN: usize = 16;
@@ -109,7 +109,8 @@ fn check_path(
     let root = CertificateDer::from(root);
     let anchors = [webpki::anchor_from_trusted_cert(&root)?];
     let usage = KeyUsage::server_auth();
-    match leaf.verify_for_usage(algorithms::FOR_CERTIFICATES, &anchors, intermediates, date, usage, None, None) {
+    let algorithms = algorithms::FOR_CERTIFICATES;
+    match leaf.verify_for_usage(algorithms, &anchors, intermediates, date, usage, None, Some(&check_intermediates)) {
         Ok(_) if leaf.der() == root || may_issue(&root) => Ok(()),
         Ok(_) => Err(Error::EndEntityUsedAsCa),
         // `openssl req -x509` marks a self-signed certificate as a CA. rustls-webpki objects to that after it has checked the
@@ -118,6 +119,12 @@ fn check_path(
         Err(Error::CaUsedAsEndEntity) if leaf.issuer() == leaf.subject() => Err(Error::UnknownIssuer),
         Err(error) => Err(error),
     }
+}
+
+/// rustls-webpki ignores the key usage of intermediates. After an error from here, it tries the other paths.
+fn check_intermediates(path: &VerifiedPath<'_>) -> Result<(), Error> {
+    let may_all_issue = path.intermediate_certificates().all(|intermediate| may_issue(&intermediate.der()));
+    if may_all_issue { Ok(()) } else { Err(Error::EndEntityUsedAsCa) }
 }
 
 fn cause(error: Error) -> NetworkError {

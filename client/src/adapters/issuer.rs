@@ -1,4 +1,5 @@
-//! Decides whether a trusted certificate may vouch for others. webpki treats every trusted certificate as a CA.
+//! Decides whether a certificate may vouch for others. webpki treats every trusted certificate as a CA, and ignores the key usage
+//! of intermediates.
 //!
 //! This module is public only so that `kafka-view-tls` decides in the same way, which is also why it uses no heap. It is not part
 //! of the API, and any release may change it.
@@ -18,7 +19,7 @@ const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
 /// The bit `keyCertSign` in the first byte of a key usage.
 const KEY_CERT_SIGN: u8 = 0x04;
 
-/// Whether a trusted certificate in DER may issue others, by OpenSSL's rules. One that cannot be read may not.
+/// Whether a certificate in DER may issue others, by OpenSSL's rules. One that cannot be read may not.
 ///
 /// A certificate needs `CA:TRUE` or the key usage `keyCertSign`, and neither extension may contradict the other. Version 1 has
 /// no extensions, so such a certificate has to be self-signed instead.

@@ -17,7 +17,17 @@ pub struct Subject {
 enum Attribute {
     Any(ObjectIdentifier),
     /// Type and value as text, because CAs choose between several string types.
-    Exactly(String),
+    Exactly(ObjectIdentifier, String),
+}
+
+impl Attribute {
+    fn overlaps(&self, other: &Attribute) -> bool {
+        use Attribute::{Any, Exactly};
+        match (self, other) {
+            (Exactly(..), Exactly(..)) => self == other,
+            (Any(own) | Exactly(own, _), Any(other) | Exactly(other, _)) => own == other,
+        }
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -32,8 +42,24 @@ impl Subject {
         found().count() == self.attributes.len()
             && found().zip(&self.attributes).all(|(found, wanted)| match wanted {
                 Attribute::Any(oid) => found.oid == *oid,
-                Attribute::Exactly(text) => found.to_string() == *text,
+                Attribute::Exactly(_, text) => found.to_string() == *text,
             })
+    }
+
+    /// Whether some name matches both.
+    pub fn overlaps(&self, other: &Subject) -> bool {
+        self.attributes.len() == other.attributes.len()
+            && self.attributes.iter().zip(&other.attributes).all(|(own, other)| own.overlaps(other))
+    }
+
+    /// Whether it has no wildcard.
+    pub fn is_exact(&self) -> bool {
+        self.attributes.iter().all(|attribute| matches!(attribute, Attribute::Exactly(..)))
+    }
+
+    /// The subject as it was written.
+    pub fn as_str(&self) -> &str {
+        &self.text
     }
 }
 
@@ -64,7 +90,7 @@ fn attribute(text: &str) -> Option<Attribute> {
     let ends_with_escaped_space = value.trim_end().ends_with('\\');
     let value = if ends_with_escaped_space { value.trim_start() } else { value.trim() };
     let parsed: AttributeTypeAndValue = format!("{}={value}", name.trim()).parse().ok()?;
-    Some(if value == "*" { Attribute::Any(parsed.oid) } else { Attribute::Exactly(parsed.to_string()) })
+    Some(if value == "*" { Attribute::Any(parsed.oid) } else { Attribute::Exactly(parsed.oid, parsed.to_string()) })
 }
 
 #[cfg(test)]
@@ -99,6 +125,29 @@ mod tests {
                 matches,
                 "{subject} {name}"
             );
+        }
+    }
+
+    #[test]
+    fn two_subjects_overlap_exactly_if_a_name_matches_both() {
+        let all = |values: &[&str]| {
+            let attributes = ["CN", "O"].map(|name| values.iter().map(move |value| format!("{name}={value}")));
+            let short = Vec::from_iter(attributes.into_iter().flatten());
+            let long = short.iter().flat_map(|first| short.iter().map(move |second| format!("{first},{second}")));
+            Vec::from_iter(long.chain(short.clone()))
+        };
+        let names: Vec<Name> = all(&["a", "b", r"\2a"]).iter().map(|name| name.parse().unwrap()).collect();
+        // The last value is "a" as a PrintableString.
+        let subjects = all(&["a", "b", "*", r"\2a", "#130161"]);
+        let subjects: Vec<Subject> = subjects.iter().map(|subject| subject.parse().unwrap()).collect();
+        let matches = |subject: &Subject| Vec::from_iter(names.iter().map(|name| subject.matches(name)));
+        let subjects = Vec::from_iter(subjects.iter().map(|subject| (subject, matches(subject))));
+        for (first, own) in &subjects {
+            assert_eq!(first.is_exact(), own.iter().filter(|matches| **matches).count() == 1, "{first:?}");
+            for (second, other) in &subjects {
+                let has_common_name = own.iter().zip(other).any(|(own, other)| *own && *other);
+                assert_eq!(first.overlaps(second), has_common_name, "{first:?} {second:?}");
+            }
         }
     }
 

@@ -1,7 +1,7 @@
 //! Ends the access of open connections, after a reload or when a certificate expires.
 
 use crate::config::{self, Config};
-use crate::transport::tls::{Acceptor, CLOCK_CHECK_SECONDS, Certificate};
+use crate::transport::tls::{Acceptor, CLOCK_CHECK_SECONDS, Certificate, Restriction};
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
@@ -154,14 +154,14 @@ impl Rights {
     }
 
     /// The first restriction of another listener that its clients would escape if they also got these rights.
-    pub fn lifted_restriction(&self, other: &Rights) -> Option<&'static str> {
-        let keys = [
-            ("prefix", other.prefix.is_some() && self.prefix != other.prefix),
-            ("read_only", !self.read_only && other.read_only),
-            ("spool", !self.has_spool && other.has_spool),
-            ("apis", self.has_more_apis(other)),
+    pub fn lifted_restriction(&self, other: &Rights) -> Option<Restriction> {
+        let restrictions = [
+            (Restriction::Prefix, other.prefix.is_some() && self.prefix != other.prefix),
+            (Restriction::ReadOnly, !self.read_only && other.read_only),
+            (Restriction::Spool, !self.has_spool && other.has_spool),
+            (Restriction::Apis, self.has_more_apis(other)),
         ];
-        keys.into_iter().find_map(|(key, is_lifted)| is_lifted.then_some(key))
+        restrictions.into_iter().find_map(|(restriction, is_lifted)| is_lifted.then_some(restriction))
     }
 
     fn has_more_apis(&self, other: &Rights) -> bool {

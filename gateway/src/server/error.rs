@@ -18,11 +18,8 @@ pub enum Error {
     Bind(#[from] BindError),
     #[error(transparent)]
     Disk(#[from] spool::DiskError),
-    #[error(
-        "listener {own} would admit the clients of listener {other}, despite its {key}, because they share a CA in client_ca: \
-         use separate CAs, or add `client_subjects = [\"CN=...\"]` with the subjects of its own clients to the [listener.tls] of {own}"
-    )]
-    SharedAuthority { own: SocketAddr, other: SocketAddr, key: &'static str },
+    #[error(transparent)]
+    SharedAuthority(#[from] tls::SharedAuthority),
     #[error("a spool cannot start: {0}")]
     Spool(io::Error),
     #[error("metrics {0}: {1}")]

@@ -5,7 +5,7 @@ use crate::config::Config;
 use crate::listener::Rights;
 use crate::spool;
 use crate::transport::open_files;
-use crate::transport::tls::Acceptor;
+use crate::transport::tls::{Acceptor, Clients};
 use crate::upstream::Dialer;
 use tracing::warn;
 
@@ -20,9 +20,10 @@ pub struct Prepared {
 impl Prepared {
     pub fn new(config: Config) -> Result<Self, Error> {
         let dialer = Dialer::new(&config.upstream, &config.limits)?;
-        let tls = config.listeners.iter().map(|listener| listener.tls.as_ref().map(Acceptor::new).transpose());
-        let acceptors = tls.collect::<Result<Vec<_>, _>>()?;
-        check_shared_authorities(&config, &acceptors)?;
+        let mut acceptors = Vec::new();
+        for (listener, clients) in config.listeners.iter().zip(separate_clients(&config)?) {
+            acceptors.push(listener.tls.as_ref().map(|tls| Acceptor::new(tls, clients)).transpose()?);
+        }
         spool::check_disks(&config)?;
         for warning in config.warnings(open_files::raise_limit(config.max_open_files())) {
             warn!("{warning}");
@@ -31,19 +32,16 @@ impl Prepared {
     }
 }
 
-/// Refuses a listener at which the clients of another one would escape their restrictions.
-fn check_shared_authorities(config: &Config, acceptors: &[Option<Acceptor>]) -> Result<(), Error> {
-    let listeners =
-        config.listeners.iter().zip(acceptors).filter_map(|(listener, tls)| {
-            Some((listener, Rights::new(config, listener), tls.as_ref()?.clients.as_ref()?))
+/// The clients of each listener. They exclude those of other listeners who would escape a restriction there.
+fn separate_clients(config: &Config) -> Result<Vec<Option<Clients>>, Error> {
+    let all = config.listeners.iter().map(Clients::new).collect::<Result<Vec<_>, _>>()?;
+    let all_rights = Vec::from_iter(config.listeners.iter().map(|listener| Rights::new(config, listener)));
+    let mut all_rivals = Vec::new();
+    for (clients, rights) in all.iter().zip(&all_rights) {
+        let rivals = all.iter().zip(&all_rights).filter_map(|(theirs, their_rights)| {
+            Some(clients.as_ref()?.rival(theirs.as_ref()?, rights.lifted_restriction(their_rights)?))
         });
-    let listeners: Vec<_> = listeners.collect();
-    for (own, rights, clients) in &listeners {
-        for (other, their_rights, _) in listeners.iter().filter(|(.., theirs)| clients.include(theirs)) {
-            if let Some(key) = rights.lifted_restriction(their_rights) {
-                return Err(Error::SharedAuthority { own: own.listen, other: other.listen, key });
-            }
-        }
+        all_rivals.push(rivals.collect::<Result<Vec<_>, _>>()?);
     }
-    Ok(())
+    Ok(all.into_iter().zip(all_rivals).map(|(clients, rivals)| Some(clients?.excluding(rivals))).collect())
 }

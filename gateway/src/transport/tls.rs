@@ -5,13 +5,16 @@ mod certificate;
 mod clients;
 mod connector;
 mod handshake;
+mod rival;
 mod socket;
 mod stream;
 
 pub use acceptor::Acceptor;
 pub use certificate::Certificate;
+pub use clients::Clients;
 pub use connector::{Connector, connector};
 pub use handshake::{Peer, explain, late_alert};
+pub use rival::{Restriction, SharedAuthority};
 pub use stream::Stream;
 
 use crate::config::SecretError;

@@ -2,12 +2,13 @@
 
 use crate::support::pki::{DAY, authority, install_ca, root_ca, subject};
 use crate::support::{self, Broker, Client, FixedTimer, Gateway, PATIENCE, Scratch, Wire, eventually, poll};
+use rcgen::{DnType, KeyPair, KeyUsagePurpose};
 use std::io::{Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use test_certificates::Identity;
+use test_certificates::{Entity, Identity};
 use tokio_rustls::rustls::client::ResolvesClientCert;
-use tokio_rustls::rustls::sign::CertifiedKey;
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ClientConfig, HandshakeKind, SignatureScheme};
 
@@ -34,6 +35,35 @@ impl Site {
     fn connect(&self, port: u16, identity: &Identity) -> Option<Wire> {
         connect(port, &self.ca.client(&TLS13, Some(identity)))
     }
+
+    /// Whether a client is served that sends exactly these intermediates.
+    fn admits(&self, port: u16, identity: &Identity, intermediates: &[&Identity]) -> bool {
+        let mut key = CertifiedKey::clone(&identity.certified_key());
+        key.cert = [&[identity], intermediates].concat().iter().map(|identity| identity.der().clone()).collect();
+        let mut client = self.ca.client(&TLS13, None);
+        Arc::make_mut(&mut client).client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(key));
+        connect(port, &client).is_some()
+    }
+
+    /// The settings of a listener that trusts `file`. An empty list of `subjects` is left out.
+    fn listener(&self, rights: &str, file: &str, subjects: &[&str]) -> String {
+        let subjects = if subjects.is_empty() { String::new() } else { format!("client_subjects = {subjects:?}\n") };
+        format!("{rights}\n{}{subjects}", self.mtls.replace("ca.pem", file))
+    }
+}
+
+const TENANT_A: &str = "prefix = 'a.'";
+const TENANT_B: &str = "prefix = 'b.'";
+const ANYONE: &str = "CN=*,O=Acme";
+
+/// The settings of two listeners, of which the second is at `port`.
+fn pair(first: &str, port: u16, second: &str) -> String {
+    format!("{first}[[listener]]\nlisten = {port}\nports = 8\n{second}")
+}
+
+/// A CA of this name with the key of another.
+fn with_key_of(other: &Identity, name: &str) -> Entity {
+    Entity { key: KeyPair::from_pem(&other.key_pem()).unwrap(), ..authority(name, DAY) }
 }
 
 /// A new connection, if it is served.
@@ -126,6 +156,169 @@ fn a_shared_ca_is_refused_if_it_lifts_a_restriction() {
             (result, _) => panic!("{settings}\n{result:?}"),
         }
     }
+}
+
+#[test]
+fn a_wildcard_is_refused_if_it_reaches_another_tenants_clients() {
+    let site = Site::new();
+    site.files.write("renamed.pem", Identity::self_signed(with_key_of(&site.ca, &"x".repeat(9000))).pem());
+    site.files.write("cross-signed.pem", root_ca("other").issue(with_key_of(&site.ca, "ca")).pem());
+    site.files.write("other.pem", root_ca("ca").pem());
+    let check = |(rights, subjects): (&str, &[&str]), file, (their_rights, their_subjects): (&str, &[&str])| {
+        let second = site.listener(their_rights, file, their_subjects);
+        site.files.check(&pair(&site.listener(rights, "ca.pem", subjects), 9200, &second)).err()
+    };
+    let change = |entry: &str, port: u16, theirs: &str| {
+        Some(format!(
+            "change {entry:?} in the client_subjects of 127.0.0.1:{port}, so that it does not overlap with {theirs:?}"
+        ))
+    };
+    let assert_verdict = |error: Option<String>, remedy: Option<String>| match (&error, &remedy) {
+        (Some(error), Some(remedy)) => assert!(error.contains(remedy), "{error}\n{remedy}"),
+        _ => assert_eq!(error, remedy),
+    };
+    for file in ["ca.pem", "renamed.pem", "cross-signed.pem"] {
+        assert_verdict(check((TENANT_A, &[ANYONE]), file, (TENANT_B, &[ANYONE])), change(ANYONE, 9092, ANYONE));
+    }
+    assert_verdict(check((TENANT_A, &[ANYONE]), "other.pem", (TENANT_B, &[ANYONE])), None);
+
+    let one = "CN=one,O=Acme";
+    let rows: [((&str, &[&str]), (&str, &[&str]), _); 11] = [
+        ((TENANT_A, &[one]), (TENANT_B, &["CN=b", ANYONE]), change(ANYONE, 9200, one)),
+        ((TENANT_A, &["CN=one,O=*"]), (TENANT_B, &[ANYONE]), change("CN=one,O=*", 9092, ANYONE)),
+        ((TENANT_A, &[ANYONE, one]), (TENANT_B, &[one, "CN=two,O=Acme"]), change(ANYONE, 9092, "CN=two,O=Acme")),
+        ((TENANT_A, &[one]), ("", &[ANYONE]), change(ANYONE, 9200, one)),
+        ((TENANT_A, &[]), ("", &[ANYONE]), Some("its own clients to the [listener.tls] of 127.0.0.1:9092".into())),
+        ((TENANT_A, &[ANYONE]), (TENANT_B, &["CN=*,O=Other", "CN=*"]), None),
+        ((TENANT_A, &[one]), (TENANT_B, &[one]), None),
+        ((TENANT_A, &[ANYONE, one]), (TENANT_B, &["cn = one, o = Acme"]), None),
+        // Only the listener without a prefix lifts a restriction, and it names its client.
+        ((TENANT_A, &[ANYONE]), ("", &[one]), None),
+        ((TENANT_A, &[ANYONE]), ("prefix = 'a.'\nread_only = true", &[ANYONE]), None),
+        (("", &[ANYONE]), ("apis = 'Fetch'", &[]), None),
+    ];
+    for (first, second, remedy) in rows {
+        assert_verdict(check(first, "ca.pem", second), remedy);
+    }
+}
+
+/// A site whose file `plant.pem` has a CA two levels below the root.
+struct Hierarchy {
+    site: Site,
+    middle: Identity,
+    plant: Identity,
+    /// A client of the plant's CA.
+    device: Identity,
+}
+
+impl Hierarchy {
+    fn new() -> Self {
+        let site = Site::new();
+        let middle = site.ca.issue(authority("middle", DAY));
+        let plant = middle.issue(authority("plant", DAY));
+        site.files.write("plant.pem", plant.pem());
+        Hierarchy { device: plant.issue(subject("device", DAY)), site, middle, plant }
+    }
+}
+
+#[test]
+fn a_client_belongs_to_the_listener_with_the_nearest_ca() {
+    let (Hierarchy { site, middle, device, .. }, broker) = (Hierarchy::new(), Broker::start());
+    let (office, exact) = (middle.issue(subject("office", DAY)), "CN=device,O=Acme");
+    // The rights and subjects with the plant's CA and with the root, and where the device is admitted.
+    let rows: [((&str, &[&str]), (&str, &[&str]), _); 10] = [
+        ((TENANT_A, &[]), (TENANT_B, &[]), [true, false]),
+        ((TENANT_A, &[]), (TENANT_B, &[ANYONE]), [true, false]),
+        ((TENANT_A, &[]), ("", &[ANYONE]), [true, false]),
+        ((TENANT_A, &[]), (TENANT_B, &[ANYONE, exact]), [true, true]),
+        ((TENANT_A, &["CN=another,O=Acme"]), (TENANT_B, &[ANYONE]), [false, false]),
+        ((TENANT_A, &["CN=*,O=Other"]), (TENANT_B, &[ANYONE]), [false, true]),
+        ((TENANT_A, &[]), (TENANT_A, &[]), [true, true]),
+        (("", &[]), (TENANT_B, &[]), [true, true]),
+        (("read_only = true", &[]), ("", &[]), [true, false]),
+        (("read_only = true", &[]), ("", &[ANYONE]), [true, true]),
+    ];
+    for (near, far, expected) in rows {
+        let port = support::free_ports();
+        let settings = pair(&site.listener(near.0, "plant.pem", near.1), port, &site.listener(far.0, "ca.pem", far.1));
+        let gateway = Gateway::start(&broker.address, &settings);
+        for version in [&TLS12, &TLS13] {
+            // The client offers the second listener its session with the first.
+            let client = site.ca.client(version, Some(&device));
+            assert_eq!([gateway.port, port].map(|port| connect(port, &client).is_some()), expected, "{settings}");
+        }
+        assert!(site.connect(port, &office).is_some(), "{settings}");
+        if !expected[1] {
+            let line = gateway.line_with(&format!("comes from a CA of listener 127.0.0.1:{}", gateway.port));
+            assert!(line.contains("add its exact subject to listener.tls.client_subjects"), "{line}");
+        }
+    }
+}
+
+#[test]
+fn no_other_chain_takes_a_client_to_the_farther_listener() {
+    let (Hierarchy { site, middle, plant, device }, broker) = (Hierarchy::new(), Broker::start());
+    let port = support::free_ports();
+    site.files.write("crl.pem", plant.crl(2200..2201, &[&device]));
+    let near = site.listener(TENANT_A, "plant.pem", &[]) + &site.crl;
+    let gateway = Gateway::start(&broker.address, &pair(&near, port, &site.listener(TENANT_B, "ca.pem", &[])));
+    assert!(!site.admits(gateway.port, &device, &[]), "it is revoked");
+    assert!(!site.admits(port, &device, &[&middle, &plant]));
+
+    let cross_signed = site.ca.issue(with_key_of(&plant, "plant"));
+    assert!(!site.admits(port, &device, &[&cross_signed]));
+    assert!(!site.admits(port, &device, &[&plant, &cross_signed, &middle]));
+    let mut large = with_key_of(&plant, "renamed");
+    large.params.distinguished_name.push(DnType::LocalityName, "x".repeat(9000));
+    for issuer in [middle.issue(large), plant.issue(authority("line", DAY))] {
+        assert!(site.connect(port, &issuer.issue(subject("device", DAY))).is_none());
+    }
+
+    // A certificate that the chain does not need changes nothing.
+    assert!(site.admits(port, &middle.issue(subject("office", DAY)), &[&plant, &middle]));
+    assert!(site.admits(gateway.port, &plant.issue(subject("second", DAY)), &[&plant, &middle, &site.ca]));
+}
+
+#[test]
+fn a_reload_that_adds_a_nearer_ca_ends_connections_and_sessions() {
+    let (Hierarchy { site, device, .. }, broker) = (Hierarchy::new(), Broker::start());
+    let far = site.listener(TENANT_B, "ca.pem", &[]);
+    let gateway = Gateway::start(&broker.address, &far);
+    let clients = [&TLS12, &TLS13].map(|version| site.ca.client(version, Some(&device)));
+    let full = clients.each_ref().map(|client| connect(gateway.port, client).unwrap());
+    let resumed = clients.each_ref().map(|client| connect(gateway.port, client).unwrap());
+    assert!(resumed.iter().all(is_resumed));
+    let mut stays = site.connect(gateway.port, &site.ca.issue(subject("office", DAY))).unwrap();
+
+    gateway.reload(&broker.address, &pair(&far, support::free_ports(), &site.listener(TENANT_A, "plant.pem", &[])));
+    assert!(full.into_iter().chain(resumed).all(|mut wire| !is_served(&mut wire)));
+    gateway.wait_for("would escape its prefix");
+    assert!(clients.iter().all(|client| connect(gateway.port, client).is_none()));
+    assert!(is_served(&mut stays));
+}
+
+#[test]
+fn an_intermediate_with_a_key_usage_needs_key_cert_sign() {
+    let (site, broker) = (Site::new(), Broker::start());
+    let gateway = Gateway::start(&broker.address, &site.mtls);
+    let key = root_ca("middle");
+    let [allowed, forbidden] = [KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature].map(|usage| {
+        let mut middle = with_key_of(&key, "middle");
+        middle.params.key_usages = vec![usage];
+        site.ca.issue(middle)
+    });
+    let device = allowed.issue(subject("device", DAY));
+    assert!(site.admits(gateway.port, &device, &[&forbidden, &allowed]));
+    assert!(!site.admits(gateway.port, &device, &[&forbidden]));
+    gateway.wait_for("the client depends on an intermediate certificate that may not sign others");
+
+    let mut server = CertifiedKey::clone(&device.certified_key());
+    server.cert[1] = forbidden.der().clone();
+    let mut tls = device.server();
+    Arc::make_mut(&mut tls).cert_resolver = Arc::new(SingleCertAndKey::from(server));
+    broker.state().tls = Some(tls);
+    let gateway = Gateway::start(&broker.address, &install_ca(&site.ca, &site.files)[1]);
+    gateway.wait_for("the cluster depends on an intermediate certificate that may not sign others");
 }
 
 #[test]

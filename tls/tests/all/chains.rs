@@ -299,6 +299,18 @@ fn a_root_that_is_not_a_ca_vouches_for_no_other_certificate() {
     }
 }
 
+/// rustls ignores the key usage of intermediates.
+#[test]
+fn an_intermediate_with_a_key_usage_needs_key_cert_sign() {
+    for (usage, expected) in
+        [(KeyUsagePurpose::KeyCertSign, Ok(())), (KeyUsagePurpose::DigitalSignature, Err(TlsInvalidCertificate))]
+    {
+        let mut pki = Pki::private_ca();
+        pki.entities[1].params.key_usages = vec![KeyUsagePurpose::CrlSign, usage];
+        assert_eq!(Device::trusting(&[&pki.root()]).ping(Echo::new(&pki)), expected, "{usage:?}");
+    }
+}
+
 #[test]
 fn without_a_date_nothing_is_sent() {
     let pki = Pki::private_ca();

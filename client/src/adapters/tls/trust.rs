@@ -88,17 +88,22 @@ impl<V: ?Sized> ChainVerifier<V> {
         Ok(ChainVerifier { of_all, issuers, trusted: trusted.certificates.clone() })
     }
 
-    /// Checks the chain of a peer's certificate. `verify` passes that chain to a verifier.
+    /// Checks the chain of a peer's certificate. `verify` passes that certificate and some intermediates to a verifier.
     pub fn verify<T>(
         &self,
         certificate: &CertificateDer<'_>,
-        verify: impl Fn(&V) -> Result<T, Error>,
+        intermediates: &[CertificateDer<'_>],
+        verify: impl Fn(&V, &[CertificateDer<'_>]) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let verified = verify(&self.of_all)?;
+        let verified = verify(&self.of_all, intermediates)?;
+        let issuing = Vec::from_iter(intermediates.iter().filter(|intermediate| may_issue(intermediate)).cloned());
+        if issuing.len() < intermediates.len() && verify(&self.of_all, &issuing).is_err() {
+            return Err(Defect::IntermediateIsNoAuthority.into_error());
+        }
         match &self.issuers {
             Issuers::All => Ok(verified),
             Issuers::Some(_) | Issuers::None if self.is_trusted(certificate) => Ok(verified),
-            Issuers::Some(of_issuers) if verify(of_issuers).is_ok() => Ok(verified),
+            Issuers::Some(of_issuers) if verify(of_issuers, &issuing).is_ok() => Ok(verified),
             Issuers::Some(_) | Issuers::None => Err(Defect::IssuerIsNoAuthority.into_error()),
         }
     }

@@ -41,10 +41,10 @@ impl ServerCertVerifier for BrokerVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verify = |webpki: &WebPkiServerVerifier| {
+        let verify = |webpki: &WebPkiServerVerifier, intermediates: &[CertificateDer<'_>]| {
             webpki.verify_server_cert(certificate, intermediates, host, ocsp_response, now)
         };
-        let reason = match self.chains.verify(certificate, verify) {
+        let reason = match self.chains.verify(certificate, intermediates, verify) {
             Err(Error::InvalidCertificate(reason)) => reason,
             result => return result,
         };

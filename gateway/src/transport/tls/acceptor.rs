@@ -39,10 +39,10 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    pub fn new(config: &ListenerTls) -> Result<Self, Error> {
+    pub fn new(config: &ListenerTls, clients: Option<Clients>) -> Result<Self, Error> {
         let fragment = |size: usize| size.saturating_sub(RECORD_EXPANSION).min(MAX_FRAGMENT_SIZE);
         Ok(Acceptor {
-            clients: Clients::new(config)?.map(Arc::new),
+            clients: clients.map(Arc::new),
             builder: ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?,
             identity: Arc::new(
                 identity(&config.certificate, &config.key, config.key_password()?.as_deref(), Peer::Client)?.into(),

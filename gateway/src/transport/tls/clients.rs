@@ -1,17 +1,19 @@
 //! Which client certificates a listener admits: `client_ca`, `client_crl` and `client_subjects`.
 
 use super::certificate::Certificate;
+use super::rival::{Overlap, PublicKey, Restriction, Rival, RivalsClient, SharedAuthority};
 use super::{Error, provider, read_pem};
-use crate::config::{ListenerTls, Subject};
+use crate::config::{Listener, Subject};
 use kafka_view_client::adapters::tls_diagnosis::{CertificateFields, certificate_fields};
 use kafka_view_client::adapters::tls_setup::{ChainVerifier, TrustedCertificates};
 use std::cmp::Reverse;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
-use tokio_rustls::rustls::{self, CertificateError, DistinguishedName};
+use tokio_rustls::rustls::{self, CertificateError, DistinguishedName, OtherError};
 use tracing::warn;
 use x509_cert::crl::{CertificateList, TbsCertList};
 use x509_cert::der::Decode;
@@ -21,19 +23,22 @@ type Authority = CertificateFields;
 /// The clients of a listener with mTLS.
 #[derive(Debug)]
 pub struct Clients {
+    listen: SocketAddr,
     /// Checks everything but the subject.
     verifier: ChainVerifier<dyn ClientCertVerifier>,
     /// The names of the CAs, by which a client chooses its certificate.
     pub(super) hints: Arc<[DistinguishedName]>,
-    certificates: Vec<CertificateDer<'static>>,
-    /// The fields of those certificates that are small enough to be parsed.
+    keys: Vec<PublicKey>,
+    /// The fields of the trusted certificates that are small enough to be parsed.
     authorities: Vec<Authority>,
     subjects: Option<Vec<Subject>>,
+    rivals: Vec<Rival>,
 }
 
 impl Clients {
     /// Reads the files. `None` if clients need no certificate.
-    pub(super) fn new(config: &ListenerTls) -> Result<Option<Self>, Error> {
+    pub fn new(listener: &Listener) -> Result<Option<Self>, Error> {
+        let Listener { listen, tls: Some(ref config), .. } = *listener else { return Ok(None) };
         let Some(path) = &config.client_ca else { return Ok(None) };
         let trusted = TrustedCertificates::from_pem(&read_pem(path)?)?;
         let authorities: Vec<_> = trusted.certificates.iter().filter_map(certificate_fields).collect();
@@ -47,31 +52,85 @@ impl Clients {
             (other, _) => other.into(),
         })?;
         let hints = verifier.for_handshake().root_hint_subjects().into();
-        let certificates = trusted.certificates;
-        Ok(Some(Clients { verifier, hints, certificates, authorities, subjects: config.client_subjects.clone() }))
+        let keys = trusted.certificates.iter().filter_map(PublicKey::of).collect();
+        let subjects = config.client_subjects.clone();
+        Ok(Some(Clients { listen, verifier, hints, keys, authorities, subjects, rivals: Vec::new() }))
+    }
+
+    /// Describes another listener, whose clients would escape `restriction` here. Fails if the configuration alone shows that
+    /// they would be admitted.
+    pub fn rival(&self, theirs: &Clients, restriction: Restriction) -> Result<Rival, SharedAuthority> {
+        let listen = theirs.listen;
+        let rival = Rival { listen, restriction, keys: theirs.keys.clone(), subjects: theirs.subjects.clone() };
+        let shares_authority = self.keys.iter().any(|key| theirs.keys.contains(key));
+        let overlap = match &self.subjects {
+            None if shares_authority || self.trusts_issuer_of(theirs) => Some(Overlap::Everyone),
+            Some(subjects) if shares_authority => subjects.iter().find_map(|entry| rival.overlap(entry, subjects)),
+            None | Some(_) => None,
+        };
+        match overlap {
+            Some(overlap) => Err(SharedAuthority { own: self.listen, other: listen, restriction, overlap }),
+            None => Ok(rival),
+        }
+    }
+
+    /// Makes the listener refuse the clients of these rivals.
+    pub fn excluding(self, rivals: Vec<Rival>) -> Self {
+        Clients { rivals, ..self }
     }
 
     /// Checks that the listener admits a certificate at this time.
     pub fn verify(&self, certificate: &Certificate, now: UnixTime) -> Result<(), rustls::Error> {
-        let Certificate { own, intermediates } = certificate;
-        self.verifier.verify(own, |verifier| verifier.verify_client_cert(own, intermediates, now))?;
-        let Some(subjects) = &self.subjects else { return Ok(()) };
-        match certificate.subject() {
-            Some(name) if subjects.iter().any(|subject| subject.matches(&name)) => Ok(()),
-            _ => Err(CertificateError::ApplicationVerificationFailure.into()),
+        self.verify_chain(&certificate.own, &certificate.intermediates, now)?;
+        let Some(subjects) = &self.subjects else {
+            return self.verify_chain_avoids(&Vec::from_iter(&self.rivals), certificate, now);
+        };
+        let name = certificate.subject().ok_or(CertificateError::ApplicationVerificationFailure)?;
+        let entries = Vec::from_iter(subjects.iter().filter(|entry| entry.matches(&name)));
+        if entries.is_empty() {
+            return Err(CertificateError::ApplicationVerificationFailure.into());
         }
+        let is_ambiguous = |rival: &&Rival| entries.iter().all(|entry| rival.overlap(entry, subjects).is_some());
+        self.verify_chain_avoids(&Vec::from_iter(self.rivals.iter().filter(is_ambiguous)), certificate, now)
     }
 
-    /// Whether it admits everyone from one of the other's CAs, because it trusts that CA or its issuer.
-    pub fn include(&self, other: &Clients) -> bool {
-        let covers = |own: &Authority, other: &Authority| {
-            own.subject_public_key_info == other.subject_public_key_info
-                || own.subject == other.issuer && other.issuer != other.subject
-        };
-        let shares_certificate = self.certificates.iter().any(|own| other.certificates.contains(own));
-        let covers_authority =
-            self.authorities.iter().any(|own| other.authorities.iter().any(|other| covers(own, other)));
-        self.subjects.is_none() && (shares_certificate || covers_authority)
+    fn verify_chain(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), rustls::Error> {
+        self.verifier.verify(own, intermediates, |verifier, intermediates| {
+            verifier.verify_client_cert(own, intermediates, now).map(drop)
+        })
+    }
+
+    /// Checks that a valid chain still holds without the CAs of these rivals. If not, a rival's CA is nearer to the client.
+    ///
+    /// Whether the rival admits the client does not matter, or revoking a certificate there would open this listener to it.
+    fn verify_chain_avoids(
+        &self,
+        rivals: &[&Rival],
+        certificate: &Certificate,
+        now: UnixTime,
+    ) -> Result<(), rustls::Error> {
+        let mut nearer_rival = None;
+        let mut neutral = Vec::new();
+        for intermediate in &certificate.intermediates {
+            let Some(key) = PublicKey::of(intermediate) else { continue };
+            match rivals.iter().find(|rival| rival.keys.contains(&key)) {
+                Some(rival) => nearer_rival = nearer_rival.or(Some(*rival)),
+                None => neutral.push(CertificateDer::from_slice(intermediate)),
+            }
+        }
+        let Some(&Rival { listen, restriction, .. }) = nearer_rival else { return Ok(()) };
+        self.verify_chain(&certificate.own, &neutral, now)
+            .map_err(|_| CertificateError::Other(OtherError(Arc::new(RivalsClient { listen, restriction }))).into())
+    }
+
+    fn trusts_issuer_of(&self, other: &Clients) -> bool {
+        let mut issued = other.authorities.iter().filter(|other| other.issuer != other.subject);
+        issued.any(|other| self.authorities.iter().any(|own| own.subject == other.issuer))
     }
 }
 

@@ -1,8 +1,9 @@
 //! Says what a failed handshake means, in terms of the gateway's configuration.
 
+use super::rival::RivalsClient;
 use kafka_view_client::adapters::tls_diagnosis::{self, Wording};
 use std::io;
-use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
+use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, OtherError};
 
 const CLIENT_WORDING: Wording = Wording {
     peer: "the client",
@@ -50,6 +51,9 @@ pub fn late_alert(error: &io::Error) -> Option<io::Error> {
 /// Explains the failures that only a listener has.
 fn explain_listener_rule(error: &io::Error) -> Option<String> {
     match error.get_ref()?.downcast_ref()? {
+        Error::InvalidCertificate(CertificateError::Other(OtherError(reason))) => {
+            Some(format!("the certificate of the client {}", reason.downcast_ref::<RivalsClient>()?))
+        }
         Error::InvalidCertificate(reason) => Some(format!("the certificate of the client {}", broken_rule(reason)?)),
         Error::InvalidCertRevocationList(reason) => Some(format!(
             "the CRL in listener.tls.client_crl is not validly signed by the CA of the client: {reason:?}"

@@ -36,6 +36,8 @@ pub enum Defect {
     UnknownIssuer,
     /// The chain ends at a trusted certificate that may not issue others.
     IssuerIsNoAuthority,
+    /// The chain needs an intermediate certificate whose key usage forbids issuing others.
+    IntermediateIsNoAuthority,
     Signature,
     /// The peer's signature in the handshake does not match the certificate's public key.
     HandshakeSignature,
@@ -90,6 +92,9 @@ impl Defect {
             Defect::IssuerIsNoAuthority => "is signed by a trusted certificate that is not a CA, and so matches only itself: \
                                             reissue the signer's certificate with CA:TRUE and the key usage keyCertSign, \
                                             or if this one is self-signed, trust it instead"
+                .into(),
+            Defect::IntermediateIsNoAuthority => "depends on an intermediate certificate that may not sign others: \
+                                                  reissue that one with the key usage keyCertSign"
                 .into(),
             Defect::Signature => "has a signature that does not verify: another authority of the same name signed it, \
                                   or an RSA key has fewer than 2048 bits"

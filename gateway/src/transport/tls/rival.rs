@@ -1,0 +1,122 @@
+//! Keeps the clients of a restricted listener out of the listeners that would lift its restriction.
+//!
+//! A listener and its rival can get the same client in two ways. If they trust the same CA, the configuration shows that, and is
+//! refused. If the rival's CA lies below the listener's, only a client's chain shows that, and the handshake is refused.
+
+use crate::config::Subject;
+use std::fmt;
+use std::net::SocketAddr;
+use tokio_rustls::rustls::RootCertStore;
+use tokio_rustls::rustls::pki_types::{CertificateDer, Der};
+
+/// A setting that limits what the clients of a listener may do.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Restriction {
+    Prefix,
+    ReadOnly,
+    Spool,
+    Apis,
+}
+
+/// Another listener, whose clients would escape a restriction at this one.
+#[derive(Debug)]
+pub struct Rival {
+    pub(super) listen: SocketAddr,
+    pub(super) restriction: Restriction,
+    /// The keys in its `client_ca`.
+    pub(super) keys: Vec<PublicKey>,
+    pub(super) subjects: Option<Vec<Subject>>,
+}
+
+/// What identifies a CA, because it stays the same if the CA's certificate is renewed, renamed or cross-signed.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct PublicKey(Der<'static>);
+
+/// How the subjects of a listener fail to tell its own clients from those of a rival.
+#[derive(Debug)]
+pub(super) enum Overlap {
+    /// The listener has no `client_subjects`.
+    Everyone,
+    /// `theirs` is `None` if the rival has no `client_subjects`.
+    Wildcard { own: String, theirs: Option<String> },
+}
+
+/// Why a configuration is refused.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "listener {own} would admit the clients of listener {other}, despite its {restriction}, because they share a CA in client_ca: \
+     use separate CAs, or {}", self.remedy()
+)]
+pub struct SharedAuthority {
+    pub(super) own: SocketAddr,
+    pub(super) other: SocketAddr,
+    pub(super) restriction: Restriction,
+    pub(super) overlap: Overlap,
+}
+
+/// Why a handshake is refused. The message continues "the certificate".
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "comes from a CA of listener {listen}, and would escape its {restriction} here: \
+     to admit it anyway, add its exact subject to listener.tls.client_subjects"
+)]
+pub(super) struct RivalsClient {
+    pub listen: SocketAddr,
+    pub restriction: Restriction,
+}
+
+impl Rival {
+    /// How `entry`, one of a listener's `own` subjects, takes in clients that the operator has given only to the rival.
+    ///
+    /// Within a tenant, any entry is the operator's choice. Across tenants, only an exact subject is.
+    pub(super) fn overlap(&self, entry: &Subject, own: &[Subject]) -> Option<Overlap> {
+        if self.restriction != Restriction::Prefix || entry.is_exact() {
+            return None;
+        }
+        let is_on_both_lists =
+            |theirs: &Subject| theirs.is_exact() && own.iter().any(|own| own.is_exact() && own.overlaps(theirs));
+        let theirs = match &self.subjects {
+            Some(subjects) => Some(subjects.iter().find(|theirs| entry.overlaps(theirs) && !is_on_both_lists(theirs))?),
+            None => None,
+        };
+        Some(Overlap::Wildcard { own: entry.as_str().into(), theirs: theirs.map(|theirs| theirs.as_str().into()) })
+    }
+}
+
+impl PublicKey {
+    /// Reads a certificate of any size with the verifier's parser. If that fails, the certificate is in no chain.
+    pub fn of(certificate: &CertificateDer<'_>) -> Option<Self> {
+        let mut store = RootCertStore::empty();
+        store.add(CertificateDer::from_slice(certificate)).ok()?;
+        Some(PublicKey(store.roots.pop()?.subject_public_key_info))
+    }
+}
+
+impl SharedAuthority {
+    fn remedy(&self) -> String {
+        let add_subjects = |listener| {
+            format!(
+                "add `client_subjects = [\"CN=...\"]` with the subjects of its own clients to the [listener.tls] of {listener}"
+            )
+        };
+        match &self.overlap {
+            Overlap::Everyone => add_subjects(self.own),
+            Overlap::Wildcard { theirs: None, .. } => add_subjects(self.other),
+            Overlap::Wildcard { own, theirs: Some(theirs) } => format!(
+                "change {own:?} in the client_subjects of {}, so that it does not overlap with {theirs:?} of {}",
+                self.own, self.other
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Restriction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Restriction::Prefix => "prefix",
+            Restriction::ReadOnly => "read_only",
+            Restriction::Spool => "spool",
+            Restriction::Apis => "apis",
+        })
+    }
+}
