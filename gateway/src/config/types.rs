@@ -260,7 +260,9 @@ impl Listener {
     /// Whether other machines can connect without a certificate, although `allow_anonymous` is not set.
     pub fn is_open_by_default(&self) -> bool {
         let has_mtls = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
-        !is_loopback(self.listen.ip()) && !has_mtls && !self.allow_anonymous
+        // A balancer brings in clients from other machines, even over loopback.
+        let is_local = is_loopback(self.listen.ip()) && !self.proxy_protocol;
+        !is_local && !has_mtls && !self.allow_anonymous
     }
 
     /// The names of the nodes, if clients tell them apart by name.

@@ -132,6 +132,22 @@ fn a_client_without_tls_has_chosen_plaintext() {
 }
 
 #[test]
+fn a_loopback_listener_behind_a_balancer_is_open_to_the_network() {
+    let Site { tls, files, .. } = Site::new();
+    let certificate = tls.replace("[listener.tls]", "[upstream.tls]");
+    for identity in [LOGIN, &certificate] {
+        let check = |settings: &str| files.check(&format!("{settings}\n{identity}"));
+        check("").unwrap();
+        let error = check("proxy_protocol = true").unwrap_err();
+        assert!(error.contains("127.0.0.1:9092") && error.contains("add `allow_anonymous = true`"), "{error}");
+        check("proxy_protocol = true\nallow_anonymous = true").unwrap();
+        check(&format!("proxy_protocol = true\n{tls}client_ca = 'ca.pem'")).unwrap();
+    }
+    let (_, log) = files.check(&format!("proxy_protocol = true\nspool.dir = 'spool'\n{SPOOL}")).unwrap();
+    assert!(log.contains("takes records from anyone"), "{log}");
+}
+
+#[test]
 fn a_refused_start_leaves_the_spool_untouched_and_a_refused_reload_changes_nothing() {
     let (site, scratch) = (Site::new(), Scratch::new());
     let spool = format!("spool.dir = {:?}\n{SPOOL}", scratch.path("spool"));
