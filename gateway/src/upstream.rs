@@ -22,7 +22,7 @@ mod spooled;
 
 pub use dialer::{Dialer, Exposure};
 pub use discovery::discover;
-pub use error::{Error, SetupError};
+pub use error::{Error, Misconfiguration, SetupError};
 pub use facts::{Description, TopicFacts};
 pub use link::Link;
 pub use network::{ConnectionFailure, Network, Unanswered};

@@ -54,6 +54,8 @@ pub enum Fault {
     Transient(Error),
     /// The records are held until an operator acts.
     NeedsOperator(Obstacle),
+    /// The records are held until an operator corrects how the gateway connects.
+    Misconfigured,
     /// The cluster refuses the login or lacks the topic, and discovery sees that too.
     KnownToDiscovery,
 }
@@ -69,6 +71,7 @@ impl Fault {
             ForwardingProblem::Obstacle(Obstacle::Outage(Error::Network(_) | Error::TimedOut)) => Fault::Connection,
             ForwardingProblem::Obstacle(Obstacle::Outage(error)) => Fault::Transient(*error),
             ForwardingProblem::Obstacle(obstacle) => Fault::NeedsOperator(*obstacle),
+            ForwardingProblem::Misconfigured(_) => Fault::Misconfigured,
             ForwardingProblem::OtherCluster(_) => Fault::NeedsOperator(Obstacle::OtherCluster),
         }
     }
@@ -78,7 +81,7 @@ impl Fault {
             Fault::Connection | Fault::Outage => MAX_RECONNECT_PAUSE,
             Fault::UnreachableLeader if age < LEADER_GRACE_PERIOD => MAX_RECONNECT_PAUSE,
             Fault::UnreachableLeader | Fault::Transient(_) => MAX_TRANSIENT_PAUSE,
-            Fault::NeedsOperator(_) | Fault::KnownToDiscovery => MAX_OPERATOR_PAUSE,
+            Fault::NeedsOperator(_) | Fault::Misconfigured | Fault::KnownToDiscovery => MAX_OPERATOR_PAUSE,
         }
     }
 }
@@ -161,6 +164,7 @@ mod tests {
             (Fault::UnreachableLeader, 30_000),
             (NO_REPLICAS, 30_000),
             (HELD, 300_000),
+            (Fault::Misconfigured, 300_000),
         ] {
             let mut backoff = ForwardingBackoff::default();
             assert_eq!(fail_for(&mut backoff, fault, 3000).await, limit_ms);

@@ -1,6 +1,6 @@
 //! Classifies the reasons why a topic's backlog cannot be forwarded.
 
-use crate::upstream::Unanswered;
+use crate::upstream::{Misconfiguration, Unanswered};
 use kafka_view::ApiKey;
 use kafka_view_client::outbox::{Obstacle, Status};
 use kafka_view_client::{Error, NetworkError, ProtocolError};
@@ -11,6 +11,9 @@ pub enum ForwardingProblem {
     /// A broker's address has repeatedly failed to answer.
     #[error("{0}")]
     Unanswered(Unanswered),
+    /// The outbox sees an outage, but the gateway knows that it will not end by itself.
+    #[error("{0}")]
+    Misconfigured(Misconfiguration),
     /// The bootstrap list leads to another cluster, whose ID is given once discovery has reached it too.
     #[error("{}", Obstacle::OtherCluster)]
     OtherCluster(Option<String>),
@@ -19,9 +22,15 @@ pub enum ForwardingProblem {
 }
 
 impl ForwardingProblem {
-    /// Returns the most informative problem: an obstacle that needs an operator, or else the `unanswered` address, or else the
-    /// outbox's outage. The address ranks above the outage, because an answer from any other broker clears the outage.
-    pub fn of(status: &Status, unanswered: Option<Unanswered>, other_cluster_id: Option<&str>) -> Option<Self> {
+    /// Returns the most informative problem: an obstacle that needs an operator, or else the `misconfiguration` that explains an
+    /// outage, or else the `unanswered` address, or else the outbox's outage. The address ranks above the outage, because an answer
+    /// from any other broker clears the outage.
+    pub fn of(
+        status: &Status,
+        misconfiguration: Option<Misconfiguration>,
+        unanswered: Option<Unanswered>,
+        other_cluster_id: Option<&str>,
+    ) -> Option<Self> {
         let obstacle = status.obstacle.map(|obstacle| match obstacle {
             Obstacle::OtherCluster => ForwardingProblem::OtherCluster(other_cluster_id.map(String::from)),
             obstacle => ForwardingProblem::Obstacle(obstacle),
@@ -29,7 +38,9 @@ impl ForwardingProblem {
         if obstacle.as_ref().is_some_and(ForwardingProblem::needs_operator) {
             return obstacle;
         }
-        unanswered.map(ForwardingProblem::Unanswered).or(obstacle)
+        // Without an outage, the topic's open connections may still work.
+        let outage = unanswered.map(ForwardingProblem::Unanswered).or(obstacle)?;
+        Some(misconfiguration.map_or(outage, ForwardingProblem::Misconfigured))
     }
 
     /// Whether the backlog is stuck until an operator repairs something.
@@ -51,6 +62,27 @@ impl ForwardingProblem {
 
     /// Whether the link or a broker is to blame, and not the topic.
     pub fn is_link_down(&self) -> bool {
-        !self.needs_operator() || self.is_refused_login()
+        !self.needs_operator() || self.is_refused_login() || matches!(self, ForwardingProblem::Misconfigured(_))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A topic that pauses until discovery notices a repair keeps its old outage, and never sees the refusal itself.
+    #[test]
+    fn a_misconfiguration_replaces_an_outage_and_nothing_else() {
+        let misconfigured = ForwardingProblem::Misconfigured(Misconfiguration::MissingLogin);
+        assert!(misconfigured.needs_operator() && misconfigured.is_link_down());
+        for (obstacle, expected) in [
+            (None, None),
+            (Some(Obstacle::Outage(Error::TimedOut)), Some(misconfigured)),
+            (Some(Obstacle::OtherCluster), Some(ForwardingProblem::OtherCluster(None))),
+        ] {
+            let mut status = Status::default();
+            status.obstacle = obstacle;
+            assert_eq!(ForwardingProblem::of(&status, Some(Misconfiguration::MissingLogin), None, None), expected);
+        }
     }
 }

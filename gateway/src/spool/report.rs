@@ -182,7 +182,9 @@ impl StatusReporter {
                 };
                 error!(topic, partitions, "the spool holds its records: {problem}: {remedy}");
             }
-            ForwardingProblem::Obstacle(_) => error!(topic, "the spool holds its records: {problem}"),
+            ForwardingProblem::Misconfigured(_) | ForwardingProblem::Obstacle(_) => {
+                error!(topic, "the spool holds its records: {problem}")
+            }
         }
     }
 

@@ -22,6 +22,8 @@ pub struct Cluster {
     pub(super) doubted: Notify,
     /// Whether discovery has got the list of nodes, so that asking for it needs no client's login.
     pub(super) names_nodes: AtomicBool,
+    /// Whether the cluster has repeatedly hung up on discovery for lack of a login, and has not served the gateway since.
+    pub(super) requires_login: AtomicBool,
 }
 
 impl Cluster {

@@ -23,6 +23,9 @@ const ROUTINE_INTERVAL: Duration = Duration::from_secs(60);
 /// The pauses after a cluster has refused to name its nodes without a login. The broker logs each refusal.
 const REFUSAL_PAUSES: [Duration; 3] = [MIN_INTERVAL, Duration::from_secs(30), Duration::from_secs(3600)];
 
+/// A single refusal may be a link that broke.
+const MIN_REFUSALS: usize = 2;
+
 /// Follows the cluster forever. Calls `on_nodes` after each full list of nodes, with whether the list has changed, and
 /// `on_topic` with each description of a spooled topic.
 ///
@@ -49,6 +52,7 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool), on_topic: imp
                 match reply.answer {
                     Answer::Nodes(nodes, connection) => {
                         cluster.names_nodes.store(true, Relaxed);
+                        cluster.requires_login.store(false, Relaxed);
                         learn_nodes(nodes);
                         if has_spool {
                             let ready = Ready { connection, reauthenticate_at: reply.reauthenticate_at };
@@ -61,8 +65,13 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool), on_topic: imp
                             schedule.connection_ended(since.elapsed());
                         }
                     }
-                    Answer::LoginRequired if schedule.refusals == 2 => {
-                        info!("the cluster answers only clients that log in, and the responses to them name its nodes");
+                    Answer::LoginRequired if schedule.refusals >= MIN_REFUSALS => {
+                        let was_known = cluster.requires_login.swap(true, Relaxed);
+                        if !was_known {
+                            info!(
+                                "the cluster answers only clients that log in, and the responses to them name its nodes"
+                            );
+                        }
                     }
                     Answer::Versions(_) if may_reuse => previous = Some(reply),
                     Answer::Versions(_) | Answer::LoginRequired => {}

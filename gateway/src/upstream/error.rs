@@ -52,8 +52,13 @@ pub enum Cause {
 impl Error {
     /// Whether trying again is unlikely to help before a setting, a secret or a certificate changes.
     pub fn needs_operator(&self) -> bool {
-        let Error::Broker(_, cause) = self else { return false };
-        match &**cause {
+        matches!(self, Error::Broker(_, cause) if cause.needs_operator())
+    }
+}
+
+impl Cause {
+    pub fn needs_operator(&self) -> bool {
+        match self {
             Cause::Loop | Cause::ServerName | Cause::ExpectsTls | Cause::Mechanism { .. } => true,
             Cause::PasswordRejected { .. } | Cause::TokenRejected { .. } | Cause::PlaintextSecret => true,
             // Other kinds come from a link that breaks during the handshake.
@@ -63,15 +68,29 @@ impl Error {
             Cause::Closed | Cause::ClosedPlaintext => false,
         }
     }
-}
 
-impl Cause {
     pub fn is_timeout(&self) -> bool {
         matches!(self, Cause::TimedOut(_) | Cause::Client(kafka_view_client::Error::TimedOut))
     }
 
     pub fn at(self, address: &Address) -> Error {
         Error::Broker(address.clone(), Arc::new(self))
+    }
+}
+
+/// Why the gateway cannot use the cluster until a setting, a secret or a certificate changes.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub enum Misconfiguration {
+    /// The message of an [`Error`] that needs an operator.
+    #[error("{0}")]
+    Connection(String),
+    #[error("the cluster answers only clients that log in: add [upstream.login]")]
+    MissingLogin,
+}
+
+impl Misconfiguration {
+    pub(super) fn of(error: &Error) -> Option<Self> {
+        error.needs_operator().then(|| Misconfiguration::Connection(error.to_string()))
     }
 }
 

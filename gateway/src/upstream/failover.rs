@@ -1,6 +1,6 @@
 //! Which addresses to try, in which order, and how soon.
 
-use super::error::Error;
+use super::error::{Error, Misconfiguration};
 use super::nodes::MAX_NODES;
 use crate::config::Address;
 use kafka_view_client::adapters::dial::MIN_STAGGER;
@@ -62,9 +62,10 @@ impl Failover {
         self.failure(address).is_some()
     }
 
-    /// Whether the latest failure of any address needs an operator.
-    pub fn needs_operator(&self) -> bool {
-        self.suspects.values().flat_map(|suspect| &suspect.failure).any(|failure| failure.error.needs_operator())
+    /// The latest failure of an address, if one of them needs an operator.
+    pub fn misconfiguration(&self) -> Option<Misconfiguration> {
+        let mut failures = self.suspects.values().flat_map(|suspect| &suspect.failure);
+        failures.find_map(|failure| Misconfiguration::of(&failure.error))
     }
 
     /// Moves an address to the end of the order, and pauses it. Attempts that fail together count once.

@@ -1,12 +1,14 @@
 //! What a spool's outbox needs from the cluster, and what it finds out about the link.
 
 use super::client::{CLIENT_ID, millis};
+use super::error::Misconfiguration;
 use super::login::{Bearer, Login};
 use super::router::Upstream;
 use crate::config::Address;
 use crate::sync::lock;
 use kafka_view_client::Config;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 /// A client waits for a description until the cluster has been silent for this long, or for the link's
@@ -87,11 +89,22 @@ impl Upstream {
 
     /// Whether the cluster is down for a reason that needs an operator, such as a wrong password.
     pub fn needs_operator(&self) -> bool {
-        self.cluster.health.is_down() && lock(&self.cluster.failover).needs_operator()
+        self.cluster.health.is_down() && lock(&self.cluster.failover).misconfiguration().is_some()
+    }
+
+    /// What discovery has found to keep the gateway's own clients out of the cluster.
+    pub fn misconfiguration(&self) -> Option<Misconfiguration> {
+        if self.cluster.health.is_down() {
+            return lock(&self.cluster.failover).misconfiguration();
+        }
+        // Such a cluster is healthy for the clients that bring their own login.
+        let lacks_login = self.cluster.requires_login.load(Relaxed) && !self.has_login();
+        lacks_login.then_some(Misconfiguration::MissingLogin)
     }
 
     /// Notes that the cluster has taken records. That does not outweigh a refused login, which spares open connections.
     pub fn forwarded(&self) {
+        self.cluster.requires_login.store(false, Relaxed);
         if !self.needs_operator() {
             self.cluster.health.report(Ok(()));
         }

@@ -2,7 +2,7 @@
 //! handshakes take, and how connections fail.
 
 use super::dialer::{BrokerStream, User, reset_on_close};
-use super::error::Cause;
+use super::error::{Cause, Error, Misconfiguration};
 use super::router::Upstream;
 use crate::config::Address;
 use crate::sync::lock;
@@ -11,10 +11,10 @@ use kafka_view_client::adapters::{self, TokioNetwork};
 use kafka_view_client::{NetworkError, Time};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::error::Error as _;
 use std::io;
 use std::time::Duration;
 use tokio::time::Instant;
-use tracing::warn;
 
 /// A single failure may be that of a bootstrap address, or an attempt that has lost a race. Those are not repeated.
 const MIN_FAILURES: u32 = 2;
@@ -38,8 +38,10 @@ struct Handshake {
 struct Failures {
     count: u32,
     latest: NetworkError,
-    /// Whether the address has failed in the current attempt. If not, the outbox may no longer need it.
-    is_current: bool,
+    /// The cause of the latest failure, if it needs an operator.
+    misconfiguration: Option<Misconfiguration>,
+    /// How many attempts have started since the latest failure. Unless it is 0, the outbox may no longer need the address.
+    age: u32,
 }
 
 /// How a connection has failed, from least to most severe.
@@ -84,7 +86,7 @@ impl Network {
     pub fn start_attempt(&self) {
         self.connection_failure.set(None);
         for failures in self.failures.borrow_mut().values_mut() {
-            failures.is_current = false;
+            failures.age = failures.age.saturating_add(1);
         }
     }
 
@@ -96,16 +98,31 @@ impl Network {
     /// The address that has failed most often, among those that have failed in the current attempt.
     pub fn unanswered(&self) -> Option<Unanswered> {
         let all = self.failures.borrow();
-        let current = all.iter().filter(|(_, failures)| failures.is_current);
+        let current = all.iter().filter(|(_, failures)| failures.age == 0);
         let (address, failures) = current.max_by_key(|(_, failures)| failures.count)?;
         (failures.count >= MIN_FAILURES).then(|| Unanswered { address: address.clone(), error: failures.latest })
+    }
+
+    /// Why the gateway repeatedly cannot use an address that the outbox needs. The previous attempt counts too, so that the
+    /// answer does not change during each retry.
+    pub fn misconfiguration(&self) -> Option<Misconfiguration> {
+        let all = self.failures.borrow();
+        let mut recent = all.values().filter(|failures| failures.age <= 1 && failures.count >= MIN_FAILURES);
+        recent.find_map(|failures| failures.misconfiguration.clone())
     }
 
     pub fn forget_failures(&self) {
         self.failures.borrow_mut().clear();
     }
 
-    fn failed(&mut self, socket: usize, error: NetworkError) {
+    /// Notes the error that the inner network has just returned.
+    fn on_error(&mut self, socket: usize, error: NetworkError) {
+        let details = self.inner.last_error().and_then(|error| error.source()?.downcast_ref::<io::Error>());
+        let dial_error = details.and_then(|details| details.get_ref()?.downcast_ref::<Error>());
+        self.failed(socket, error, dial_error.and_then(Misconfiguration::of));
+    }
+
+    fn failed(&mut self, socket: usize, error: NetworkError, misconfiguration: Option<Misconfiguration>) {
         let failure = match error {
             NetworkError::TimedOut => ConnectionFailure::TimedOut,
             _ if !self.silent.contains_key(&socket) => ConnectionFailure::Broken,
@@ -113,14 +130,14 @@ impl Network {
             _ => ConnectionFailure::Refused,
         };
         self.connection_failure.set(self.connection_failure().max(Some(failure)));
-        self.count_if_silent(socket, error);
+        self.count_if_silent(socket, error, misconfiguration);
     }
 
-    fn count_if_silent(&mut self, socket: usize, error: NetworkError) {
+    fn count_if_silent(&mut self, socket: usize, error: NetworkError, misconfiguration: Option<Misconfiguration>) {
         if let Some(Handshake { address, .. }) = self.silent.remove(&socket) {
             let all = self.failures.get_mut();
             let count = all.get(&address).map_or(1, |failures| failures.count.saturating_add(1));
-            all.insert(address, Failures { count, latest: error, is_current: true });
+            all.insert(address, Failures { count, latest: error, misconfiguration, age: 0 });
         }
     }
 }
@@ -144,7 +161,7 @@ impl adapters::Network for Network {
     ) -> Result<(), NetworkError> {
         let target = Address { host: address.host.into(), port: address.port };
         self.silent.insert(socket, Handshake { address: target, started_at: Instant::now() });
-        self.inner.connect(socket, address, deadline_ms).await.inspect_err(|error| self.failed(socket, *error))
+        self.inner.connect(socket, address, deadline_ms).await.inspect_err(|error| self.on_error(socket, *error))
     }
 
     fn connect_deadline_ms(&mut self, socket: usize) -> Option<u64> {
@@ -152,7 +169,7 @@ impl adapters::Network for Network {
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.inner.write(socket, pieces, deadline_ms).await.inspect_err(|error| self.failed(socket, *error))
+        self.inner.write(socket, pieces, deadline_ms).await.inspect_err(|error| self.on_error(socket, *error))
     }
 
     fn has_keepalive(&self) -> bool {
@@ -160,7 +177,7 @@ impl adapters::Network for Network {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        let len = self.inner.read(socket, buffer).await.inspect_err(|error| self.failed(socket, *error))?;
+        let len = self.inner.read(socket, buffer).await.inspect_err(|error| self.on_error(socket, *error))?;
         if len == 0 {
             return Ok(0);
         }
@@ -172,12 +189,12 @@ impl adapters::Network for Network {
     }
 
     fn close(&mut self, socket: usize) {
-        self.count_if_silent(socket, NetworkError::TimedOut);
+        self.count_if_silent(socket, NetworkError::TimedOut, None);
         self.inner.close(socket);
     }
 
     fn abort(&mut self, socket: usize) {
-        self.failed(socket, NetworkError::TimedOut);
+        self.failed(socket, NetworkError::TimedOut, None);
         self.inner.abort(socket);
     }
 
@@ -191,13 +208,9 @@ async fn dial(upstream: Upstream, address: Address, deadline: ConnectDeadline) -
     let result = upstream.dialer.dial(&address, User::Gateway, stagger, &upstream.sockets, &deadline).await;
     result.map(|(stream, _)| stream).map_err(|cause| match cause {
         Cause::Io(error) => error,
-        // The outbox's status has no room for the remedy, and discovery succeeds as long as one broker is local.
-        Cause::PlaintextSecret => {
-            warn!("the spool does not connect to {address}: {cause}");
-            io::Error::other(cause)
-        }
         // The kind tells the client a certificate that needs an operator from a link that broke.
         Cause::Tls(ref error) => io::Error::new(error.kind(), cause),
-        cause => io::Error::other(cause),
+        // The outbox takes this for an outage, so `on_error` reads the cause.
+        cause => io::Error::other(cause.at(upstream.dialer.config.mapped(&address))),
     })
 }

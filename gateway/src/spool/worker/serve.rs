@@ -56,7 +56,9 @@ impl TopicWorker {
             }
             let other_cluster_id =
                 config.found_cluster_id.as_deref().filter(|id| !outbox.machine().accepts_cluster(id));
-            let problem = ForwardingProblem::of(&status, outbox.network().unanswered(), other_cluster_id);
+            let misconfiguration = outbox.network().misconfiguration().or_else(|| config.upstream.misconfiguration());
+            let problem =
+                ForwardingProblem::of(&status, misconfiguration, outbox.network().unanswered(), other_cluster_id);
             let is_full = self.update_fullness(&status);
             reporter.report(&config, status, problem.clone(), !is_full);
             self.publish_state(&config, &facts, &status, is_full, reporter.outage());

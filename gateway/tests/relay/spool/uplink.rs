@@ -66,10 +66,42 @@ fn a_leader_beyond_loopback_gets_no_password_and_the_records_wait() {
     site.store("readings", "a");
     eventually(|| site.gateway.count("allow_plaintext_secrets") + leader.state().connections > 0);
     assert_eq!(leader.state().connections, 0);
-    site.expect("readings", &[("link_up", 0), ("backlog_records", 1)]);
+    site.expect("readings", &[("held", 1), ("link_up", 0), ("backlog_records", 1)]);
+    assert!(site.gateway.line_with("the spool holds its records").contains("allow_plaintext_secrets"));
 
     site.cluster.broker.state().nodes = vec![(1, site.cluster.broker.address.clone())];
     assert_eq!(words(&site.drain("readings", 1)), "a");
+    site.expect("readings", &[("held", 0)]);
+}
+
+#[test]
+fn a_leader_that_is_the_gateway_itself_needs_an_operator() {
+    let site = Site::offline(READINGS);
+    site.cluster.broker.state().nodes = vec![(1, format!("127.0.0.1:{}", site.gateway.port))];
+    site.cluster.come_up();
+    site.store("readings", "a");
+    site.expect("readings", &[("held", 1), ("link_up", 0)]);
+    assert!(site.gateway.line_with("the spool holds its records").contains("this is the gateway itself"));
+}
+
+#[test]
+fn a_missing_login_needs_an_operator() {
+    let cluster = Cluster::start();
+    cluster.broker.state().secret = Some(PASSWORD);
+    cluster.come_up();
+    let site = Site::start(cluster, Scratch::new(), READINGS);
+    site.store("readings", "a");
+    site.expect("readings", &[("held", 1), ("link_up", 0)]);
+    assert!(site.gateway.line_with("the spool holds its records").contains("add [upstream.login]"));
+    let connections = site.cluster.broker.state().connections;
+    eventually(|| {
+        assert_eq!(site.metric("readings", "held"), Some(1), "a retry does not clear it");
+        site.cluster.broker.state().connections >= connections + 3
+    });
+
+    site.reload(&format!("{READINGS}\n[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'PASSWORD'"));
+    assert_eq!(words(&site.drain("readings", 1)), "a");
+    site.expect("readings", &[("held", 0)]);
 }
 
 #[test]
