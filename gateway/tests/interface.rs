@@ -91,6 +91,7 @@ bytes_per_second = "2MB"
 cache_seconds = "5s"
 compress = "ZSTD"
 proxy_protocol = true
+allow_anonymous = true
 
 [listener.tls]
 certificate = "forms.pem"

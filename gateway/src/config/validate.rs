@@ -84,8 +84,8 @@ pub enum Invalid {
     )]
     SharedTopic(SocketAddr, SocketAddr, String),
     #[error(
-        "listener {0} would let anyone who reaches it act with the gateway's {1}: require certificates with tls.client_ca, \
-         or add `allow_anonymous = true` to this [[listener]] if you trust its network"
+        "listener {0} would let anyone who reaches it, directly or through a balancer, act with the gateway's {1}: \
+         require certificates with tls.client_ca, or add `allow_anonymous = true` to this [[listener]] if you trust its network"
     )]
     LentIdentity(SocketAddr, &'static str),
     #[error("listener {0} is configured twice")]
