@@ -56,6 +56,9 @@ const TENANT_A: &str = "prefix = 'a.'";
 const TENANT_B: &str = "prefix = 'b.'";
 const ANYONE: &str = "CN=*,O=Acme";
 
+/// The restrictions of a listener, and its subjects.
+type Terms = (&'static str, &'static [&'static str]);
+
 /// The settings of two listeners, of which the second is at `port`.
 fn pair(first: &str, port: u16, second: &str) -> String {
     format!("{first}[[listener]]\nlisten = {port}\nports = 8\n{second}")
@@ -164,7 +167,7 @@ fn a_wildcard_is_refused_if_it_reaches_another_tenants_clients() {
     site.files.write("renamed.pem", Identity::self_signed(with_key_of(&site.ca, &"x".repeat(9000))).pem());
     site.files.write("cross-signed.pem", root_ca("other").issue(with_key_of(&site.ca, "ca")).pem());
     site.files.write("other.pem", root_ca("ca").pem());
-    let check = |(rights, subjects): (&str, &[&str]), file, (their_rights, their_subjects): (&str, &[&str])| {
+    let check = |(rights, subjects): Terms, file, (their_rights, their_subjects): Terms| {
         let second = site.listener(their_rights, file, their_subjects);
         site.files.check(&pair(&site.listener(rights, "ca.pem", subjects), 9200, &second)).err()
     };
@@ -182,18 +185,18 @@ fn a_wildcard_is_refused_if_it_reaches_another_tenants_clients() {
     }
     assert_verdict(check((TENANT_A, &[ANYONE]), "other.pem", (TENANT_B, &[ANYONE])), None);
 
-    let one = "CN=one,O=Acme";
-    let rows: [((&str, &[&str]), (&str, &[&str]), _); 11] = [
-        ((TENANT_A, &[one]), (TENANT_B, &["CN=b", ANYONE]), change(ANYONE, 9200, one)),
+    const ONE: &str = "CN=one,O=Acme";
+    let rows: [(Terms, Terms, _); 11] = [
+        ((TENANT_A, &[ONE]), (TENANT_B, &["CN=b", ANYONE]), change(ANYONE, 9200, ONE)),
         ((TENANT_A, &["CN=one,O=*"]), (TENANT_B, &[ANYONE]), change("CN=one,O=*", 9092, ANYONE)),
-        ((TENANT_A, &[ANYONE, one]), (TENANT_B, &[one, "CN=two,O=Acme"]), change(ANYONE, 9092, "CN=two,O=Acme")),
-        ((TENANT_A, &[one]), ("", &[ANYONE]), change(ANYONE, 9200, one)),
+        ((TENANT_A, &[ANYONE, ONE]), (TENANT_B, &[ONE, "CN=two,O=Acme"]), change(ANYONE, 9092, "CN=two,O=Acme")),
+        ((TENANT_A, &[ONE]), ("", &[ANYONE]), change(ANYONE, 9200, ONE)),
         ((TENANT_A, &[]), ("", &[ANYONE]), Some("its own clients to the [listener.tls] of 127.0.0.1:9092".into())),
         ((TENANT_A, &[ANYONE]), (TENANT_B, &["CN=*,O=Other", "CN=*"]), None),
-        ((TENANT_A, &[one]), (TENANT_B, &[one]), None),
-        ((TENANT_A, &[ANYONE, one]), (TENANT_B, &["cn = one, o = Acme"]), None),
+        ((TENANT_A, &[ONE]), (TENANT_B, &[ONE]), None),
+        ((TENANT_A, &[ANYONE, ONE]), (TENANT_B, &["cn = one, o = Acme"]), None),
         // Only the listener without a prefix lifts a restriction, and it names its client.
-        ((TENANT_A, &[ANYONE]), ("", &[one]), None),
+        ((TENANT_A, &[ANYONE]), ("", &[ONE]), None),
         ((TENANT_A, &[ANYONE]), ("prefix = 'a.'\nread_only = true", &[ANYONE]), None),
         (("", &[ANYONE]), ("apis = 'Fetch'", &[]), None),
     ];
@@ -224,13 +227,14 @@ impl Hierarchy {
 #[test]
 fn a_client_belongs_to_the_listener_with_the_nearest_ca() {
     let (Hierarchy { site, middle, device, .. }, broker) = (Hierarchy::new(), Broker::start());
-    let (office, exact) = (middle.issue(subject("office", DAY)), "CN=device,O=Acme");
+    const DEVICE: &str = "CN=device,O=Acme";
+    let office = middle.issue(subject("office", DAY));
     // The rights and subjects with the plant's CA and with the root, and where the device is admitted.
-    let rows: [((&str, &[&str]), (&str, &[&str]), _); 10] = [
+    let rows: [(Terms, Terms, _); 10] = [
         ((TENANT_A, &[]), (TENANT_B, &[]), [true, false]),
         ((TENANT_A, &[]), (TENANT_B, &[ANYONE]), [true, false]),
         ((TENANT_A, &[]), ("", &[ANYONE]), [true, false]),
-        ((TENANT_A, &[]), (TENANT_B, &[ANYONE, exact]), [true, true]),
+        ((TENANT_A, &[]), (TENANT_B, &[ANYONE, DEVICE]), [true, true]),
         ((TENANT_A, &["CN=another,O=Acme"]), (TENANT_B, &[ANYONE]), [false, false]),
         ((TENANT_A, &["CN=*,O=Other"]), (TENANT_B, &[ANYONE]), [false, true]),
         ((TENANT_A, &[]), (TENANT_A, &[]), [true, true]),
