@@ -236,7 +236,7 @@ fn a_client_belongs_to_the_listener_with_the_nearest_ca() {
         ((TENANT_A, &[]), ("", &[ANYONE]), [true, false]),
         ((TENANT_A, &[]), (TENANT_B, &[ANYONE, DEVICE]), [true, true]),
         ((TENANT_A, &["CN=another,O=Acme"]), (TENANT_B, &[ANYONE]), [false, false]),
-        ((TENANT_A, &["CN=*,O=Other"]), (TENANT_B, &[ANYONE]), [false, true]),
+        ((TENANT_A, &["CN=*,O=Other"]), (TENANT_B, &[ANYONE]), [false, false]),
         ((TENANT_A, &[]), (TENANT_A, &[]), [true, true]),
         (("", &[]), (TENANT_B, &[]), [true, true]),
         (("read_only = true", &[]), ("", &[]), [true, false]),
@@ -254,7 +254,7 @@ fn a_client_belongs_to_the_listener_with_the_nearest_ca() {
         assert!(site.connect(port, &office).is_some(), "{settings}");
         if !expected[1] {
             let line = gateway.line_with(&format!("comes from a CA of listener 127.0.0.1:{}", gateway.port));
-            assert!(line.contains("add its exact subject to listener.tls.client_subjects"), "{line}");
+            assert!(line.contains("list its exact subject in listener.tls.client_subjects"), "{line}");
         }
     }
 }

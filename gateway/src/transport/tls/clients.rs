@@ -61,16 +61,18 @@ impl Clients {
     /// they would be admitted.
     pub fn rival(&self, theirs: &Clients, restriction: Restriction) -> Result<Rival, SharedAuthority> {
         let listen = theirs.listen;
-        let rival = Rival { listen, restriction, keys: theirs.keys.clone(), subjects: theirs.subjects.clone() };
         let shares_authority = self.keys.iter().any(|key| theirs.keys.contains(key));
         let overlap = match &self.subjects {
             None if shares_authority || self.trusts_issuer_of(theirs) => Some(Overlap::Everyone),
-            Some(subjects) if shares_authority => subjects.iter().find_map(|entry| rival.overlap(entry, subjects)),
+            Some(subjects) if shares_authority => subjects
+                .iter()
+                .filter(|entry| !restriction.is_waived_by(entry))
+                .find_map(|wildcard| Overlap::of_wildcard(wildcard, subjects, theirs.subjects.as_deref())),
             None | Some(_) => None,
         };
         match overlap {
             Some(overlap) => Err(SharedAuthority { own: self.listen, other: listen, restriction, overlap }),
-            None => Ok(rival),
+            None => Ok(Rival { listen, restriction, keys: theirs.keys.clone() }),
         }
     }
 
@@ -82,16 +84,21 @@ impl Clients {
     /// Checks that the listener admits a certificate at this time.
     pub fn verify(&self, certificate: &Certificate, now: UnixTime) -> Result<(), rustls::Error> {
         self.verify_chain(&certificate.own, &certificate.intermediates, now)?;
-        let Some(subjects) = &self.subjects else {
-            return self.verify_chain_avoids(&Vec::from_iter(&self.rivals), certificate, now);
-        };
+        let entries = self.matching_entries(certificate)?;
+        let is_waived = |rival: &Rival| entries.iter().any(|entry| rival.restriction.is_waived_by(entry));
+        self.verify_chain_avoids(
+            &Vec::from_iter(self.rivals.iter().filter(|rival| !is_waived(rival))),
+            certificate,
+            now,
+        )
+    }
+
+    /// The entries of `client_subjects` that match a certificate. Fails if the listener has that list, and no entry matches.
+    fn matching_entries(&self, certificate: &Certificate) -> Result<Vec<&Subject>, CertificateError> {
+        let Some(subjects) = &self.subjects else { return Ok(Vec::new()) };
         let name = certificate.subject().ok_or(CertificateError::ApplicationVerificationFailure)?;
         let entries = Vec::from_iter(subjects.iter().filter(|entry| entry.matches(&name)));
-        if entries.is_empty() {
-            return Err(CertificateError::ApplicationVerificationFailure.into());
-        }
-        let is_ambiguous = |rival: &&Rival| entries.iter().all(|entry| rival.overlap(entry, subjects).is_some());
-        self.verify_chain_avoids(&Vec::from_iter(self.rivals.iter().filter(is_ambiguous)), certificate, now)
+        if entries.is_empty() { Err(CertificateError::ApplicationVerificationFailure) } else { Ok(entries) }
     }
 
     fn verify_chain(

@@ -25,7 +25,6 @@ pub struct Rival {
     pub(super) restriction: Restriction,
     /// The keys in its `client_ca`.
     pub(super) keys: Vec<PublicKey>,
-    pub(super) subjects: Option<Vec<Subject>>,
 }
 
 /// What identifies a CA, because it stays the same if the CA's certificate is renewed, renamed or cross-signed.
@@ -58,28 +57,32 @@ pub struct SharedAuthority {
 #[derive(Debug, thiserror::Error)]
 #[error(
     "comes from a CA of listener {listen}, and would escape its {restriction} here: \
-     to admit it anyway, add its exact subject to listener.tls.client_subjects"
+     to admit it anyway, list its exact subject in listener.tls.client_subjects, along with this listener's own clients"
 )]
 pub(super) struct RivalsClient {
     pub listen: SocketAddr,
     pub restriction: Restriction,
 }
 
-impl Rival {
-    /// How `entry`, one of a listener's `own` subjects, takes in clients that the operator has given only to the rival.
+impl Restriction {
+    /// Whether this entry of a listener's `client_subjects` shows that the operator lets its clients escape the restriction.
     ///
-    /// Within a tenant, any entry is the operator's choice. Across tenants, only an exact subject is.
-    pub(super) fn overlap(&self, entry: &Subject, own: &[Subject]) -> Option<Overlap> {
-        if self.restriction != Restriction::Prefix || entry.is_exact() {
-            return None;
-        }
+    /// Within a tenant, any entry does. Across tenants, only an exact subject does.
+    pub(super) fn is_waived_by(self, entry: &Subject) -> bool {
+        self != Restriction::Prefix || entry.is_exact()
+    }
+}
+
+impl Overlap {
+    /// How `wildcard`, one of a listener's `own` subjects, takes in clients that the operator has given only to a rival.
+    pub(super) fn of_wildcard(wildcard: &Subject, own: &[Subject], theirs: Option<&[Subject]>) -> Option<Self> {
         let is_on_both_lists =
             |theirs: &Subject| theirs.is_exact() && own.iter().any(|own| own.is_exact() && own.overlaps(theirs));
-        let theirs = match &self.subjects {
-            Some(subjects) => Some(subjects.iter().find(|theirs| entry.overlaps(theirs) && !is_on_both_lists(theirs))?),
+        let theirs = match theirs {
+            Some(theirs) => Some(theirs.iter().find(|theirs| wildcard.overlaps(theirs) && !is_on_both_lists(theirs))?),
             None => None,
         };
-        Some(Overlap::Wildcard { own: entry.as_str().into(), theirs: theirs.map(|theirs| theirs.as_str().into()) })
+        Some(Overlap::Wildcard { own: wildcard.as_str().into(), theirs: theirs.map(|theirs| theirs.as_str().into()) })
     }
 }
 
