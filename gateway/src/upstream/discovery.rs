@@ -69,7 +69,8 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool), on_topic: imp
                         let was_known = cluster.requires_login.swap(true, Relaxed);
                         if !was_known {
                             info!(
-                                "the cluster answers only clients that log in, and the responses to them name its nodes"
+                                "the cluster answers only clients that log in: the gateway learns its nodes from their responses, \
+                                 and a spool needs [upstream.login]"
                             );
                         }
                     }

@@ -151,7 +151,8 @@ fn a_shared_ca_is_refused_if_it_lifts_a_restriction() {
         match (site.files.check(&settings), refusal) {
             (Ok((_, log)), None) => assert!(!log.contains("client_subjects"), "{settings}\n{log}"),
             (Err(error), Some((port, key))) => {
-                for part in [&format!(":{port} would admit"), &format!("despite its {key},"), "add `client_subjects = "]
+                for part in
+                    [&format!(":{port} would admit"), &format!("escape their {key},"), "add `client_subjects = "]
                 {
                     assert!(error.contains(part), "{settings}\n{error}");
                 }
@@ -331,7 +332,7 @@ fn the_producers_of_a_spool_are_not_admitted_at_an_ordinary_listener_by_default(
     let spool = "spool = { dir = 'spool', topics.readings = { size = '16MiB', partitions = 1 } }";
     let settings = format!("{spool}\n{0}[[listener]]\nlisten = 9200\n{0}", site.mtls);
     let error = site.files.check(&settings).unwrap_err();
-    assert!(error.contains(":9200 would admit") && error.contains("despite its spool,"), "{error}");
+    assert!(error.contains(":9200 would admit") && error.contains("escape their spool,"), "{error}");
     site.files.check(&format!("{settings}client_subjects = ['CN=*']")).unwrap();
 }
 

@@ -8,7 +8,7 @@ use tokio_rustls::rustls::{AlertDescription, CertificateError, Error, OtherError
 const CLIENT_WORDING: Wording = Wording {
     peer: "the client",
     peer_file_stem: "client",
-    to_trust: "add the authority to listener.tls.client_ca",
+    to_trust: "if the client does not belong to another listener, add the authority to listener.tls.client_ca",
     to_identify: None,
     to_disable_tls: None,
     ..CLUSTER_WORDING

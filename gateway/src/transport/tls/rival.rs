@@ -43,8 +43,8 @@ pub(super) enum Overlap {
 /// Why a configuration is refused.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "listener {own} would admit the clients of listener {other}, despite its {restriction}, because they share a CA in client_ca: \
-     use separate CAs, or {}", self.remedy()
+    "listener {own} would admit the clients of listener {other}, who would escape their {restriction}, because the two share a CA: \
+     put only each listener's own CA into its client_ca, or {}", self.remedy()
 )]
 pub struct SharedAuthority {
     pub(super) own: SocketAddr,
@@ -106,7 +106,8 @@ impl SharedAuthority {
             Overlap::Everyone => add_subjects(self.own),
             Overlap::Wildcard { theirs: None, .. } => add_subjects(self.other),
             Overlap::Wildcard { own, theirs: Some(theirs) } => format!(
-                "change {own:?} in the client_subjects of {}, so that it does not overlap with {theirs:?} of {}",
+                "change {own:?} in the client_subjects of {}, so that it does not overlap with {theirs:?} of {}; \
+                 to share a client, list its exact subject on both",
                 self.own, self.other
             ),
         }
