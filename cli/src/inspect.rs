@@ -15,7 +15,7 @@ mod message;
 pub(crate) mod part;
 pub(crate) mod payload;
 pub(crate) mod prefix;
-mod record;
+pub(crate) mod record;
 mod record_field;
 pub(crate) mod rows;
 pub(crate) mod secrets;

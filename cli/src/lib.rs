@@ -56,10 +56,15 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let mut text = Text { out: &mut out, colour, width };
     let done = dispatch(&command, Process::Own, &mut BufReader::new(io::stdin()), &mut text, &mut io::stderr());
     // The output comes before the errors.
-    let flushed = out.flush();
-    match done.and_then(|()| Ok(flushed?)) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => fail(&error),
+    match (done, out.flush()) {
+        (Ok(()), Ok(())) => ExitCode::SUCCESS,
+        (Ok(()), Err(cause)) => fail(&Error::Output(cause)),
+        (Err(error), Ok(())) | (Err(error @ Error::Output(_)), Err(_)) => fail(&error),
+        // The work is done, so its result decides the status.
+        (Err(error @ (Error::Input(_) | Error::Usage(_))), Err(cause)) => {
+            fail(&Error::Output(cause));
+            fail(&error)
+        }
     }
 }
 

@@ -17,6 +17,9 @@ pub(crate) const PAGE: Limit = Limit::mebibytes(16).of_a_page();
 /// The rows of all trees on a web page.
 pub(crate) const PAGE_ROWS: Limit = Limit::count(500_000, "fields").of_a_page();
 
+/// The separate runs of masked bytes on a web page.
+pub(crate) const PAGE_MASKS: Limit = Limit::count(500_000, "masks").of_a_page();
+
 /// A batch in a log segment. It arrived in one request, which has at most 100 MiB by default.
 pub(crate) const BATCH: Limit = Limit::mebibytes(128);
 

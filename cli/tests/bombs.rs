@@ -133,16 +133,16 @@ fn many_messages_are_few_bytes() {
         let blocks: Vec<u8> = (1..=100).flat_map(|i| [2 | u8::from(i == 100), 0, 1 << 4, 0]).collect();
         let bomb = batch(1, &[&[0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3], &blocks[..]].concat());
         let messages = produce(&bomb).repeat(12);
-        for output in [
-            kafka_view(&["explain", "-"], &messages),
-            conversation(&messages),
-            kafka_view(&["records", "--verify", "-"], &bomb.repeat(12)),
-        ] {
+        for output in [kafka_view(&["explain", "-"], &messages), conversation(&messages)] {
             assert_eq!(output.status, 1);
             // The first batches are within the limit, but invalid, as these bytes are not records.
             assert!(!output.stderr.lines().next().unwrap().contains("above the limit"), "{}", output.stderr);
             assert!(output.stderr.contains("decompressed data above the limit"), "{}", output.stderr);
         }
+        // `records` streams, so it has only the limit for one batch.
+        let output = kafka_view(&["records", "--verify", "-"], &bomb.repeat(12));
+        assert_eq!(output.stderr.lines().count(), 12, "{}", output.stderr);
+        assert!(!output.stderr.contains("above the limit"), "{}", output.stderr);
     });
 }
 
@@ -228,6 +228,26 @@ fn many_headers_are_few_rows() {
     assert_eq!(named(&explained.rows, "header[").len(), 100);
     assert_eq!(named(&explained.rows, "and 4900 more").len(), 1);
     crate::common::assert_tiles(&explained.rows, 0, request.len());
+
+    let table = kafka_view(&["records", "--records", "-"], &plain_batch(1, &bytes));
+    assert_eq!(table.text().matches(r#""" = null"#).count(), 100);
+    assert!(table.text().ends_with("null and 4900 more\n"), "{}", table.text());
+    let json = kafka_view(&["records", "--json", "-"], &plain_batch(1, &bytes));
+    assert_eq!(json.text().matches(r#"["",null]"#).count(), 5000);
+}
+
+/// A list of the masks would take 8 MB, and their JSON on a page 100 MB.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory limits")]
+fn many_masks_take_little_memory() {
+    // A `DescribeGroupsRequest` of version 5 with 500,001 groups. An unknown tag with a credential makes each one a secret.
+    let groups = [&[0xa2, 0xc2, 0x1e], &b"\x02g".repeat(500_001)[..]].concat();
+    let request = framed(&[b"\0\x0f\0\x05\0\0\0\x07\xff\xff\0", &groups[..], b"\0\x01\x07\x0apassword=x"].concat());
+    let output = within(12, "explain FILE", &request);
+    assert_eq!((output.status, output.text().matches(r#""*""#).count()), (0, 1000), "{}", output.stderr);
+    let output = within(12, "explain --html FILE", &request);
+    assert_eq!((output.status, output.text()), (1, ""));
+    assert!(output.stderr.contains("the limit of 500000 masks for a web page"), "{}", output.stderr);
 }
 
 /// Runs commands without enough memory for all rows or lines at once.

@@ -411,6 +411,39 @@ fn a_closed_pipe_is_no_success() {
     assert_eq!(command.stderr(closed_pipe()).output().unwrap().status.code(), Some(141));
 }
 
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
+fn a_full_disk_is_reported_once() {
+    let mut damaged = crate::common::span("m2-none-create-1");
+    damaged[70] ^= 1;
+    let damaged = crate::common::Temporary::new(&damaged);
+    let cut = crate::common::Temporary::new(b"\0\0\0\x0b\0\x0c\0\0\0\0\0\x07\xff\xff\0");
+    let body = crate::common::Temporary::new(&[0, 27]);
+    let json = crate::common::Temporary::new(b"{}");
+    let capture = crate::common::project("cli/tests/data/failures.pcap");
+    for (args, other_error) in [
+        (&["diff", "Heartbeat:3", "Heartbeat:4"][..], ""),
+        (&["records", damaged.path()], "checksum"),
+        (&["explain", cut.path()], "the frame ends inside the message"),
+        (&["conversation", cut.path(), "/dev/null"], ""),
+        (&["pcap", capture.to_str().unwrap()], ""),
+        (&["json", "HeartbeatResponse", "--version", "0", body.path()], ""),
+        (&["encode", "HeartbeatResponse", "--version", "0", json.path()], ""),
+        (&["sample", "Heartbeat"], ""),
+        (&["schema", "Heartbeat"], ""),
+        (&["apis"], ""),
+        (&["completions", "bash"], ""),
+        (&["--help"], ""),
+    ] {
+        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
+        let output = Command::new(env!("CARGO_BIN_EXE_kafka-view")).args(args).stdout(full).output().unwrap();
+        let errors = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{args:?}: {errors}");
+        assert_eq!(errors.matches("cannot write the output").count(), 1, "{args:?}: {errors}");
+        assert!(errors.contains(other_error), "{args:?}: {errors}");
+    }
+}
+
 fn output_of(args: &[&str], stdin: &[u8]) -> (i32, String, String) {
     let output = kafka_view(args, stdin);
     (output.status, output.text().to_owned(), output.stderr.clone())

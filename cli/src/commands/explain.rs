@@ -98,7 +98,7 @@ pub(crate) fn run(
     // The strict check decompresses records a second time, so it has its own budget.
     let (budget, strict_budget) = (Budget::of(bytes.len()), Budget::of(bytes.len()));
     let (mut at, mut faults) = (0, Faults::default());
-    let mut page = args.html.then(|| Page::of_input(mask.take_masked()));
+    let mut page = args.html.then(|| empty_page(&mask)).transpose()?;
     loop {
         let subject = layout.map_or(Subject::Message { start: at, what, starts_with }, Subject::Stored);
         let tree = Tree::new(&budget, &bytes, subject);
@@ -137,6 +137,15 @@ pub(crate) fn run(
         page.write(&input::name(&file), Assets::Inside, &Markup::default(), text.out)?;
     }
     faults.into_result()
+}
+
+/// Creates the page for the input that `mask` has masked.
+fn empty_page<'a>(mask: &Mask) -> Result<Page<'a>, Error> {
+    let masked = mask.take_masked();
+    if masked.iter().count() > limits::PAGE_MASKS.most {
+        return Err(Error::input(format_args!("the input exceeds {}", limits::PAGE_MASKS)));
+    }
+    Ok(Page::of_input(masked.iter().collect()))
 }
 
 /// How to read the input, as far as the command line says it.

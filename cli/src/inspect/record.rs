@@ -7,7 +7,7 @@ use kafka_view::records::{Record, RecordBatch};
 use kafka_view::varint;
 
 /// Maximum number of headers to show per record.
-const MAX_HEADERS: usize = 100;
+pub(crate) const MAX_HEADERS: usize = 100;
 
 /// Steps over the fields of valid records to find the offset of each.
 pub(super) struct Cursor<'a> {

@@ -9,6 +9,7 @@ mod spans;
 
 pub(crate) use rules::{has_credential, is_sasl_token};
 pub(crate) use scan::Found;
+pub(crate) use spans::Spans;
 
 use super::message::{StartsWith, What};
 use kafka_view::ApiKey;
@@ -20,7 +21,6 @@ use scan::STAR;
 use std::borrow::Cow;
 use std::cell::{Cell, LazyCell, RefCell};
 use std::io::{self, Write};
-use std::ops::Range;
 
 /// What the command line says about secrets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(crate) fn has_secret_client_id(request: &[u8]) -> bool {
     const START: usize = 10;
     let mut found = Found::new(request);
     found.message(0..request.len(), What::Requests, StartsWith::Header);
-    found.secrets.iter().any(|secret| secret.contains(&START))
+    found.secrets.overlaps(&(START..START + 1))
 }
 
 /// Masks the secrets in one output.
@@ -60,8 +60,8 @@ pub(crate) struct Mask {
     action: Action,
     has_found: Cell<bool>,
     has_reported: Cell<bool>,
-    /// The ranges that were masked in the most recent input that contained secrets.
-    masked: RefCell<Vec<Range<usize>>>,
+    /// The bytes that were masked in the most recent input that contained secrets.
+    masked: RefCell<Spans>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -140,19 +140,9 @@ impl Mask {
         self.apply(bytes, |found| found.body(start..bytes.len(), message, version))
     }
 
-    /// Returns the masked ranges of the most recent input that contained secrets. The ranges are sorted and do not overlap.
-    pub(crate) fn take_masked(&self) -> Vec<Range<usize>> {
-        let mut ranges = self.masked.take();
-        ranges.retain(|range| !range.is_empty());
-        ranges.sort_unstable_by_key(|range| range.start);
-        ranges.dedup_by(|next, last| {
-            let is_joined = next.start <= last.end;
-            if is_joined {
-                last.end = last.end.max(next.end);
-            }
-            is_joined
-        });
-        ranges
+    /// Returns the masked bytes of the most recent input that contained secrets.
+    pub(crate) fn take_masked(&self) -> Spans {
+        self.masked.take()
     }
 
     /// Passes a record to `show` with its value masked. Without a `topic`, only intact records of the metadata log are
@@ -234,7 +224,8 @@ impl Mask {
         if !self.overwrites() {
             return bytes.into();
         }
-        self.masked.replace(found.secrets.clone());
-        found.overwritten().into()
+        let masked = found.overwritten();
+        self.masked.replace(found.secrets);
+        masked.into()
     }
 }

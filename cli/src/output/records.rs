@@ -64,7 +64,6 @@ pub(crate) fn print(
         batches: 0,
         records: 0,
         source,
-        budget: Budget::default(),
     };
     if !options.json {
         text.title(&table::headings())?;
@@ -74,7 +73,6 @@ pub(crate) fn print(
     let tail = loop {
         let size = match entries.next().map_err(Error::input)? {
             Entry::Batch { batch, crc, wrong_size } => {
-                printer.budget.earn(batch.size());
                 printer.batch(&batch, crc, wrong_size, text)?;
                 batch.size()
             }
@@ -113,7 +111,6 @@ struct Printer<'s> {
     position: u64,
     batches: usize,
     records: usize,
-    budget: Budget,
     source: Source<'s>,
 }
 
@@ -156,7 +153,8 @@ impl Printer<'_> {
         };
         let mut records_fault = None;
         if reads_records {
-            let budget = self.budget.clone();
+            // Nothing of a batch outlasts it, so each has a budget of its own.
+            let budget = Budget::default();
             let mask = Some(self.source.mask).filter(|_| (options.records || options.json) && !batch.is_control());
             let mut show = |record: &Record<'_>| {
                 let stored = if is_verified {

@@ -58,6 +58,8 @@ pub(super) struct Facts {
     pub(super) errors: usize,
     /// The different messages that explain the errors, in quotes.
     pub(super) error_messages: Vec<String>,
+    /// Whether there are too many to list them all.
+    pub(super) has_more_error_messages: bool,
     /// Whether the latest error code is an error. Some brokers add a message such as "NONE" to a success.
     is_in_error: bool,
     /// The groups, topics and transactional IDs of a request. `None` for a response, whose line does not show them.
@@ -321,11 +323,17 @@ impl Facts {
     }
 
     fn add_error_message(&mut self, message: Str<'_>) {
-        if self.is_in_error && !message.is_empty() && self.error_messages.len() < MAX_ERROR_MESSAGES {
-            let message = error_message::quoted(message);
-            if !self.error_messages.contains(&message) {
-                self.error_messages.push(message);
-            }
+        if !self.is_in_error || message.is_empty() || self.has_more_error_messages {
+            return;
+        }
+        let message = error_message::quoted(message);
+        if self.error_messages.contains(&message) {
+            return;
+        }
+        if self.error_messages.len() < MAX_ERROR_MESSAGES {
+            self.error_messages.push(message);
+        } else {
+            self.has_more_error_messages = true;
         }
     }
 

@@ -219,6 +219,7 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
         let place = if path.is_empty() { String::new() } else { format!(" in {path}") };
         notes.push((BAD, format!("{error}{place}{}", and_more(facts.errors))));
         notes.extend(facts.error_messages.iter().map(|message| (BAD, message.clone())));
+        notes.extend(facts.has_more_error_messages.then(|| (BAD, "and other messages".to_owned())));
     } else if entry.dir == Dir::S2c && facts.has_error_codes && contents.faults.is_empty() {
         notes.push((DIM, "ok".to_owned()));
     }

@@ -5,7 +5,7 @@ use super::leaf::Leaf;
 use crate::commands::explain::{self, Explain};
 use crate::error::Error;
 use crate::input;
-use crate::inspect::secrets::{Mask, Secrets};
+use crate::inspect::secrets::{Mask, Secrets, Spans};
 use crate::inspect::{Decoded, check};
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -17,8 +17,8 @@ use std::rc::Rc;
 /// A file with one valid message.
 pub(super) struct File {
     bytes: Vec<u8>,
-    /// The places of its secrets, in ascending order.
-    masked: Vec<Range<usize>>,
+    /// The places of its secrets.
+    masked: Spans,
     /// The header and the body.
     pub(super) parts: Vec<Decoded>,
     secrets: Numbers,
@@ -40,8 +40,7 @@ impl File {
 
     /// What stands for some bytes, if they contain a secret.
     pub(super) fn secret(&self, span: &Range<usize>) -> Option<Leaf<'_>> {
-        let next = self.masked.get(self.masked.partition_point(|masked| masked.end <= span.start))?;
-        if span.is_empty() || next.start >= span.end {
+        if !self.masked.overlaps(span) {
             return None;
         }
         let exact = self.exact(span);

@@ -89,6 +89,7 @@ pub(super) fn join(pieces: Vec<Piece>, reading: Reading<'_>) -> Result<Option<Ca
 fn concatenate(pieces: Vec<Piece>) -> Result<Option<Candidate>, String> {
     /// More remarks would bury the output.
     const MAX_REMARKS: usize = 8;
+    const MORE_REMARKS: &str = "further remarks on the text are left out";
     let (mut joined, mut truncated): (Option<Candidate>, _) = (None, None);
     for Piece { line, found, .. } in pieces {
         if let Some(line) = truncated {
@@ -102,7 +103,9 @@ fn concatenate(pieces: Vec<Piece>) -> Result<Option<Candidate>, String> {
         joined.bytes.extend(found.bytes);
         joined.has_ellipsis |= found.has_ellipsis;
         for remark in found.remarks {
-            if !joined.remarks.contains(&remark) && (joined.remarks.len() < MAX_REMARKS || remark == TRUNCATED) {
+            let has_room = joined.remarks.len() < MAX_REMARKS || remark == TRUNCATED;
+            let remark = if has_room || joined.remarks.contains(&remark) { remark } else { MORE_REMARKS.to_owned() };
+            if !joined.remarks.contains(&remark) {
                 joined.remarks.push(remark);
             }
         }

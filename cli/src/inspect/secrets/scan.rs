@@ -25,7 +25,9 @@ const CRC: Range<usize> = 17..21;
 /// The secrets found in an input. All ranges are offsets in that input.
 pub(crate) struct Found<'a> {
     input: &'a [u8],
-    pub(super) secrets: Vec<Range<usize>>,
+    pub(super) secrets: Spans,
+    /// The number of places with secrets, including those that end before their first byte.
+    count: usize,
     /// Intact batches with secrets, which need a new checksum.
     batches: Vec<Range<usize>>,
     /// Whether the last message needs more bytes than it was given.
@@ -44,6 +46,12 @@ struct Walked {
     failure: Option<Failure>,
 }
 
+impl Walked {
+    fn starting_at(start: usize) -> Self {
+        Walked { end: start, values: Spans::starting_at(start), ..Walked::default() }
+    }
+}
+
 /// A header or body that cannot be decoded.
 struct Failure {
     message: Message,
@@ -54,26 +62,26 @@ struct Failure {
 
 impl<'a> Found<'a> {
     pub(super) fn new(input: &'a [u8]) -> Self {
-        Found { input, secrets: Vec::new(), batches: Vec::new(), ends_early: false }
+        Found { input, secrets: Spans::default(), count: 0, batches: Vec::new(), ends_early: false }
     }
 
-    /// The number of places with secrets, including those that end before their first byte.
-    pub(super) fn count(&self) -> usize {
-        self.secrets.len()
+    pub(super) const fn count(&self) -> usize {
+        self.count
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.secrets.iter().all(Range::is_empty)
+    pub(super) const fn is_empty(&self) -> bool {
+        self.secrets.is_empty()
     }
 
     pub(super) fn add(&mut self, secret: Range<usize>) {
-        self.secrets.push(secret);
+        self.count += 1;
+        self.secrets.insert(secret.start..secret.end.min(self.input.len()));
     }
 
     /// Overwrites the secrets in a copy of the input.
     pub(crate) fn overwrite(&self, copy: &mut [u8]) {
-        for secret in &self.secrets {
-            copy.get_mut(secret.clone()).unwrap_or_default().fill(STAR);
+        for secret in self.secrets.iter() {
+            copy.get_mut(secret).unwrap_or_default().fill(STAR);
         }
         for batch in &self.batches {
             let crc = crc32c(copy.get(batch.start + CRC.end..batch.end).unwrap_or_default());
@@ -115,7 +123,7 @@ impl<'a> Found<'a> {
             _ => ("RequestHeader", api.request_header_version(version)),
         };
         let message = Message::of(api, kind);
-        let mut walked = Walked { end: span.start, ..Walked::default() };
+        let mut walked = Walked::starting_at(span.start);
         if let Some(header) = Message::from_name(header).filter(|_| starts_with != StartsWith::Body) {
             self.walk(header, header_version.unwrap_or(0), span.end, &mut walked);
         }
@@ -127,7 +135,7 @@ impl<'a> Found<'a> {
 
     /// Searches a body.
     pub(super) fn body(&mut self, span: Range<usize>, message: Message, version: i16) {
-        let mut walked = Walked { end: span.start, ..Walked::default() };
+        let mut walked = Walked::starting_at(span.start);
         self.walk(message, version, span.end, &mut walked);
         self.add_damage(span, Some(message), walked, false);
     }
@@ -186,14 +194,14 @@ impl<'a> Found<'a> {
             match step.event {
                 Event::Value(Value::String(text)) if secret == Some(Secret::ConfigValue) => {
                     config_value = last(text.len());
-                    walked.values.push(config_value.clone());
+                    walked.values.insert(config_value.clone());
                     if is_sensitive || rules::is_secret_config(config_name, text.as_bytes()) {
                         self.add(std::mem::take(&mut config_value));
                     }
                 }
                 Event::Value(Value::String(text)) => {
                     let text = text.as_bytes();
-                    walked.values.push(last(text.len()));
+                    walked.values.insert(last(text.len()));
                     match name {
                         _ if secret.is_some() => self.add(last(text.len())),
                         "Name" | "Key" | "key" => (config_name, config_value) = (text, 0..0),
@@ -210,7 +218,7 @@ impl<'a> Found<'a> {
                 }
                 Event::EndStruct { .. } if name != "Synonyms" => is_sensitive = false,
                 Event::Value(Value::Bytes(bytes)) => {
-                    walked.values.push(last(bytes.len()));
+                    walked.values.insert(last(bytes.len()));
                     self.bytes_field(secret, last(bytes.len()));
                 }
                 Event::Value(Value::Records(records)) => {
@@ -221,14 +229,14 @@ impl<'a> Found<'a> {
                 }
                 Event::Value(Value::Uuid(id)) => {
                     is_metadata = id == METADATA_TOPIC_ID;
-                    walked.values.push(last(size_of::<Uuid>()));
+                    walked.values.insert(last(size_of::<Uuid>()));
                 }
                 Event::Value(Value::Int(..=-1 | 1..) | Value::Bool(true)) if is_body && name != "ErrorCode" => {
-                    walked.values.push(start + step.start as usize..end);
+                    walked.values.insert(start + step.start as usize..end);
                 }
                 Event::UnknownTag(field) => {
                     walked.has_unknown_tags = true;
-                    walked.values.push(last(field.bytes.len()));
+                    walked.values.insert(last(field.bytes.len()));
                 }
                 _ => {}
             }
@@ -262,7 +270,7 @@ impl<'a> Found<'a> {
         }
         // Truncation alone does not move any field.
         if !(is_cut && self.ends_early) {
-            self.secrets.extend(walked.values);
+            walked.values.iter().for_each(|value| self.add(value));
         }
         self.add(walked.failure.map_or(rest.clone(), |failure| self.after_length(&failure, rest)));
     }

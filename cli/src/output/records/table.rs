@@ -3,6 +3,7 @@
 use super::stored::Stored;
 use crate::inspect::control;
 use crate::inspect::cut::CutBatch;
+use crate::inspect::record::MAX_HEADERS;
 use crate::output::batch_json::control_type;
 use crate::value::{blob, quoted, time};
 use kafka_view::compression::Codec;
@@ -181,12 +182,15 @@ pub(crate) fn key_and_value(key: Option<&[u8]>, value: Option<&[u8]>) -> String 
     format!("  key {}  value {}", shown(key), shown(value))
 }
 
-/// The headers of a record, if it has any, after two spaces.
+/// The first headers of a record, if it has any, after two spaces.
 pub(crate) fn headers(headers: RecordHeaders<'_>) -> String {
     let mut line = String::new();
-    for (i, header) in headers.iter().enumerate() {
+    for (i, header) in headers.iter().take(MAX_HEADERS).enumerate() {
         line += if i == 0 { "  headers " } else { ", " };
         line += &format!("{} = {}", quoted(header.key.as_bytes()), shown(header.value));
+    }
+    if headers.len() > MAX_HEADERS {
+        line += &format!(" and {} more", headers.len() - MAX_HEADERS);
     }
     line
 }
