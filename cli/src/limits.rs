@@ -1,6 +1,7 @@
 //! The limits on what the command holds in memory. They are chosen for 1 GiB. The manual has a table of them.
 
 use std::fmt;
+use std::io::{self, Write};
 
 /// An input that is read whole. The largest request that a broker accepts by default, 100 MiB, fits even in hex.
 pub(crate) const INPUT: Limit = Limit::mebibytes(256);
@@ -28,6 +29,20 @@ pub(crate) const REQUESTS: Limit = Limit::count(2_000_000, "requests");
 
 /// The elements of an array that `diff` matches by key, from the first place where the keys of both sides differ.
 pub(crate) const REORDERED: Limit = Limit::count(8_000_000, "elements");
+
+/// The connections of a capture or a tap, with their incomplete messages and their requests in flight. `Room` divides it.
+pub(crate) const CONNECTIONS: Limit = Limit::mebibytes(384);
+
+/// The clients in a summary, and likewise its APIs.
+pub(crate) const SUMMARY: Limit = Limit::mebibytes(128);
+
+/// Each kind of thing that traffic teaches: the names of topics, the brokers, and the advertised addresses.
+pub(crate) const CACHE: Limit = Limit::mebibytes(64);
+
+/// Writes the notes about limits that were reached.
+pub(crate) fn report(reached: impl IntoIterator<Item = String>, notes: &mut dyn Write) -> io::Result<()> {
+    reached.into_iter().try_for_each(|note| writeln!(notes, "kafka-view: note: {note}"))
+}
 
 /// The most that the command accepts of something. It displays as `the limit of 256 MiB`.
 #[derive(Clone, Copy, Debug)]

@@ -44,7 +44,7 @@ pub mod conversation {
 
     use crate::inspect::secrets::{Mask, Secrets};
     use crate::output::text::Text;
-    use crate::traffic;
+    use crate::traffic::{self, Topics};
     use std::io::{self, Write};
 
     /// Prints what `conversation --json --show-secrets` prints, and returns the errors in the messages.
@@ -52,7 +52,7 @@ pub mod conversation {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn json(conversation: &mut Conversation<'_>, out: &mut dyn Write) -> io::Result<Vec<String>> {
-        traffic::json(conversation, &Mask::new(Secrets::Show), out, &mut |_| {})
+        traffic::json(conversation, &Mask::new(Secrets::Show), &mut Topics::default(), out, &mut |_| {})
     }
 
     /// Prints what `conversation -vv` prints, and returns the errors in the messages.
@@ -60,7 +60,7 @@ pub mod conversation {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn print(conversation: &mut Conversation<'_>, text: &mut Text<'_>) -> io::Result<Vec<String>> {
-        traffic::print(conversation, 2, &Mask::new(Secrets::Auto), text, &mut |_| {})
+        traffic::print(conversation, 2, &Mask::new(Secrets::Auto), &mut Topics::default(), text, &mut |_| {})
     }
 }
 
@@ -197,7 +197,7 @@ pub mod sample {
 
 pub mod tap {
     pub use crate::traffic::tap::view::View;
-    pub use crate::traffic::{Connection, Dir, Entry, Peers, Traffic};
+    pub use crate::traffic::{Connection, Dir, Entry, Peers, Room, Traffic};
 
     use crate::error::Error;
     use crate::inspect::secrets::Secrets;

@@ -333,6 +333,18 @@ fn an_outbox_with_a_segment_or_an_outbox_in_a_value_is_one_outbox() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs sparse files")]
+fn a_search_that_ends_at_its_limit_says_so() {
+    for (front, status) in [(readings(FLASH, 3), 0), (vec![0xff; 100], 1)] {
+        let dump = Temporary::new(&front);
+        std::fs::File::options().write(true).open(dump.path()).unwrap().set_len((256 << 20) + 1).unwrap();
+        let output = kafka_view(&["records", dump.path()], b"");
+        assert_eq!(output.status, status, "{}", output.stderr);
+        assert!(output.stderr.contains("outboxes ended at the limit of 256 MiB"), "{}", output.stderr);
+    }
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn a_large_file_is_read_in_little_memory_while_it_is_locked() {
     let mut image = readings(Geometry::new(Medium::Disk, 4, 2 << 20, 1), 3);

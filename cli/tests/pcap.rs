@@ -4,6 +4,7 @@ mod advertised;
 mod cuts;
 mod failures;
 mod files;
+mod limits;
 mod networks;
 pub mod secrets;
 mod tls;

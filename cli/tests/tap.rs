@@ -11,7 +11,7 @@ use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, Metadata
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{ApiKey, Request, frame};
 use kafka_view_cli::testing::Text;
-use kafka_view_cli::testing::tap::{self, Connection, Dir, Entry, Peers, Traffic, View};
+use kafka_view_cli::testing::tap::{self, Connection, Dir, Entry, Peers, Room, Traffic, View};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{KeyCode, KeyEvent};
@@ -481,7 +481,7 @@ impl Screen {
                 self.view.push(String::from_utf8(out).unwrap().lines().last().unwrap());
                 Ok(())
             };
-            connection.receive(dir, 0, stream, usize::MAX, &mut each).unwrap();
+            connection.receive(dir, 0, stream, Room::FULL, &mut each).unwrap();
         }
         self.view.update(self.traffic.summary(), self.traffic.headings(), 2);
     }

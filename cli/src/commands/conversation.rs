@@ -5,8 +5,9 @@ use crate::error::Error;
 use crate::input::{self, Form, Reading, Signature};
 use crate::inspect::secrets::Mask;
 use crate::inspect::shape::begins_with_batch;
+use crate::limits;
 use crate::output::text::Text;
-use crate::traffic::{self, Conversation, Timing};
+use crate::traffic::{self, Conversation, Timing, Topics};
 use clap::{ArgAction, Args};
 use std::io::{BufRead, Write};
 
@@ -62,14 +63,16 @@ pub(crate) fn run(
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
     let mut progress = |done| bar.set_position(done as u64);
     let mask = Mask::new(args.secrets.into());
+    let mut topics = Topics::default();
     let errors = if args.json {
-        traffic::json(&mut conversation, &mask, text.out, &mut progress)?
+        traffic::json(&mut conversation, &mask, &mut topics, text.out, &mut progress)?
     } else {
-        traffic::print(&mut conversation, args.verbose, &mask, text, &mut progress)?
+        traffic::print(&mut conversation, args.verbose, &mask, &mut topics, text, &mut progress)?
     };
     bar.finish_and_clear();
     text.out.flush()?;
     mask.report(notes)?;
+    limits::report(topics.limit_note(), notes)?;
     Error::result_of(errors)
 }
 

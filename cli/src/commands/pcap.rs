@@ -3,6 +3,7 @@
 use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::input;
+use crate::limits;
 use crate::output::progress::{self, AboveBar};
 use crate::output::text::Text;
 use crate::traffic::capture::{Census, Flows, Next, Packets};
@@ -78,8 +79,9 @@ pub(crate) fn run(
     };
     bar.finish_and_clear();
 
+    let order_note = packets.limit_note();
     let mut errors = packets.errors;
-    errors.extend(census.refusal());
+    errors.extend(census.limit_errors());
     if packets.size.is_some() && must_end.load(Ordering::Relaxed) {
         errors.push("interrupted before the end of the capture".to_owned());
     }
@@ -95,6 +97,7 @@ pub(crate) fn run(
         traffic.report_secrets(notes)?;
         traffic.report_unnamed(notes)?;
     }
+    limits::report(order_note.into_iter().chain(census.limit_notes()).chain(traffic.limit_notes()), notes)?;
     if census.kafka == 0 && errors.is_empty() {
         let name = if paths.len() > 1 { "the capture".into() } else { input::name(&args.input) };
         errors.push(format!("no Kafka messages in {name}: {}", census.why_no_messages()));
@@ -112,7 +115,7 @@ fn read(
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> io::Result<Census> {
-    let (mut flows, mut updated, mut interrupted) = (Flows::new(), Instant::now(), None);
+    let (mut flows, mut updated, mut interrupted) = (Flows::new(limits::CONNECTIONS.most), Instant::now(), None);
     let grace = if packets.size.is_some() { Duration::ZERO } else { GRACE };
     loop {
         match packets.next() {

@@ -3,7 +3,7 @@
 use super::secrets::SecretOptions;
 use crate::error::Error;
 use crate::input::folder::{self, IndexKind, Kind};
-use crate::input::outbox::Image;
+use crate::input::outbox::{self, Image, Search};
 use crate::input::{self, Form, Reading};
 use crate::inspect::index::Index;
 use crate::inspect::secrets::Mask;
@@ -162,11 +162,12 @@ impl Files<'_> {
             return Ok(writeln!(notes, "kafka-view: note: {} is a text file without records", safe(path))?);
         }
         input::recognize(path, &mut file, self.reading)?;
+        let mut search = Search::NotFound;
         if matches!(self.reading.form, None | Some(Form::Binary)) {
             // Only a regular file has a size.
-            let image = if size > 0 { Image::of_file(path) } else { Image::of_pipe(&mut file) };
-            if let Some(image) = image.map_err(cannot_read)? {
-                return self.print_outboxes(path, is_one_of_many, &image, text);
+            search = if size > 0 { Image::of_file(path) } else { Image::of_pipe(&mut file) }.map_err(cannot_read)?;
+            if let Search::Found(image) = &search {
+                return self.print_outboxes(path, is_one_of_many, image, text, notes);
             }
         }
         let is_text = match self.reading.form {
@@ -176,8 +177,9 @@ impl Files<'_> {
         if is_text {
             let content = input::read_to_end(path, &mut file, size, limits::INPUT)?;
             file = Box::new(Cursor::new(input::to_bytes(path, content, self.reading, notes)?));
-            if let Some(image) = Image::of_pipe(&mut file).map_err(cannot_read)? {
-                return self.print_outboxes(path, is_one_of_many, &image, text);
+            search = Image::of_pipe(&mut file).map_err(cannot_read)?;
+            if let Search::Found(image) = &search {
+                return self.print_outboxes(path, is_one_of_many, image, text, notes);
             }
         }
         if let Some(Kind::Index(kind)) = kind {
@@ -194,6 +196,10 @@ impl Files<'_> {
         let printed =
             records::print(source, &mut file, self.options, text, notes, |position| bar.set_position(position));
         bar.finish_and_clear();
+        // What is not a valid segment may be a dump.
+        if let (Err(Error::Input(_)), Search::NotWithin(searched)) = (&printed, search) {
+            limits::report([outbox::limit_note(searched)], notes)?;
+        }
         printed
     }
 
@@ -203,6 +209,7 @@ impl Files<'_> {
         is_one_of_many: bool,
         image: &Image,
         text: &mut Text<'_>,
+        notes: &mut dyn Write,
     ) -> Result<(), Error> {
         if self.options.topic.is_some() {
             let name = input::name(path);
@@ -211,7 +218,7 @@ impl Files<'_> {
             )));
         }
         let source = Source { file: is_one_of_many.then_some(path), mask: &self.mask, next_offset: &mut None };
-        output::outbox::print(image, &source, self.options, text)
+        output::outbox::print(image, &source, self.options, text, notes)
     }
 
     fn print_index(

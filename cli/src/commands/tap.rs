@@ -2,6 +2,7 @@
 
 use super::secrets::SecretOptions;
 use crate::error::Error;
+use crate::limits;
 use crate::output::text::Text;
 use crate::traffic::tap::event::{Event, TICK};
 use crate::traffic::tap::nodes::{self, Nodes};
@@ -72,6 +73,7 @@ pub(crate) fn run(args: &Tap, text: &mut Text<'_>, notes: &mut dyn Write) -> Res
     traffic.print_summary(text)?;
     text.out.flush()?;
     traffic.report_unnamed(notes)?;
+    limits::report(traffic.limit_notes(), notes)?;
     Error::result_of(traffic.into_errors())
 }
 

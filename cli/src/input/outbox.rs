@@ -21,6 +21,19 @@ const CHUNK: usize = 256 << 10;
 /// How many reads may miss a truncated image. A header can claim millions of sectors.
 const MAX_MISSES: u32 = 1 << 19;
 
+/// The result of a search for an outbox.
+pub(crate) enum Search {
+    Found(Image),
+    NotFound,
+    /// The input does not begin like a segment, and has no outbox in this many bytes. The rest was not searched.
+    NotWithin(u64),
+}
+
+/// The note for an input of which only `searched` bytes were searched.
+pub(crate) fn limit_note(searched: u64) -> String {
+    format!("the search for outboxes ended at the limit of {} MiB", searched >> 20)
+}
+
 /// A file or a dump with an outbox. It is only read, and never locked.
 pub(crate) enum Image {
     File(File, u64),
@@ -70,15 +83,24 @@ impl Location {
 
 impl Image {
     /// Returns a regular file if it has an outbox.
-    pub(crate) fn of_file(path: &str) -> io::Result<Option<Self>> {
+    pub(crate) fn of_file(path: &str) -> io::Result<Search> {
         let file = File::open(path)?;
         let len = file.metadata()?.len();
         let image = Image::File(file, len);
-        Ok(image.has_outbox()?.then_some(image))
+        if image.has_outbox()? {
+            return Ok(Search::Found(image));
+        }
+        let is_unsearched = len > FILE_SEARCH && !segment::is_front(&image.bytes(0, segment::FRONT)?);
+        Ok(if is_unsearched { Search::NotWithin(FILE_SEARCH) } else { Search::NotFound })
+    }
+
+    /// Says so if the bytes after the last outbox, which ends at `end`, were not all searched.
+    pub(crate) fn limit_note(&self, end: u64) -> Option<String> {
+        (self.len() > end.max(FILE_SEARCH)).then(|| limit_note(FILE_SEARCH))
     }
 
     /// Returns the content of a pipe if it has an outbox. If not, the pipe still gives all of its bytes.
-    pub(crate) fn of_pipe(pipe: &mut Box<dyn BufRead + '_>) -> io::Result<Option<Self>> {
+    pub(crate) fn of_pipe(pipe: &mut Box<dyn BufRead + '_>) -> io::Result<Search> {
         // A segment is shown as it arrives.
         let mut front = Vec::new();
         while front.len() < segment::HEAD && !segment::is_front(&front) {
@@ -87,7 +109,7 @@ impl Image {
             pipe.consume(front.len() - len);
             if front.len() == len {
                 *pipe = Box::new(Cursor::new(front));
-                return Ok(None);
+                return Ok(Search::NotFound);
             }
         }
         if !segment::is_front(&front) {
@@ -95,18 +117,19 @@ impl Image {
         }
         let image = Image::Memory(front);
         let has_outbox = image.has_outbox()?;
-        let Image::Memory(mut front) = image else { return Ok(None) };
+        let Image::Memory(mut front) = image else { return Ok(Search::NotFound) };
         if !has_outbox {
+            let is_unsearched = front.len() as u64 >= PIPE_SEARCH;
             let rest = std::mem::replace(pipe, Box::new(io::empty()));
             *pipe = Box::new(Cursor::new(front).chain(rest));
-            return Ok(None);
+            return Ok(if is_unsearched { Search::NotWithin(PIPE_SEARCH) } else { Search::NotFound });
         }
         pipe.take((MAX_PIPE + 1).saturating_sub(front.len() as u64)).read_to_end(&mut front)?;
         if front.len() as u64 > MAX_PIPE {
             let limit = MAX_PIPE >> 20;
             return Err(io::Error::other(format!("an outbox of more than {limit} MiB has to be given as a file")));
         }
-        Ok(Some(Image::Memory(front)))
+        Ok(Search::Found(Image::Memory(front)))
     }
 
     pub(crate) fn len(&self) -> u64 {

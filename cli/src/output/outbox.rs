@@ -5,6 +5,7 @@ use super::text::Text;
 use crate::error::{Error, Faults};
 use crate::input::outbox::{Found, Image, Location};
 use crate::input::progress_bar;
+use crate::limits;
 use crate::value::{Safe, count, quoted, safe, time};
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Medium, OutboxError, Status, StoredRecord};
@@ -13,7 +14,13 @@ use std::io;
 use std::ops::Range;
 
 /// Prints each outbox of an image.
-pub(crate) fn print(image: &Image, source: &Source<'_>, options: Options, text: &mut Text<'_>) -> Result<(), Error> {
+pub(crate) fn print(
+    image: &Image,
+    source: &Source<'_>,
+    options: Options,
+    text: &mut Text<'_>,
+    notes: &mut dyn io::Write,
+) -> Result<(), Error> {
     let mut printer = Printer { source, options, text, faults: Faults::default() };
     let mut from = 0;
     loop {
@@ -29,7 +36,7 @@ pub(crate) fn print(image: &Image, source: &Source<'_>, options: Options, text: 
             Ok(Some(Found::Newer { version, position })) => printer.faults.add(|| {
                 format!("the outbox has a newer format (version {version}, at byte {position}): update kafka-view")
             }),
-            Ok(None) => {}
+            Ok(None) => limits::report(image.limit_note(from), notes)?,
             Err(error) => printer.faults.add(|| format!("cannot read the outbox: {error}")),
         }
         return printer.faults.into_result();

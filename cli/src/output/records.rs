@@ -57,14 +57,7 @@ pub(crate) fn print(
     notes: &mut dyn Write,
     mut progress: impl FnMut(u64),
 ) -> Result<(), Error> {
-    let mut printer = Printer {
-        options,
-        faults: Faults::default(),
-        position: 0,
-        batches: 0,
-        records: 0,
-        source,
-    };
+    let mut printer = Printer { options, faults: Faults::default(), position: 0, batches: 0, records: 0, source };
     if !options.json {
         text.title(&table::headings())?;
     }

@@ -3,28 +3,30 @@
 //! A capture shows IP addresses, but most brokers advertise host names. Looking those up here would give the answer of
 //! another network, so a name matches any address with its port, for the client that received it.
 
+use super::cache::Cache;
 use super::entry::{ClientId, Entry, What};
+use crate::limits;
 use crate::names::api_and_version;
 use kafka_view::ApiKey;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestPreamble, ResponseHeaderView};
 use kafka_view::schema::{Entity, Event, MessageKind, Value, Walk};
-use lru::LruCache;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
-/// Maximum number of addresses to remember.
-const MAX_ADDRESSES: usize = 1 << 14;
+/// The approximate memory for an advertisement, without its names and its client ID.
+const ADVERTISEMENT_SIZE: usize = 320;
 
 /// Maximum number of names to remember for one port, and the longest name in DNS.
 const MAX_NAMES: usize = 8;
 const MAX_NAME: usize = 253;
 
 /// The advertised addresses, by what they match. An entry without a client matches for all clients.
-pub struct Advertised(LruCache<(Target, u16, Option<IpAddr>), Rc<Advertisement>>);
+#[derive(Default)]
+pub struct Advertised(Cache<(Target, u16, Option<IpAddr>), Rc<Advertisement>>);
 
 /// An address in a response.
 #[derive(Debug)]
@@ -50,8 +52,9 @@ enum Target {
 }
 
 impl Advertised {
-    pub fn new() -> Self {
-        Advertised(LruCache::unbounded())
+    /// Says so if addresses were forgotten.
+    pub fn limit_note(&self) -> Option<String> {
+        self.0.limit_note("advertised addresses", "failed attempts to reach them may be missing")
     }
 
     /// Takes any entry of the connection between a client and a broker.
@@ -70,15 +73,14 @@ impl Advertised {
                 continue;
             }
             let (client_id, time) = (context.client.id.clone(), entry.time.unwrap_or(0));
+            let names: usize = hosts.iter().map(|host| size_of::<String>() + host.len()).sum();
+            let size = ADVERTISEMENT_SIZE + names + client_id.as_deref().map_or(0, <[u8]>::len);
             let new = Rc::new(Advertisement { target, hosts, port, request, client_id, client, broker, time });
             // The client may have another address of its own on the way there, such as a loopback address.
             if target != Target::Any {
-                self.0.put((target, port, None), Rc::clone(&new));
+                self.0.put((target, port, None), Rc::clone(&new), size);
             }
-            self.0.put(key, new);
-            while self.0.len() > MAX_ADDRESSES {
-                self.0.pop_lru();
-            }
+            self.0.put(key, new, size);
         }
     }
 
@@ -158,7 +160,8 @@ fn addresses(api: ApiKey, version: i16, content: &[u8]) -> Option<BTreeMap<(Targ
             }
             // Metadata has the brokers before the topics, of which there may be many.
             (Some(Entity::TopicName), _) => break,
-            _ if all.len() >= MAX_ADDRESSES => break,
+            // These overfill the cache, which then says so.
+            _ if all.len() * ADVERTISEMENT_SIZE > limits::CACHE.most => break,
             _ => {}
         }
     }

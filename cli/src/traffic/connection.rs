@@ -6,6 +6,7 @@ use super::exchange::Exchange;
 use super::failure::{Cause, Ending, Failure, Protocol};
 use super::judge::{Judge, MAX_LENGTH};
 use super::observation::Outcome;
+use super::room::Room;
 use super::search::{self, End, Found, Place, Search};
 use super::stream::Dir;
 use kafka_view::DecodeErrorKind;
@@ -13,22 +14,8 @@ use kafka_view::frame::{self, FrameKind};
 use std::cell::Cell;
 use std::{io, mem};
 
-/// Maximum number of bytes to decode of one message.
-pub const MAX_OF_MESSAGE: usize = 64 << 20;
-
-/// Maximum number of bytes to hold of all connections. If there are more, messages are cut.
-pub const MAX_OF_ALL: usize = 256 << 20;
-
 /// Each direction may hold this many bytes of a message, however little room there is.
 const MIN_ROOM: usize = 1 << 12;
-
-/// A buffer above this capacity shrinks when it is nearly empty.
-const KEPT: usize = 1 << 18;
-
-/// The number of bytes of a message that a connection may hold while the others hold this many.
-pub fn room(others: usize) -> usize {
-    MAX_OF_ALL.saturating_sub(others).min(MAX_OF_MESSAGE)
-}
 
 /// Receives the messages of a connection.
 pub type Each<'e> = dyn FnMut(Entry<'_>) -> io::Result<()> + 'e;
@@ -47,6 +34,8 @@ pub struct Connection {
     is_identified: bool,
     /// The bytes that are not in the span of any entry.
     account: Account,
+    /// What it could hold when the latest bytes arrived.
+    room: Room,
 }
 
 /// One direction of a connection.
@@ -104,6 +93,7 @@ impl Connection {
             is_new,
             is_identified: true,
             account: Account::default(),
+            room: Room::FULL,
         }
     }
 
@@ -126,7 +116,17 @@ impl Connection {
 
     /// The outcome of a connection that is still open when its observation ends.
     pub(super) fn abandon(self) -> Outcome {
-        Outcome { account: self.account, ..Outcome::default() }
+        self.outcome()
+    }
+
+    fn outcome(&self) -> Outcome {
+        let has_given_up_search = self.c2s.search.has_given_up() || self.s2c.search.has_given_up();
+        Outcome { account: self.account, unpaired: self.exchange.unpaired, has_given_up_search, ..Outcome::default() }
+    }
+
+    /// Whether a request waits for its response, or a message for its end.
+    pub(super) fn is_active(&self) -> bool {
+        self.exchange.ignored().next().is_some() || self.c2s.is_inside_message() || self.s2c.is_inside_message()
     }
 
     pub(super) const fn is_identified(&self) -> bool {
@@ -152,7 +152,7 @@ impl Connection {
 
     /// Receives bytes that arrived at `time`, in microseconds. Calls `each` for each message that ends in them.
     ///
-    /// Holds at most `room` bytes of a message. If it is longer, its entry has only the first ones.
+    /// If a message does not fit in the `room`, its entry has only the first bytes.
     ///
     /// # Errors
     /// Fails if `each` fails.
@@ -161,17 +161,19 @@ impl Connection {
         dir: Dir,
         time: u64,
         mut bytes: &[u8],
-        room: usize,
+        room: Room,
         each: &mut Each<'_>,
     ) -> io::Result<()> {
         self.side(dir).search.earn(bytes.len());
-        if room < MAX_OF_MESSAGE {
-            self.exchange.forget_stale(0, None);
+        if dir == Dir::S2c && !bytes.is_empty() {
+            self.exchange.hear_broker();
         }
+        self.room = room;
+        let room = room.message.max(MIN_ROOM);
         while !bytes.is_empty() {
             let left = self.left(dir);
             let side = self.side(dir);
-            let is_full = side.buffer.len() >= room.max(MIN_ROOM);
+            let is_full = side.buffer.len() >= room;
             if is_full && side.gap.is_some() {
                 self.settle(dir, time, 0, each)?;
                 continue;
@@ -187,7 +189,7 @@ impl Connection {
                 }
                 continue;
             }
-            let free = room.max(MIN_ROOM).saturating_sub(side.buffer.len()).max(1);
+            let free = room.saturating_sub(side.buffer.len()).max(1);
             let (now, rest) = bytes.split_at(free.min(side.left_of_front().unwrap_or(free)).min(bytes.len()));
             let mut buffer = mem::take(&mut side.buffer);
             // Whole messages need not be copied.
@@ -199,7 +201,8 @@ impl Connection {
                 let used = self.read(dir, time, &buffer, End::Open, each)?;
                 buffer.drain(..used.min(buffer.len()));
             }
-            if buffer.len() < MIN_ROOM && buffer.capacity() > KEPT {
+            // An idle connection must not keep the memory of its last message from the others.
+            if buffer.len() < buffer.capacity().div_ceil(4) {
                 buffer.shrink_to_fit();
             }
             self.side(dir).buffer = buffer;
@@ -235,7 +238,7 @@ impl Connection {
             side.search_from(Place::Boundary).lost += count;
             side.search.note_loss();
             side.at = at.saturating_add(side.buffer.len()).saturating_add(count);
-            side.buffer.clear();
+            side.buffer = Vec::new();
             self.judge_front(dir, time, &[], each)?;
         }
         Ok(())
@@ -254,7 +257,7 @@ impl Connection {
         let (missing, lost) = (end - gap.from - bytes.len(), gap.lost);
         side.at = gap.from;
         side.gap = None;
-        side.buffer.clear();
+        side.buffer = Vec::new();
         self.account.lost += lost as u64;
         self.account.skipped += (missing - lost) as u64;
         self.message(dir, time, &bytes, (missing, if lost > 0 { Why::Lost } else { Why::Limit }), each)
@@ -278,7 +281,7 @@ impl Connection {
             self.account.other += self.s2c.gap.take().map_or(0, |gap| self.s2c.at - gap.from) as u64;
         }
         self.flush(Dir::S2c, time, each)?;
-        Ok(Outcome { time, received, account: self.account, failure })
+        Ok(Outcome { time, received, failure, ..self.outcome() })
     }
 
     /// Makes a search decide on the bytes that it has, because the next ones are lost, do not fit, or do not exist.
@@ -305,11 +308,16 @@ impl Connection {
     /// Notes that unreadable bytes from the broker may have answered any request that has begun.
     fn excuse(&mut self, dir: Dir) {
         if dir == Dir::S2c {
-            self.exchange.excused = self.c2s.at + self.c2s.buffer.len();
+            self.exchange.excuse(self.c2s.at + self.c2s.buffer.len());
         }
     }
 
-    /// The number of bytes in memory.
+    /// The number of bytes on the heap, besides those that it [holds](Connection::held).
+    pub(super) fn state_size(&self) -> usize {
+        self.exchange.state_size()
+    }
+
+    /// The memory for incomplete messages and requests in flight.
     #[must_use]
     pub fn held(&self) -> usize {
         let front = self.s2c.front().map_or(0, |front| front.bytes.len());
@@ -460,7 +468,7 @@ impl Connection {
         let content = bytes.get(frame::PREFIX..).unwrap_or(&[]);
         let at = self.side(dir).at;
         let what = match dir {
-            Dir::C2s => self.exchange.request(content, at, Some(time)),
+            Dir::C2s => self.exchange.request(content, at, Some(time), self.room),
             Dir::S2c => self.exchange.response(content),
         };
         // It may answer a request whose last packet is missing.
@@ -493,6 +501,13 @@ impl Side {
         let front = length.map(|length| Front { bytes: bytes.to_vec(), end: self.at + frame::PREFIX + length });
         self.search_from(Place::Boundary).front = front;
         self.at += bytes.len();
+    }
+
+    fn is_inside_message(&self) -> bool {
+        match &self.gap {
+            Some(gap) => gap.front.is_some() || self.search.has_convincing_candidate(),
+            None => !self.buffer.is_empty(),
+        }
     }
 
     fn front(&self) -> Option<&Front> {
@@ -537,7 +552,7 @@ mod tests {
                         found.push((entry.dir, matches!(entry.what, What::Request { .. } | What::Response { .. })));
                         Ok(())
                     };
-                    connection.receive(*dir, time, chunk, usize::MAX, &mut each).unwrap();
+                    connection.receive(*dir, time, chunk, Room::FULL, &mut each).unwrap();
                 }
             }
             connection.end(time, None, &mut |entry| panic!("{entry:?} is left")).unwrap();
@@ -559,7 +574,7 @@ mod tests {
                     found.push((entry.span.start, entry.bytes.len(), entry.missing, entry.why));
                     Ok(())
                 };
-                connection.receive(Dir::C2s, 0, chunk, ROOM, &mut each).unwrap();
+                connection.receive(Dir::C2s, 0, chunk, Room { message: ROOM, ..Room::FULL }, &mut each).unwrap();
                 let buffers = connection.held() - connection.exchange.held();
                 assert!(buffers <= 2 * ROOM, "{buffers} bytes");
             }

@@ -1,8 +1,9 @@
 //! Merges the messages of both directions into one sequence, and matches responses to requests.
 
 use super::entry::{Context, Entry, What, Why};
-use super::exchange::Exchange;
+use super::exchange::{Exchange, unpaired_error};
 use super::judge::{Judge, MAX_OF_AN_ID, Requests, correlation_id};
+use super::room::Room;
 use super::stream::{self, Dir, Piece, PieceKind};
 use super::timing::Timing;
 use crate::error::Error;
@@ -95,6 +96,11 @@ impl<'a> Conversation<'a> {
         self.exchange.forgotten
     }
 
+    /// The error for the responses to forgotten requests.
+    pub(super) fn limit_error(&self) -> Option<String> {
+        unpaired_error(self.exchange.unpaired)
+    }
+
     /// The requests whose response can be read: correlation id, API and version.
     pub(super) fn known_requests(&self) -> impl Iterator<Item = (i32, ApiKey, i16)> {
         self.ids.iter().flat_map(|(&id, of)| of.iter().map(move |&(api, version)| (id, api, version)))
@@ -170,6 +176,7 @@ impl<'a> Iterator for Conversation<'a> {
         let (dir, piece, stream) = if self.broker_is_next() {
             let (_, piece) = self.next_response.take()?;
             self.at = piece.span.end;
+            self.exchange.hear_broker();
             (Dir::S2c, piece, self.s2c)
         } else {
             (Dir::C2s, self.requests.pop_front()?, self.c2s)
@@ -181,7 +188,7 @@ impl<'a> Iterator for Conversation<'a> {
             PieceKind::Skipped { reason } => What::Skipped { reason },
             _ if dir == Dir::C2s => {
                 self.has_come(content);
-                self.exchange.request(content, piece.span.start, time)
+                self.exchange.request(content, piece.span.start, time, Room::FULL)
             }
             _ => self.exchange.response(content),
         };

@@ -116,6 +116,12 @@ pub struct Client {
     pub may_be_secret: bool,
 }
 
+impl Client {
+    pub(super) fn id_len(&self) -> usize {
+        self.id.as_deref().map_or(0, <[u8]>::len)
+    }
+}
+
 /// Details of a request, kept until its response arrives.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Context {

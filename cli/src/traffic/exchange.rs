@@ -2,7 +2,10 @@
 
 use super::entry::{Client, Context, What};
 use super::judge::{Judge, MAX_OF_AN_ID, Requests, answered_version, correlation_id};
+use super::room::Room;
 use crate::inspect::secrets::{has_secret_client_id, is_sasl_token};
+use crate::limits;
+use crate::value::count;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
@@ -10,25 +13,33 @@ use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::{ApiKey, Decode};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Maximum number of requests in flight. If there are more, the oldest are forgotten. librdkafka sends small Produce
-/// requests until the socket buffers are full, which takes tens of thousands.
-const MAX_IN_FLIGHT: usize = 1 << 17;
-
-/// The number of requests to keep even if memory is short, or if their responses are unlikely to come.
-const MIN_IN_FLIGHT: usize = 1024;
-
-/// The time after which a response is unlikely, in microseconds.
-const MAX_AGE: u64 = 120_000_000;
-
-/// The approximate memory for a request in flight.
+/// The approximate memory for a request in flight, and for the roots of the trees while there is any.
 const REQUEST_SIZE: usize = 250;
+const ROOTS_SIZE: usize = 1200;
+
+/// The number of requests to keep however little room there is. They fit in the roots.
+const MIN_IN_FLIGHT: usize = 8;
 
 /// A broker that refuses a Produce with acks=0 closes the connection within this many microseconds. It closes idle
 /// connections after minutes.
 const MAX_REFUSAL_DELAY: u64 = 10_000_000;
+
+/// The error for responses that could not be paired, if there are any.
+pub(super) fn unpaired_error(unpaired: usize) -> Option<String> {
+    (unpaired > 0).then(|| {
+        format!(
+            "forgot {} in flight, so responses are left unpaired: a connection's requests exceed the limit of {} MiB, or \
+             their share of {} for all connections",
+            count(unpaired, "request", "requests"),
+            Room::FULL.requests >> 20,
+            limits::CONNECTIONS
+        )
+    })
+}
 
 /// The requests on a connection that wait for a response.
 #[derive(Default)]
@@ -39,10 +50,12 @@ pub(super) struct Exchange {
     /// The requests by their offsets, and an index of correlation IDs and offsets.
     in_flight: BTreeMap<usize, Pending>,
     by_id: BTreeSet<(i32, usize)>,
+    /// The memory for the requests in flight.
+    requests_size: usize,
     /// The offset of the newest request that was answered. Brokers answer in order.
     answered: usize,
     /// Requests before this offset may have been answered in bytes that were lost or skipped.
-    pub(super) excused: usize,
+    excused: usize,
     /// The requests without a response since the last one that expects a response.
     one_way: Option<OneWay>,
     /// The versions in the broker's ApiVersions response.
@@ -53,6 +66,10 @@ pub(super) struct Exchange {
     pub(super) is_admitted: bool,
     /// The number of requests that were forgotten because too many were in flight.
     pub(super) forgotten: usize,
+    /// The number of those for which no response can have come yet.
+    pub(super) forgotten_unanswered: usize,
+    /// The number of those after which the broker has sent more, so that their responses cannot be read.
+    pub(super) unpaired: usize,
     /// The number of SASL tokens from the client that were not answered yet.
     pub(super) owed_tokens: usize,
     /// The last request that was reported as overtaken by the response to a newer one, and its offset. Each is reported once.
@@ -70,6 +87,12 @@ pub(super) struct Pending {
     after: Option<OneWay>,
 }
 
+impl Pending {
+    fn size(&self) -> usize {
+        REQUEST_SIZE + self.context.client.id_len()
+    }
+}
+
 /// Produce requests with acks=0 that follow each other closely.
 pub(super) struct OneWay {
     /// The first that is invalid, or else the last.
@@ -81,7 +104,7 @@ pub(super) struct OneWay {
 
 impl Exchange {
     /// Takes the content of a frame from the client. `at` is its offset in the stream.
-    pub(super) fn request(&mut self, content: &[u8], at: usize, time: Option<u64>) -> What {
+    pub(super) fn request(&mut self, content: &[u8], at: usize, time: Option<u64>, room: Room) -> What {
         // If the handshake was not captured, the start of a password must not be shown as a correlation ID.
         if self.request_kind() != FrameKind::Raw && is_sasl_token(content) {
             return What::Token;
@@ -108,9 +131,11 @@ impl Exchange {
         } else {
             let context = Context { at, time, client: client.clone() };
             let after = self.one_way.take();
-            self.in_flight.insert(at, Pending { request: preamble, context, is_invalid: false, after });
+            let pending = Pending { request: preamble, context, is_invalid: false, after };
+            self.requests_size += pending.size();
+            self.in_flight.insert(at, pending);
             self.by_id.insert((preamble.correlation_id, at));
-            self.forget_stale(MAX_IN_FLIGHT, time);
+            self.forget_oldest(room.requests);
         }
         What::Request { preamble, one_way, repeats, client, is_new_client }
     }
@@ -130,21 +155,30 @@ impl Exchange {
         (first..=last.saturating_add(MAX_REFUSAL_DELAY)).contains(&closed).then_some(one_way)
     }
 
-    /// Forgets the oldest requests while they are stale, or more than `limit`. An observer cannot make the client wait.
-    pub(super) fn forget_stale(&mut self, limit: usize, now: Option<u64>) {
-        while self.in_flight.len() > MIN_IN_FLIGHT {
-            let Some((&at, oldest)) = self.in_flight.first_key_value() else { return };
-            let is_old = now.zip(oldest.context.time).is_some_and(|(now, time)| now.saturating_sub(time) > MAX_AGE);
-            if self.in_flight.len() <= limit && at >= self.answered && !is_old {
-                return;
-            }
+    /// Forgets the oldest requests until the rest fit in `room` bytes. An observer cannot make the client wait.
+    fn forget_oldest(&mut self, room: usize) {
+        while self.requests_size > room && self.in_flight.len() > MIN_IN_FLIGHT {
+            let Some((_, at)) = self.oldest() else { return };
             self.remove(at);
-            self.forgotten = self.forgotten.saturating_add(1);
+            self.forgotten += 1;
             if at < self.answered {
                 // The next request was overtaken along with this one, which was reported.
                 self.last_overtaken = self.oldest();
+            } else if at >= self.excused {
+                self.forgotten_unanswered += 1;
             }
         }
+    }
+
+    /// Notes that the broker has sent bytes, which may answer the forgotten requests.
+    pub(super) fn hear_broker(&mut self) {
+        self.unpaired += mem::take(&mut self.forgotten_unanswered);
+    }
+
+    /// Notes that the requests before an offset may have been answered in bytes that were lost or skipped.
+    pub(super) fn excuse(&mut self, before: usize) {
+        self.excused = before;
+        self.forgotten_unanswered = 0;
     }
 
     fn oldest(&self) -> Option<(RequestPreamble, usize)> {
@@ -154,6 +188,12 @@ impl Exchange {
     fn remove(&mut self, at: usize) -> Option<Pending> {
         let pending = self.in_flight.remove(&at)?;
         self.by_id.remove(&(pending.request.correlation_id, at));
+        self.requests_size -= pending.size();
+        if self.in_flight.is_empty() {
+            // An empty tree keeps its root, and most connections of a fleet are idle.
+            self.in_flight = BTreeMap::new();
+            self.by_id = BTreeSet::new();
+        }
         Some(pending)
     }
 
@@ -261,9 +301,15 @@ impl Exchange {
         api != ApiKey::API_VERSIONS && versions.is_none_or(|versions| !versions.contains(&version))
     }
 
-    /// The approximate number of bytes in memory.
+    /// The approximate memory for the requests in flight.
     pub(super) fn held(&self) -> usize {
-        self.in_flight.len() * REQUEST_SIZE + size_of_val(self.supported.as_slice())
+        if self.in_flight.is_empty() { 0 } else { ROOTS_SIZE + self.requests_size }
+    }
+
+    /// The memory for what is known about the client and the broker.
+    pub(super) fn state_size(&self) -> usize {
+        let versions = self.supported.capacity() * size_of::<(ApiKey, RangeInclusive<i16>)>();
+        versions + self.client.as_ref().map_or(0, Client::id_len)
     }
 
     /// The kind of the next frame from the client.
@@ -302,7 +348,7 @@ mod tests {
         // Heartbeat: correlation ID 7, the client ID, and the end of the tagged fields.
         let mut request = |version: u8, client_id: &[u8]| {
             let content = [&[0, 12, 0, version, 0, 0, 0, 7], client_id, &[0]].concat();
-            match exchange.request(&content, 0, None) {
+            match exchange.request(&content, 0, None, Room::FULL) {
                 What::Request { client, is_new_client, .. } => (client.id, is_new_client),
                 other => panic!("{other:?}"),
             }

@@ -5,6 +5,7 @@
 
 use super::advertised::Advertisement;
 use super::alert::Alert;
+use super::contents::and_more;
 use super::entry::ClientId;
 use super::exchange::{Exchange, OneWay, Pending};
 use super::stream::Dir;
@@ -28,6 +29,8 @@ pub struct Failure {
     pub cause: Cause,
     /// The requests without a response, oldest first.
     pub unanswered: Vec<RequestPreamble>,
+    /// The number of older requests without a response, which did not fit in memory.
+    forgotten: usize,
     pub client_id: ClientId,
     evidence: Option<Evidence>,
 }
@@ -120,19 +123,25 @@ impl Failure {
             Cause::BrokerProtocol(_) => exchange.unanswered().map(|(request, _)| request).collect(),
             _ => exchange.ignored().map(|pending| pending.request).collect(),
         };
-        Some(Failure { cause, unanswered, client_id: exchange.client.clone().and_then(|it| it.id), evidence })
+        let client_id = exchange.client.clone().and_then(|it| it.id);
+        Some(Failure { cause, unanswered, forgotten: exchange.forgotten_unanswered, client_id, evidence })
     }
 
     /// A client could not connect to an address that a broker had advertised.
     pub(super) fn unreached(how: Unreached, advertisement: Rc<Advertisement>) -> Self {
         let (client_id, evidence) = (advertisement.client_id.clone(), Some(Evidence::Advertisement(advertisement)));
-        Failure { cause: Cause::Unreached(how), unanswered: Vec::new(), client_id, evidence }
+        Failure { cause: Cause::Unreached(how), unanswered: Vec::new(), forgotten: 0, client_id, evidence }
     }
 
     /// A TLS handshake ended with an alert.
     pub(super) const fn alerted(alert: Alert) -> Self {
         let evidence = Some(Evidence::Alert(alert));
-        Failure { cause: Cause::TlsAlert, unanswered: Vec::new(), client_id: None, evidence }
+        Failure { cause: Cause::TlsAlert, unanswered: Vec::new(), forgotten: 0, client_id: None, evidence }
+    }
+
+    /// The number of requests without a response.
+    pub const fn unanswered_count(&self) -> usize {
+        self.forgotten + self.unanswered.len()
     }
 
     /// The requests on the failed connection that may have been lost, oldest first.
@@ -169,7 +178,9 @@ impl Failure {
             Evidence::Alert(alert) => ("alert", alert.json()),
         });
         let unanswered = self.unanswered.iter().map(of_request).collect();
-        [("cause", self.cause.key().into()), ("unanswered", unanswered)].into_iter().chain(evidence).collect()
+        let forgotten = (self.forgotten > 0).then(|| ("forgotten", self.forgotten.into()));
+        let always = [("cause", self.cause.key().into()), ("unanswered", unanswered)];
+        always.into_iter().chain(forgotten).chain(evidence).collect()
     }
 }
 
@@ -181,8 +192,7 @@ impl fmt::Display for Failure {
             (Some(Evidence::Advertisement(advertisement)), _) => write!(f, "to {advertisement}: ")?,
             (Some(Evidence::OneWay(request)), _) => write!(f, "after {} with acks=0: ", name(request))?,
             (None, []) => {}
-            (None, [only]) => write!(f, "no response to {}: ", name(only))?,
-            (None, [first, others @ ..]) => write!(f, "no response to {} and {} more: ", name(first), others.len())?,
+            (None, [first, ..]) => write!(f, "no response to {}{}: ", name(first), and_more(self.unanswered_count()))?,
         }
         self.cause.fmt(f)
     }

@@ -36,5 +36,9 @@ pub struct Outcome {
     pub received: usize,
     /// The bytes that are not in the span of any entry.
     pub account: Account,
+    /// The number of requests that were forgotten before their responses came.
+    pub unpaired: usize,
+    /// Whether a search for the next message has used up its effort.
+    pub has_given_up_search: bool,
     pub failure: Option<Failure>,
 }

@@ -2,20 +2,23 @@
 
 use super::account::Account;
 use super::contents::Contents;
-use super::entry::{ClientId, Entry, What};
+use super::entry::{ClientId, Entry, What, Why};
 use super::entry_json;
+use super::exchange::unpaired_error;
 use super::failure::Failure;
 use super::lines::{Line, Lines};
 use super::masking::Masked;
 use super::observation::{Observation, Outcome, Peers};
 use super::options::{Detail, Selection};
 use super::report::{BAD, DIM, fault_text, name_and_id, notes, print_details};
+use super::room::Room;
 use super::stream::Dir;
 use super::summary::Summary;
 use super::topics::Topics;
 use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::secrets::{Mask, Secrets};
+use crate::limits;
 use crate::names;
 use crate::output::json::{Json, Object};
 use crate::output::text::Text;
@@ -39,6 +42,12 @@ pub struct Traffic {
     mask: Mask,
     /// The first topic ID without a name in a message that `--topic` left out, and the number of such messages.
     unnamed: Option<(Uuid, usize)>,
+    /// The number of messages that did not fit in memory.
+    cut: usize,
+    /// The number of requests that were forgotten before their responses came.
+    unpaired: usize,
+    /// The number of connections on which a search for the next message used up its effort.
+    given_up_searches: usize,
 }
 
 impl Traffic {
@@ -56,11 +65,14 @@ impl Traffic {
             detail,
             topics: Topics::looking_for(&selection.topic),
             budget: Budget::default(),
-            summary: Summary::default(),
+            summary: Summary::new(limits::SUMMARY.most),
             faults: Faults::default(),
             lines: Lines::new(),
             mask: Mask::new(secrets),
             unnamed: None,
+            cut: 0,
+            unpaired: 0,
+            given_up_searches: 0,
             selection: selection.clone(),
         })
     }
@@ -81,6 +93,8 @@ impl Traffic {
             Observation::Entry(entry) => self.show(peers, entry, text),
             Observation::End(outcome) => {
                 self.summary.account += outcome.account;
+                self.unpaired += outcome.unpaired;
+                self.given_up_searches += usize::from(outcome.has_given_up_search);
                 outcome.failure.as_ref().map_or(Ok(()), |failure| self.show_failure(peers, outcome, failure, text))
             }
             Observation::Proxied { source, time } => {
@@ -106,6 +120,7 @@ impl Traffic {
         let masked = Masked::new(entry, &self.mask);
         let contents = Contents::new(entry, &masked, &self.budget, &mut self.topics);
         self.summary.account.add(entry);
+        self.cut += usize::from(entry.why == Why::Limit);
         if !self.is_selected(contents.preamble.map(|preamble| preamble.api_key), &entry.client().id) {
             return Ok(());
         }
@@ -212,6 +227,29 @@ impl Traffic {
         self.summary.payload = Some(all);
     }
 
+    /// Names the limits that were reached, and what the output lacks because of them.
+    pub(crate) fn limit_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.cut > 0 {
+            notes.push(format!(
+                "skipped the end of {}, with any errors there: a message exceeds the limit of {} MiB, or its share of {} \
+                 for all connections",
+                count(self.cut, "message", "messages"),
+                Room::FULL.message >> 20,
+                limits::CONNECTIONS
+            ));
+        }
+        if self.given_up_searches > 0 {
+            notes.push(format!(
+                "on {}, the search for the next message reached the limit of its effort, so skipped bytes may hold messages",
+                count(self.given_up_searches, "connection", "connections")
+            ));
+        }
+        notes.extend(self.topics.limit_note());
+        notes.extend(self.summary.limit_notes());
+        notes
+    }
+
     /// Warns if `--topic` left out messages that may be about the topic.
     pub(crate) fn report_unnamed(&self, notes: &mut dyn io::Write) -> io::Result<()> {
         let Some((id, messages)) = self.unnamed.filter(|_| self.topics.wants_a_name()) else { return Ok(()) };
@@ -243,10 +281,10 @@ impl Traffic {
         &self.summary
     }
 
-    /// Returns the errors in the messages.
+    /// Returns the errors in the messages, after the one for responses that are left unpaired.
     #[must_use]
     pub fn into_errors(self) -> Vec<String> {
-        self.faults.into_texts()
+        unpaired_error(self.unpaired).into_iter().chain(self.faults.into_texts()).collect()
     }
 }
 

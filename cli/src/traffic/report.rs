@@ -27,14 +27,14 @@ use std::io::{self, Write};
 pub(crate) fn json(
     conversation: &mut Conversation<'_>,
     mask: &Mask,
+    topics: &mut Topics,
     out: &mut dyn Write,
     progress: &mut dyn FnMut(usize),
 ) -> io::Result<Vec<String>> {
     let (mut faults, mut done, budget) = (Faults::default(), 0_usize, conversation.budget());
-    let mut topics = Topics::default();
-    for entry in conversation {
+    for entry in conversation.by_ref() {
         let masked = Masked::new(&entry, mask);
-        let contents = Contents::new(&entry, &masked, &budget, &mut topics);
+        let contents = Contents::new(&entry, &masked, &budget, topics);
         masked.note_client_id(mask);
         if contents.header_version.is_some() {
             masked.note_values(mask);
@@ -44,7 +44,7 @@ pub(crate) fn json(
         done = done.saturating_add(entry.span.len());
         progress(done);
     }
-    Ok(faults.into_texts())
+    Ok(conversation.limit_error().into_iter().chain(faults.into_texts()).collect())
 }
 
 /// Adds the errors of an entry to the list for standard error.
@@ -90,6 +90,7 @@ pub(crate) fn print(
     conversation: &mut Conversation<'_>,
     detail: u8,
     mask: &Mask,
+    topics: &mut Topics,
     text: &mut Text<'_>,
     progress: &mut dyn FnMut(usize),
 ) -> io::Result<Vec<String>> {
@@ -98,12 +99,12 @@ pub(crate) fn print(
     let mut buffer = vec![0; if detail > 0 { conversation.longest_stream() } else { 0 }];
     let (mut faults, mut done) = (Faults::default(), 0_usize);
     let mut totals = Totals::default();
-    let (mut topics, budget) = (Topics::default(), conversation.budget());
+    let budget = conversation.budget();
     columns.print_headings(text)?;
     for entry in conversation.by_ref() {
         let masked =
             if detail > 0 { Masked::at_its_offset(&entry, mask, &mut buffer) } else { Masked::new(&entry, mask) };
-        let contents = Contents::new(&entry, &masked, &budget, &mut topics);
+        let contents = Contents::new(&entry, &masked, &budget, topics);
         masked.note_client_id(mask);
         if detail > 0 || contents.facts.has_strings() {
             masked.note_values(mask);
@@ -111,7 +112,7 @@ pub(crate) fn print(
         columns.print(text, &entry, &contents)?;
         if detail > 0 {
             writeln!(text.out)?;
-            print_details(text, &masked, (&entry, &contents), detail, &budget, &topics)?;
+            print_details(text, &masked, (&entry, &contents), detail, &budget, topics)?;
         }
         totals.add(&entry);
         add_faults(&mut faults, &entry, &contents);
@@ -122,7 +123,7 @@ pub(crate) fn print(
         writeln!(text.out)?;
     }
     totals.print(conversation, text)?;
-    Ok(faults.into_texts())
+    Ok(conversation.limit_error().into_iter().chain(faults.into_texts()).collect())
 }
 
 impl Columns {

@@ -46,6 +46,7 @@ pub struct Search {
     candidates: Vec<Candidate>,
     /// The number of bytes decoded so far.
     effort: Cell<usize>,
+    has_given_up: bool,
 }
 
 /// How likely a message is to begin at an offset, most likely first.
@@ -105,13 +106,23 @@ impl Search {
 
     /// Begins another search in the same stream.
     pub fn restart(&mut self, place: Place) {
-        let Search { received, is_lossy, .. } = *self;
-        *self = Search { received, is_lossy, effort: self.effort.clone(), ..Search::new(place) };
+        let Search { received, is_lossy, has_given_up, .. } = *self;
+        *self = Search { received, is_lossy, has_given_up, effort: self.effort.clone(), ..Search::new(place) };
     }
 
     /// Asks for more evidence from now on, because the stream has lost bytes.
     pub fn note_loss(&mut self) {
         self.is_lossy = true;
+    }
+
+    /// Whether the search waits for the end of a likely message.
+    pub fn has_convincing_candidate(&self) -> bool {
+        self.candidates.iter().any(|candidate| candidate.is_convincing)
+    }
+
+    /// Whether the search has passed over offsets without trying them, because it had used up its effort.
+    pub const fn has_given_up(&self) -> bool {
+        self.has_given_up
     }
 
     /// Allows more effort, because the stream has grown.
@@ -136,6 +147,7 @@ impl Search {
                 continue;
             }
             if self.effort.get() > max_effort {
+                self.has_given_up = true;
                 break;
             }
             let place = match at {
@@ -397,6 +409,7 @@ mod tests {
         };
         let mut search = Search::default();
         assert_eq!((0..100).filter(|_| is_found(&mut search)).count(), EFFORT_PER_BYTE + 1);
+        assert!(search.has_given_up());
         search.earn(2 * request.len());
         assert!(is_found(&mut search));
     }

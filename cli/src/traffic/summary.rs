@@ -2,31 +2,28 @@
 
 use super::account::Account;
 use super::contents::Contents;
+use super::counts::{Counts, Groups, Sample};
 use super::entry::{ClientId, Entry};
 use super::failure::{Cause, Failure};
 use super::report::{BAD, DIM};
-use super::stream::Dir;
+use crate::limits;
 use crate::names::api_name;
+use crate::output::json::{Json, Object};
 use crate::output::text::Text;
-use crate::value::{Safe, count, error_name, quoted, safe};
+use crate::value::{count, error_name, quoted, safe};
 use comfy_table::{CellAlignment, Table, presets};
-use hdrhistogram::Histogram;
 use kafka_view::{ApiKey, ErrorCode};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-/// Maximum number of clients and APIs to tell apart.
-const MAX_GROUPS: usize = 4096;
-
 /// Maximum number of rows to show in a table.
 const MAX_ROWS: usize = 20;
 
 /// The messages of an observation, counted.
-#[derive(Default)]
 pub struct Summary {
-    apis: BTreeMap<ApiKey, Counts>,
-    clients: BTreeMap<ClientId, Counts>,
+    apis: Groups<ApiKey>,
+    clients: Groups<ClientId>,
     all: Counts,
     /// The number of failed connections, and of their unanswered requests.
     failures: BTreeMap<Cause, (usize, usize)>,
@@ -57,55 +54,7 @@ pub struct Row {
     pub cells: [(u64, String); COLUMNS.len()],
 }
 
-/// The messages of an API or a client.
-#[derive(Clone, Default)]
-pub struct Counts {
-    /// The number of requests.
-    pub requests: u64,
-    /// The size of all requests in bytes.
-    pub sent: u64,
-    /// The size of all responses in bytes.
-    pub received: u64,
-    /// The number of responses with an error, by the first error in each.
-    pub errors: BTreeMap<i16, u64>,
-    /// The latencies in microseconds, if there are responses.
-    pub latencies: Option<Histogram<u32>>,
-    /// The longest latency in microseconds.
-    pub longest: u64,
-}
-
 impl Counts {
-    fn add(&mut self, entry: &Entry<'_>, error: Option<ErrorCode>, latency: Option<u64>) {
-        /// Two digits of each latency count.
-        const DIGITS: u8 = 2;
-        let size = entry.size() as u64;
-        if entry.dir == Dir::C2s {
-            (self.requests, self.sent) = (self.requests.saturating_add(1), self.sent.saturating_add(size));
-            return;
-        }
-        self.received = self.received.saturating_add(size);
-        if let Some(error) = error {
-            let count = self.errors.entry(error.0).or_default();
-            *count = count.saturating_add(1);
-        }
-        if self.latencies.is_none() {
-            self.latencies = Histogram::new(DIGITS).ok();
-        }
-        if let (Some(latencies), Some(latency)) = (&mut self.latencies, latency) {
-            // Recording fails only for latencies of centuries.
-            let _ = latencies.record(latency);
-            self.longest = self.longest.max(latency);
-        }
-    }
-
-    /// The median, the 90th and the 99th percentile, and the longest latency.
-    fn latencies(&self) -> Option<[u64; 4]> {
-        let latencies = self.latencies.as_ref()?;
-        // The histogram rounds up.
-        let [median, p90, p99] = [0.5, 0.9, 0.99].map(|at| latencies.value_at_quantile(at).min(self.longest));
-        Some([median, p90, p99, self.longest])
-    }
-
     fn errors(&self) -> u64 {
         self.errors.values().sum()
     }
@@ -113,15 +62,17 @@ impl Counts {
     /// The row of an API or client with this name.
     fn row(&self, name: &str) -> Row {
         let [sent, received] = [self.sent, self.received].map(|size| (size, indicatif::HumanBytes(size).to_string()));
-        let latencies = self.latencies().map(|all| all.map(|latency| (latency, latency_text(latency))));
+        let latencies = self.latencies.percentiles().map(|all| all.map(|latency| (latency, latency_text(latency))));
         let [median, p90, p99, longest] = latencies.unwrap_or_default();
         let (requests, errors) = ((self.requests, self.requests.to_string()), (self.errors(), errors_text(self)));
         Row { name: safe(name).into_owned(), cells: [requests, sent, received, median, p90, p99, longest, errors] }
     }
 
     fn json(&self) -> Value {
-        let latencies =
-            self.latencies().map(|[p50, p90, p99, max]| json!({ "p50": p50, "p90": p90, "p99": p99, "max": max }));
+        let latencies = self
+            .latencies
+            .percentiles()
+            .map(|[p50, p90, p99, max]| json!({ "p50": p50, "p90": p90, "p99": p99, "max": max }));
         let errors = self.errors.iter().map(|(&code, &count)| (error_name(ErrorCode(code)), Value::from(count)));
         json!({
             "requests": self.requests, "sent": self.sent, "received": self.received,
@@ -131,40 +82,58 @@ impl Counts {
 }
 
 impl Summary {
+    /// Creates a summary whose clients take at most `limit` bytes, and likewise its APIs.
+    pub(super) fn new(limit: usize) -> Self {
+        Summary {
+            apis: Groups::new(limit),
+            clients: Groups::new(limit),
+            all: Counts::default(),
+            failures: BTreeMap::new(),
+            account: Account::default(),
+            payload: None,
+        }
+    }
+
     pub(super) fn add(&mut self, entry: &Entry<'_>, contents: &Contents<'_>, latency: Option<u64>) {
         let Some(preamble) = contents.preamble else { return };
         let error = contents.facts.error.as_ref().map(|(code, _)| *code);
-        self.all.add(entry, error, latency);
-        let groups = [group(&mut self.apis, &preamble.api_key), group(&mut self.clients, &contents.client_id)];
-        groups.into_iter().flatten().for_each(|counts| counts.add(entry, error, latency));
+        self.count(
+            preamble.api_key,
+            &contents.client_id,
+            Sample { dir: entry.dir, size: entry.size() as u64, error, latency },
+        );
+    }
+
+    fn count(&mut self, api: ApiKey, client: &ClientId, sample: Sample) {
+        self.all.add(sample);
+        self.apis.add(&api, 0, sample);
+        self.clients.add(client, client.as_deref().map_or(0, <[u8]>::len), sample);
     }
 
     pub(super) fn add_failure(&mut self, failure: &Failure) {
         let (connections, unanswered) = self.failures.entry(failure.cause).or_default();
         *connections += 1;
-        *unanswered += failure.unanswered.len();
+        *unanswered += failure.unanswered_count();
     }
 
-    /// The APIs, those with most requests first.
+    /// The rows of a table: at most `most` with the most requests, one for the rest of them, and one for those that did
+    /// not fit in memory.
     #[must_use]
-    pub fn apis(&self) -> Vec<(ApiKey, &Counts)> {
-        sorted(&self.apis)
-    }
-
-    /// The clients, those with most requests first.
-    #[must_use]
-    pub fn clients(&self) -> Vec<(ClientId, &Counts)> {
-        sorted(&self.clients)
-    }
-
-    /// The rows of a table, those with most requests first.
-    #[must_use]
-    pub fn rows(&self, by: Group) -> Vec<Row> {
-        let client_name = |id: ClientId| id.as_deref().map_or_else(|| "no client ID".to_owned(), quoted);
+    pub fn rows(&self, by: Group, most: usize) -> Vec<Row> {
+        let client_name = |id: &ClientId| id.as_deref().map_or_else(|| "no client ID".to_owned(), quoted);
         match by {
-            Group::Api => self.apis().into_iter().map(|(api, counts)| counts.row(&api_name(api))).collect(),
-            Group::Client => self.clients().into_iter().map(|(id, counts)| counts.row(&client_name(id))).collect(),
+            Group::Api => rows(&self.apis, most, |&api| api_name(api).to_string(), "other APIs"),
+            Group::Client => rows(&self.clients, most, client_name, "other clients"),
         }
+    }
+
+    /// Names the tables that did not fit in memory.
+    pub(super) fn limit_notes(&self) -> impl Iterator<Item = String> {
+        [("APIs", self.apis.others()), ("clients", self.clients.others())].into_iter().filter_map(|(what, others)| {
+            let requests = others?.requests;
+            let limit = limits::SUMMARY;
+            Some(format!("the {what} in the summary exceed {limit}, so {requests} requests count as other {what}"))
+        })
     }
 
     /// Prints the summary as one line of JSON.
@@ -172,27 +141,26 @@ impl Summary {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn print_json(&self, out: &mut dyn Write) -> io::Result<()> {
-        let named = |mut names: Value, counts: &Counts| {
-            if let (Value::Object(names), Value::Object(counts)) = (&mut names, counts.json()) {
-                names.extend(counts);
-            }
-            names
-        };
-        let apis = self.apis().into_iter();
-        let apis = apis.map(|(api, counts)| named(json!({ "api_key": api.0, "api": api.name() }), counts));
-        let text = |id: ClientId| id.map(|id| String::from_utf8_lossy(&id).into_owned());
-        let clients = self.clients().into_iter();
-        let clients = clients.map(|(id, counts)| named(json!({ "client_id": text(id) }), counts));
+        let api_name = |api: &ApiKey| json!({ "api_key": api.0, "api": api.name() });
+        let client_name = |id: &ClientId| json!({ "client_id": id.as_deref().map(String::from_utf8_lossy) });
         let failures = self.failures.iter().map(|(cause, (connections, unanswered))| {
             json!({ "cause": cause.key(), "connections": connections, "unanswered": unanswered })
         });
         let Account { decoded, skipped, lost, other } = self.account;
-        let line = json!({
-            "all": self.all.json(), "apis": apis.collect::<Value>(), "clients": clients.collect::<Value>(),
-            "lost": lost, "skipped": skipped, "decoded": decoded, "other": other, "payload": self.payload,
-            "failures": failures.collect::<Value>(),
-        });
-        writeln!(out, "{}", Safe(&line))
+        let line = Object::from_iter([
+            ("all", Json::of(self.all.json())),
+            ("apis", groups_json(&self.apis, api_name)),
+            ("clients", groups_json(&self.clients, client_name)),
+            ("lost", Json::of(lost)),
+            ("skipped", Json::of(skipped)),
+            ("decoded", Json::of(decoded)),
+            ("other", Json::of(other)),
+            ("payload", Json::of(self.payload)),
+            ("failures", Json::of(failures.collect::<Value>())),
+            ("other_apis", Json::of(self.apis.others().map(Counts::json))),
+            ("other_clients", Json::of(self.clients.others().map(Counts::json))),
+        ]);
+        Json::from(line).write_line(out)
     }
 
     /// Prints the summary as tables, with a chart of the latencies.
@@ -200,11 +168,12 @@ impl Summary {
     /// # Errors
     /// Fails if the output cannot be written.
     pub fn print(&self, text: &mut Text<'_>) -> io::Result<()> {
-        if self.apis.is_empty() {
+        let apis = self.rows(Group::Api, MAX_ROWS);
+        if apis.is_empty() {
             text.note("no matching messages")?;
         } else {
-            print_table(text, "API", &self.rows(Group::Api))?;
-            print_table(text, "client", &self.rows(Group::Client))?;
+            print_table(text, "API", &apis)?;
+            print_table(text, "client", &self.rows(Group::Client, MAX_ROWS))?;
             self.print_chart(text)?;
         }
         for (cause, &(connections, unanswered)) in &self.failures {
@@ -234,12 +203,15 @@ impl Summary {
         const ENDS: [u64; 10] = [100, 300, 1000, 3000, 10_000, 30_000, 100_000, 300_000, 1_000_000, 3_000_000];
         /// The length of the longest bar.
         const LONGEST: u64 = 40;
-        let Some(latencies) = &self.all.latencies else { return Ok(()) };
+        let buckets = self.all.latencies.buckets();
+        if buckets.is_empty() {
+            return Ok(());
+        }
         let mut bars = [0_u64; ENDS.len() + 1];
-        for step in latencies.iter_recorded() {
-            let at = ENDS.partition_point(|&end| end < step.value_iterated_to());
+        for &(latency, count) in buckets {
+            let at = ENDS.partition_point(|&end| end < latency);
             if let Some(bar) = bars.get_mut(at) {
-                *bar = bar.saturating_add(step.count_at_value().into());
+                *bar = bar.saturating_add(count);
             }
         }
         let most = bars.iter().copied().max().unwrap_or(0);
@@ -265,26 +237,35 @@ fn blocks(eighths: usize) -> String {
     format!("{}{}", "█".repeat(eighths / 8), PARTS.get(eighths % 8).unwrap_or(&""))
 }
 
-/// The counts of a group. `None` if there are too many groups.
-fn group<'m, K: Ord + Clone>(groups: &'m mut BTreeMap<K, Counts>, key: &K) -> Option<&'m mut Counts> {
-    if !groups.contains_key(key) && groups.len() < MAX_GROUPS {
-        groups.insert(key.clone(), Counts::default());
+fn rows<K: Ord + Clone>(groups: &Groups<K>, most: usize, name: impl Fn(&K) -> String, others: &str) -> Vec<Row> {
+    let sorted = groups.sorted();
+    let (shown, hidden) = sorted.split_at(most.min(sorted.len()));
+    let mut rows: Vec<_> = shown.iter().map(|(key, counts)| counts.row(&name(key))).collect();
+    if !hidden.is_empty() {
+        rows.push(Row { name: format!("and {} more", hidden.len()), cells: Default::default() });
     }
-    groups.get_mut(key)
+    rows.extend(groups.others().map(|counts| counts.row(others)));
+    rows
 }
 
-fn sorted<K: Ord + Clone>(groups: &BTreeMap<K, Counts>) -> Vec<(K, &Counts)> {
-    let mut sorted: Vec<_> = groups.iter().map(|(key, counts)| (key.clone(), counts)).collect();
-    sorted.sort_by(|(a, of_a), (b, of_b)| of_b.requests.cmp(&of_a.requests).then_with(|| a.cmp(b)));
-    sorted
+/// An object for each group, which begins with the keys that `name` returns.
+fn groups_json<'a, K: Ord + Clone>(groups: &'a Groups<K>, name: impl Fn(&K) -> Value + 'a) -> Json<'a> {
+    Json::list(move |add| {
+        for (key, counts) in groups.sorted() {
+            let mut group = name(key);
+            if let (Value::Object(group), Value::Object(counts)) = (&mut group, counts.json()) {
+                group.extend(counts);
+            }
+            add(Json::of(group));
+        }
+    })
 }
 
 fn print_table(text: &mut Text<'_>, heading: &str, rows: &[Row]) -> io::Result<()> {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     table.set_header([heading].into_iter().chain(COLUMNS));
-    let hidden = rows.len().saturating_sub(MAX_ROWS);
-    for Row { name, cells } in rows.iter().take(MAX_ROWS) {
+    for Row { name, cells } in rows {
         table.add_row([name].into_iter().chain(cells.iter().map(|(_, text)| text)));
     }
     for (at, column) in table.column_iter_mut().enumerate() {
@@ -297,9 +278,6 @@ fn print_table(text: &mut Text<'_>, heading: &str, rows: &[Row]) -> io::Result<(
         let style = if at == 0 { DIM.underline() } else { anstyle::Style::new() };
         text.styled(style, line.trim_end())?;
         writeln!(text.out)?;
-    }
-    if hidden > 0 {
-        text.note(&format!("and {hidden} more"))?;
     }
     writeln!(text.out)
 }
@@ -330,6 +308,28 @@ pub(super) fn latency_text(micros: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::traffic::Dir;
+
+    #[test]
+    fn clients_that_do_not_fit_have_a_row_of_their_own() {
+        let mut summary = Summary::new(10_000);
+        for device in 0..100 {
+            let client = Some(format!("device-{device}").as_bytes().into());
+            summary.count(ApiKey::HEARTBEAT, &client, Sample { dir: Dir::C2s, size: 7, error: None, latency: None });
+        }
+        let mut out = Vec::new();
+        summary.print_json(&mut out).unwrap();
+        let json: Value = serde_json::from_slice(&out).unwrap();
+        let named = json["clients"].as_array().unwrap().len();
+        assert_eq!((&json["other_clients"]["requests"], &json["other_apis"]), (&json!(100 - named), &Value::Null));
+
+        let rows = summary.rows(Group::Client, MAX_ROWS);
+        let [more, others] = &rows[MAX_ROWS..] else { panic!("{rows:?}") };
+        assert_eq!(more.name, format!("and {} more", named - MAX_ROWS));
+        assert_eq!((others.name.as_str(), &others.cells[0].1), ("other clients", &(100 - named).to_string()));
+        let notes: Vec<_> = summary.limit_notes().collect();
+        assert!(notes.len() == 1 && notes[0].starts_with("the clients in the summary exceed the limit"), "{notes:?}");
+    }
 
     #[test]
     fn latencies_have_three_digits() {

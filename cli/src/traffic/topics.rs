@@ -1,20 +1,17 @@
 //! Learns the names of topics, because newer messages contain only topic IDs.
 
+use super::cache::Cache;
 use crate::inspect::rows::Row;
 use crate::value::parse_uuid;
 use crate::value::quoted;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Entity, Event, Step, Value};
 use kafka_view::{Str, Uuid};
-use std::collections::HashMap;
-
-/// Maximum number of topics to remember.
-const MOST: usize = 1 << 16;
 
 /// The names of topics by topic ID.
 #[derive(Debug, Default)]
 pub struct Topics {
-    names: HashMap<Uuid, String>,
+    names: Cache<Uuid, String>,
     /// The names or IDs of topics to look for.
     wanted: Vec<String>,
     /// Those that can be read as IDs.
@@ -25,12 +22,17 @@ impl Topics {
     /// Looks for messages with one of these topics, given by name or ID.
     pub(super) fn looking_for(wanted: &[String]) -> Self {
         let wanted_ids = wanted.iter().filter_map(|wanted| parse_uuid(wanted)).collect();
-        Topics { names: HashMap::new(), wanted: wanted.to_vec(), wanted_ids }
+        Topics { names: Cache::default(), wanted: wanted.to_vec(), wanted_ids }
     }
 
     /// Whether a topic is looked for by its name.
     pub(super) fn wants_a_name(&self) -> bool {
         self.wanted.len() > self.wanted_ids.len()
+    }
+
+    /// Says so if names were forgotten.
+    pub(crate) fn limit_note(&self) -> Option<String> {
+        self.names.limit_note("names of topics", "some topics are known only by their IDs")
     }
 
     fn is_wanted(&self, name: &str) -> bool {
@@ -46,7 +48,7 @@ impl Topics {
     /// The name of the topic in quotes, if the row has a known topic ID.
     pub(crate) fn name_for(&self, row: &Row) -> Option<String> {
         let id = parse_uuid(row.value.as_deref().filter(|_| row.name == TOPIC_ID)?)?;
-        self.names.get(&id).map(|name| quoted(name.as_bytes()))
+        self.names.peek(&id).map(|name| quoted(name.as_bytes()))
     }
 }
 
@@ -80,9 +82,8 @@ impl Learning<'_> {
                     self.has_wanted |= name.as_ref().is_some_and(|name| self.topics.is_wanted(name));
                     return Some(Topic { id, name });
                 };
-                if self.topics.names.len() < MOST {
-                    self.topics.names.insert(id, name);
-                }
+                let owned = name.capacity();
+                self.topics.names.put(id, name, owned);
             }
             Event::Value(Value::Uuid(id)) if id != Uuid::ZERO => {
                 let (_, name) = message.names().field(step.field?)?;

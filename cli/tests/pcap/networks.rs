@@ -105,6 +105,17 @@ fn fragments_of_an_incomplete_packet_are_named() {
     assert_eq!(summary(&file)["lost"], heartbeat(2)[0].len());
 }
 
+#[test]
+fn too_many_fragmented_packets_are_named() {
+    let mut packets = tunneled(40_000, &[]);
+    let (time, request) = packets[2].clone();
+    for (id, is_named) in [(0..256, false), (256..257, true)] {
+        packets.extend(id.map(|id| (time, fragments(&request, id, 24).remove(0))));
+        let notes = show(&[], &pcapng(Link::Raw, &packets)).stderr;
+        assert_eq!(notes.contains("exceed the limit of 256 at a time"), is_named, "{notes}");
+    }
+}
+
 /// Source, destination or both are translated, and the capture may begin between the copies of a packet.
 #[test]
 fn translated_packets_count_once() {

@@ -16,9 +16,6 @@ const MAX_WAIT: u64 = 5_000_000;
 /// The wait that counts as a failure if the capture ends sooner. TCP itself takes a SYN for lost after this time.
 const MIN_WAIT: u64 = 1_000_000;
 
-/// Maximum number of attempts to follow.
-const MAX_ATTEMPTS: usize = 1 << 14;
-
 /// The attempts whose result is not known yet.
 pub struct Attempts {
     /// By their addresses from the client to the broker, oldest first.
@@ -54,9 +51,6 @@ impl Attempts {
     /// Takes the first SYN of a connection.
     pub fn begin(&mut self, syn: &Segment<'_>, to: Rc<Advertisement>, observe: &mut Observe<'_>) -> io::Result<()> {
         self.end(syn.path, observe)?;
-        if let Some((&oldest, _)) = self.open.peek_lru().filter(|_| self.open.len() >= MAX_ATTEMPTS) {
-            self.end(oldest, observe)?;
-        }
         self.open.put(syn.path, Attempt { advertisement: to, began: syn.time, seq: syn.seq, failed: None });
         Ok(())
     }
@@ -94,6 +88,17 @@ impl Attempts {
             self.end(path, observe)?;
         }
         Ok(())
+    }
+
+    /// Whether a connection with these addresses, in either order, waits for an answer to its SYN.
+    pub fn is_open(&self, path: Path) -> bool {
+        self.open.contains(&path) || self.open.contains(&path.reversed())
+    }
+
+    /// Ends the attempt of a connection that is no longer followed.
+    pub fn forget(&mut self, path: Path, observe: &mut Observe<'_>) -> io::Result<()> {
+        self.end(path, observe)?;
+        self.end(path.reversed(), observe)
     }
 
     /// Ends all attempts, because the capture ends.

@@ -2,6 +2,7 @@
 
 use super::fragments::Tally;
 use super::tunnel::MAX_DEPTH;
+use crate::limits;
 use crate::traffic::account::Account;
 use crate::traffic::alert::Alert;
 use crate::value::count;
@@ -33,6 +34,13 @@ pub struct Census {
     /// The number of packets in too many tunnels.
     pub too_deep: usize,
     pub unknown_link: Option<i32>,
+    /// The number of open connections that did not fit in memory: those that waited for something, and the others.
+    pub forgotten_active: usize,
+    pub forgotten_idle: usize,
+    /// The number of holes that count as lost because there was no room to wait for a retransmission.
+    pub abandoned_holes: usize,
+    /// The notes of the tables that were full.
+    pub full_tables: Vec<String>,
 }
 
 impl Census {
@@ -43,7 +51,8 @@ impl Census {
             (others, 0) => format!(", and {others} without"),
             (others, tls) => format!(", and {others} without, of which {tls} with TLS"),
         };
-        let mut notes = vec![format!("connections with Kafka messages: {}{others}", self.kafka)];
+        let at_most = if self.has_forgotten() { "at most " } else { "" };
+        let mut notes = vec![format!("connections with Kafka messages: {at_most}{}{others}", self.kafka)];
         notes.extend(self.alert.map(|alert| format!("in the first failed TLS handshake, {alert}")));
         if self.translated > 0 {
             notes.push(format!("copies of connections behind a NAT, not counted again: {}", self.translated));
@@ -79,10 +88,47 @@ impl Census {
         }
     }
 
-    /// The error for packets beyond a limit.
-    pub fn refusal(&self) -> Option<String> {
-        let packets = count(self.too_deep, "packet", "packets");
-        (self.too_deep > 0).then(|| format!("cannot read {packets} in more than {MAX_DEPTH} nested tunnels"))
+    /// Whether open connections were forgotten. Each may have come back, and then looked like another one.
+    pub const fn has_forgotten(&self) -> bool {
+        self.forgotten_active + self.forgotten_idle > 0
+    }
+
+    /// The errors for the limits that have cost messages.
+    pub fn limit_errors(&self) -> Vec<String> {
+        let mut errors = Vec::new();
+        if self.too_deep > 0 {
+            let packets = count(self.too_deep, "packet", "packets");
+            errors.push(format!("cannot read {packets} in more than {MAX_DEPTH} nested tunnels"));
+        }
+        if self.forgotten_active > 0 {
+            errors.push(format!(
+                "the connections exceed {}: forgot {}, so messages are missing or unpaired (split the capture by host)",
+                limits::CONNECTIONS,
+                count(self.forgotten_active, "active connection", "active connections")
+            ));
+        }
+        errors
+    }
+
+    /// Names the other limits that were reached.
+    pub fn limit_notes(&self) -> Vec<String> {
+        let mut notes = self.full_tables.clone();
+        if self.forgotten_idle > 0 {
+            notes.push(format!(
+                "the connections exceed {}: forgot {}; one that has traffic again counts as a new one",
+                limits::CONNECTIONS,
+                count(self.forgotten_idle, "idle connection", "idle connections")
+            ));
+        }
+        if self.abandoned_holes > 0 {
+            notes.push(format!(
+                "stopped waiting for {}, whose bytes count as missing: later segments exceed their share of {} for all \
+                 connections",
+                count(self.abandoned_holes, "retransmission", "retransmissions"),
+                limits::CONNECTIONS
+            ));
+        }
+        notes
     }
 
     /// Names the fragments that could not be reassembled. Their connection is unknown, so the other counts may miss them.

@@ -7,10 +7,9 @@ use super::file::Packet;
 use super::segment::{Path, Segment, Vantage};
 use crate::traffic::judge::MAX_LENGTH;
 use kafka_view::frame::{self, FrameKind};
-use lru::LruCache;
+use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{IpAddr, SocketAddr};
-use std::num::NonZeroUsize;
 
 /// The tags in the header of a PDU.
 const END: u16 = 0;
@@ -26,9 +25,10 @@ const DESTINATION_PORT: u16 = 26;
 const TCP: u32 = 2;
 
 /// The connections in an export.
+#[derive(Default)]
 pub struct Export {
     /// The key is the sorted path. The first stream goes along it.
-    streams: LruCache<Path, (Stream, Stream)>,
+    streams: HashMap<Path, (Stream, Stream)>,
     hasher: RandomState,
 }
 
@@ -41,16 +41,15 @@ struct Stream {
 }
 
 impl Export {
-    /// Follows at most this many connections.
-    pub fn new(limit: usize) -> Self {
-        let limit = NonZeroUsize::new(limit).unwrap_or(NonZeroUsize::MIN);
-        Export { streams: LruCache::sparse(limit), hasher: RandomState::new() }
+    /// Forgets the connection with this sorted path.
+    pub fn forget(&mut self, key: Path) {
+        self.streams.remove(&key);
     }
 
-    /// The segment for the next PDU, if that was carried by TCP.
+    /// The segment for the next PDU, if that has content and was carried by TCP.
     pub fn segment<'a>(&mut self, packet: &'a Packet) -> Option<Segment<'a>> {
-        let (path, payload) = split(&packet.data)?;
-        let (forward, backward) = self.streams.get_or_insert_mut(path.sorted(), Default::default);
+        let (path, payload) = split(&packet.data).filter(|(_, payload)| payload.len() + packet.cut > 0)?;
+        let (forward, backward) = self.streams.entry(path.sorted()).or_default();
         let stream = if path == path.sorted() { forward } else { backward };
         let repeated = stream.unfinished.filter(|&(size, hash)| {
             payload.len() > size && payload.get(..size).is_some_and(|front| self.hasher.hash_one(front) == hash)

@@ -5,26 +5,30 @@ use super::handshake::Handshake;
 use super::reassembly::{Piece, Reassembly};
 use super::segment::{Path, Segment};
 use crate::traffic::advertised::Advertised;
-use crate::traffic::connection::{Connection, Each, MAX_OF_ALL, MAX_OF_MESSAGE, room};
+use crate::traffic::cache::Cache;
+use crate::traffic::connection::{Connection, Each};
 use crate::traffic::entry::Entry;
 use crate::traffic::failure::Failure;
 use crate::traffic::observation::{Observation, Observe, Outcome, Peers};
+use crate::traffic::room::Room;
 use crate::traffic::stream::Dir;
 use proxy_header::{ParseConfig, ProxyHeader};
-use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::{io, mem};
 
-/// Maximum number of brokers to remember.
-const MAX_BROKERS: usize = 1 << 14;
+/// The approximate memory for a connection without its readings, including its entries in the tables of a capture.
+pub const FLOW_SIZE: usize = size_of::<Flow>() + 400;
+
+/// The approximate memory for the addresses of a copy behind a NAT.
+const COPY_SIZE: usize = 12 * size_of::<Path>();
 
 /// What connections share.
 pub struct Context<'c, 'o> {
-    /// The number of bytes that the other connections hold.
-    pub others: usize,
+    /// What the connection may hold.
+    pub room: Room,
     pub census: &'c mut Census,
     /// The addresses that have answered a request.
-    pub brokers: &'c mut HashSet<SocketAddr>,
+    pub brokers: &'c mut Cache<SocketAddr, ()>,
     pub advertised: &'c mut Advertised,
     pub observe: &'c mut Observe<'o>,
 }
@@ -32,6 +36,8 @@ pub struct Context<'c, 'o> {
 /// A TCP connection.
 pub struct Flow {
     path: Path,
+    /// The other addresses under which a NAT has made it appear.
+    pub copies: Vec<Path>,
     /// The bytes along `path`, and those in the opposite direction.
     forward: Reassembly,
     backward: Reassembly,
@@ -56,6 +62,7 @@ impl Flow {
     pub fn new(path: Path) -> Self {
         Flow {
             path,
+            copies: Vec::new(),
             forward: Reassembly::default(),
             backward: Reassembly::default(),
             readings: Vec::new(),
@@ -71,6 +78,19 @@ impl Flow {
     }
 
     /// The number of bytes in memory.
+    pub fn size(&self) -> usize {
+        let readings = self.readings.capacity() * size_of::<(Peers, Connection)>();
+        let state: usize = self.readings.iter().map(|(_, of)| of.state_size()).sum();
+        FLOW_SIZE + self.copies.len() * COPY_SIZE + readings + state + self.held()
+    }
+
+    /// Whether forgetting it would cost a message, or the request of a response.
+    pub fn is_active(&self) -> bool {
+        let has_waiting_segments = self.is_kafka && self.forward.held + self.backward.held > 0;
+        has_waiting_segments || self.readings.iter().any(|(_, of)| of.is_active())
+    }
+
+    /// The memory for waiting segments, incomplete messages and requests in flight.
     pub fn held(&self) -> usize {
         self.forward.held + self.backward.held + self.readings.iter().map(|(_, of)| of.held()).sum::<usize>()
     }
@@ -150,8 +170,15 @@ impl Flow {
     fn pass_waiting(&mut self, from: SocketAddr, is_last: bool, context: &mut Context<'_, '_>) -> io::Result<()> {
         loop {
             let (now, stream) = (self.time, self.stream(from));
-            let is_full = stream.held > MAX_OF_MESSAGE || stream.held + context.others > MAX_OF_ALL;
-            let Some(piece) = stream.take(now, is_last || is_full) else { return Ok(()) };
+            let piece = match stream.take(now, is_last) {
+                Some(piece) => piece,
+                None if stream.held > context.room.message => {
+                    let Some(hole) = stream.take(now, true) else { return Ok(()) };
+                    context.census.abandoned_holes += 1;
+                    hole
+                }
+                None => return Ok(()),
+            };
             self.pass(from, &piece, context)?;
         }
     }
@@ -165,7 +192,7 @@ impl Flow {
         if !self.is_kafka {
             self.watch_tls(from, piece.time, bytes, context)?;
         }
-        let room = room(context.others);
+        let room = context.room;
         self.read(context, |peers, connection, each| {
             connection.receive(direction(peers, from), piece.time, bytes, room, each)?;
             connection.lose(direction(peers, from), piece.time, piece.lost, each)
@@ -219,9 +246,7 @@ impl Flow {
                 (context.observe)(peers, Observation::Entry(&entry))
             })?;
             if connection.has_responses() && !mem::replace(&mut self.is_answered, true) {
-                if context.brokers.len() < MAX_BROKERS {
-                    context.brokers.insert(peers.broker);
-                }
+                context.brokers.put(peers.broker, (), 0);
             }
             if connection.is_identified() {
                 self.is_kafka = true;
@@ -230,6 +255,7 @@ impl Flow {
         }
         if self.is_kafka {
             self.readings.retain(|(_, connection)| connection.is_identified());
+            self.readings.shrink_to_fit();
         }
         Ok(())
     }
@@ -248,7 +274,8 @@ impl Flow {
         self.closed_at = self.closed_at.or(Some(self.passed()));
         self.read(context, |_, connection, each| connection.settle(Dir::C2s, time, 0, each))?;
         // Even without a readable request, a connection to a known broker is Kafka's.
-        let is_right = |(peers, _): &(Peers, Connection)| self.is_kafka || context.brokers.contains(&peers.broker);
+        let is_right =
+            |(peers, _): &(Peers, Connection)| self.is_kafka || context.brokers.peek(&peers.broker).is_some();
         let Some((peers, connection)) = mem::take(&mut self.readings).into_iter().find(is_right) else { return Ok(()) };
         let closed = self.closer.map(|(closer, time)| (direction(&peers, closer), time));
         self.is_kafka |= !connection.is_foreign();

@@ -4,22 +4,21 @@ use super::attempts::Attempts;
 use super::census::Census;
 use super::export::Export;
 use super::file::Packet;
-use super::flow::{Context, Flow};
+use super::flow::{Context, FLOW_SIZE, Flow};
 use super::fragments::Fragments;
 use super::nat::Recent;
 use super::segment::{Content, Path, Segment};
 use crate::traffic::advertised::Advertised;
+use crate::traffic::cache::Cache;
 use crate::traffic::observation::Observe;
+use crate::traffic::room::Room;
 use lru::LruCache;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
 
-/// Maximum number of connections to follow. If there are more, the one without traffic for the longest time is dropped.
-const MAX_FLOWS: usize = 1 << 14;
-
-/// Maximum number of closed connections to remember, for their late segments.
-const MAX_CLOSED: usize = 1024;
+/// Closed connections are remembered for their late segments, in one of this many parts of the memory.
+const CLOSED_SHARE: usize = 16;
 
 /// The connections in a capture.
 pub struct Flows {
@@ -27,30 +26,35 @@ pub struct Flows {
     flows: LruCache<Path, Flow>,
     closed: VecDeque<Path>,
     /// For each direction of a connection that a NAT has translated, the addresses under which it was seen first.
-    originals: LruCache<Path, Path>,
+    originals: HashMap<Path, Path>,
     recent: Recent,
     fragments: Fragments,
     export: Export,
-    brokers: HashSet<SocketAddr>,
+    brokers: Cache<SocketAddr, ()>,
     advertised: Advertised,
     attempts: Attempts,
-    /// The number of bytes in memory.
+    /// The memory for all connections, its limit, and the part of it that they [hold](Flow::held).
+    size: usize,
+    limit: usize,
     held: usize,
     census: Census,
 }
 
 impl Flows {
-    pub fn new() -> Self {
+    /// Follows as many connections as fit in `limit` bytes. Beyond that, it forgets the one that has been silent longest.
+    pub fn new(limit: usize) -> Self {
         Flows {
             flows: LruCache::unbounded(),
             closed: VecDeque::new(),
-            originals: LruCache::unbounded(),
+            originals: HashMap::new(),
             recent: Recent::default(),
             fragments: Fragments::new(),
-            export: Export::new(MAX_FLOWS),
-            brokers: HashSet::new(),
-            advertised: Advertised::new(),
+            export: Export::default(),
+            brokers: Cache::default(),
+            advertised: Advertised::default(),
             attempts: Attempts::new(),
+            size: 0,
+            limit,
             held: 0,
             census: Census::default(),
         }
@@ -72,7 +76,7 @@ impl Flows {
         match content {
             Content::Tcp(segment) => return self.add_segment(segment, observe),
             Content::Unreachable(path, seq) => {
-                let path = self.originals.peek(&path).copied().unwrap_or(path);
+                let path = self.originals.get(&path).copied().unwrap_or(path);
                 return self.attempts.add_unreachable(path, seq, observe);
             }
             Content::Exported => {
@@ -98,12 +102,18 @@ impl Flows {
         while let Some((&oldest, _)) = self.flows.peek_lru() {
             self.forget(oldest, observe)?;
         }
-        Ok(Census { fragments: self.fragments.unused(), ..self.census })
+        let brokers = self.brokers.limit_note("brokers", "connections without a request may count as other protocols");
+        let full_tables = [self.fragments.limit_note(), self.advertised.limit_note(), brokers];
+        let full_tables = full_tables.into_iter().flatten().collect();
+        // A part of a connection may have only one direction, whatever the capture's filter.
+        let one_way = if self.census.has_forgotten() { 0 } else { self.census.one_way };
+        Ok(Census { fragments: self.fragments.unused(), full_tables, one_way, ..self.census })
     }
 
     fn add_segment(&mut self, mut segment: Segment<'_>, observe: &mut Observe<'_>) -> io::Result<()> {
         segment.path = self.route(&segment, observe)?;
         let key = segment.path.sorted();
+        let connections = self.flows.len();
         let Some(flow) = self.flows.get_mut(&key) else { return Ok(()) };
         if segment.is_opening() && flow.is_empty() {
             if let Some(advertisement) = self.advertised.find(segment.path.from.ip(), segment.path.to) {
@@ -111,17 +121,36 @@ impl Flows {
             }
         }
         self.attempts.add(&segment, observe)?;
-        let (others, was_closed) = (self.held - flow.held(), flow.is_closed());
+        let was_closed = flow.is_closed();
+        self.size -= flow.size();
+        self.held -= flow.held();
+        let room = Room::new(self.limit, self.held, connections);
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
-        flow.add(&segment, &mut Context { others, census, brokers, advertised, observe })?;
-        self.held = others + flow.held();
+        flow.add(&segment, &mut Context { room, census, brokers, advertised, observe })?;
+        self.size += flow.size();
+        self.held += flow.held();
         if flow.is_closed() && !was_closed {
             self.closed.push_back(key);
         }
-        if self.closed.len() > MAX_CLOSED {
-            if let Some(old) = self.closed.pop_front().filter(|old| self.flows.peek(old).is_some_and(Flow::is_closed)) {
+        self.make_room(observe)
+    }
+
+    /// Forgets connections until the rest fit in memory.
+    fn make_room(&mut self, observe: &mut Observe<'_>) -> io::Result<()> {
+        while self.size > self.limit || self.closed.len() * FLOW_SIZE > self.limit / CLOSED_SHARE {
+            let Some(old) = self.closed.pop_front() else { break };
+            // A new connection may have taken its addresses.
+            if self.flows.peek(&old).is_some_and(Flow::is_closed) {
                 self.forget(old, observe)?;
             }
+        }
+        while let Some((&oldest, flow)) = self.flows.peek_lru().filter(|_| self.size > self.limit) {
+            if flow.is_active() || self.attempts.is_open(oldest) {
+                self.census.forgotten_active += 1;
+            } else {
+                self.census.forgotten_idle += 1;
+            }
+            self.forget(oldest, observe)?;
         }
         Ok(())
     }
@@ -139,21 +168,26 @@ impl Flows {
         }
         self.forget(path.sorted(), observe)?;
         if let Some(original) = self.recent.original(segment).filter(|&original| self.continues(original, segment)) {
-            self.census.translated += 1;
-            self.originals.put(path, original);
-            self.originals.put(path.reversed(), original.reversed());
-            while self.originals.len() > 2 * MAX_FLOWS {
-                self.originals.pop_lru();
-            }
+            self.add_copy(path, original);
             return Ok(original);
         }
-        self.originals.pop(&path);
-        self.originals.pop(&path.reversed());
-        if let Some((&oldest, _)) = self.flows.peek_lru().filter(|_| self.flows.len() >= MAX_FLOWS) {
-            self.forget(oldest, observe)?;
-        }
-        self.flows.put(path.sorted(), Flow::new(path));
+        self.originals.remove(&path);
+        self.originals.remove(&path.reversed());
+        let flow = Flow::new(path);
+        self.size += flow.size();
+        self.flows.put(path.sorted(), flow);
         Ok(path)
+    }
+
+    /// Follows the segments that take `path` as part of the connection that was first seen as `original`.
+    fn add_copy(&mut self, path: Path, original: Path) {
+        let Some(flow) = self.flows.peek_mut(&original.sorted()) else { return };
+        self.size -= flow.size();
+        flow.copies.push(path);
+        self.size += flow.size();
+        self.census.translated += 1;
+        self.originals.insert(path, original);
+        self.originals.insert(path.reversed(), original.reversed());
     }
 
     /// Whether a segment belongs to a known connection if it takes this path.
@@ -161,10 +195,24 @@ impl Flows {
         self.flows.peek_mut(&path.sorted()).is_some_and(|flow| !flow.is_replaced_by(&Segment { path, ..*segment }))
     }
 
+    /// Ends a connection, and removes it from all tables.
     fn forget(&mut self, key: Path, observe: &mut Observe<'_>) -> io::Result<()> {
         let Some(flow) = self.flows.pop(&key) else { return Ok(()) };
+        self.size -= flow.size();
         self.held -= flow.held();
+        for path in flow.copies.iter().flat_map(|copy| [*copy, copy.reversed()]) {
+            // The addresses may belong to a later connection by now.
+            if self.originals.get(&path).is_some_and(|original| original.sorted() == key) {
+                self.originals.remove(&path);
+            }
+        }
+        self.export.forget(key);
+        self.attempts.forget(key, observe)?;
+        let room = Room::new(self.limit, self.held, self.flows.len());
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
-        flow.finish(&mut Context { others: self.held, census, brokers, advertised, observe })
+        flow.finish(&mut Context { room, census, brokers, advertised, observe })
     }
 }
+
+#[cfg(test)]
+mod tests;

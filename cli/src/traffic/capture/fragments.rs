@@ -14,6 +14,8 @@ const TIMEOUT: u64 = 1_000_000;
 pub struct Fragments {
     packets: LruCache<Key, Partial>,
     unused: Tally,
+    /// Whether a packet was dropped while more of its fragments could come.
+    has_overflowed: bool,
 }
 
 /// A number of fragments, and the size of their captured payload.
@@ -54,7 +56,7 @@ struct Partial {
 
 impl Fragments {
     pub fn new() -> Self {
-        Fragments { packets: LruCache::unbounded(), unused: Tally::default() }
+        Fragments { packets: LruCache::unbounded(), unused: Tally::default(), has_overflowed: false }
     }
 
     /// Adds a fragment, and returns the IP packet that it completes.
@@ -64,7 +66,8 @@ impl Fragments {
             self.packets.pop(key);
         }
         if self.packets.len() == MAX_PACKETS && !self.packets.contains(key) {
-            self.packets.pop_lru();
+            let is_awaited = |old: Partial| !old.buffer.is_complete() && old.time.abs_diff(time) <= TIMEOUT;
+            self.has_overflowed |= self.packets.pop_lru().is_some_and(|(_, old)| is_awaited(old));
         }
         let partial = self.packets.get_or_insert_mut(*key, || Partial {
             buffer: IpDefragBuf::new(key.protocol, Vec::new(), Vec::new()),
@@ -90,6 +93,13 @@ impl Fragments {
         self.unused.fragments -= partial.tally.fragments;
         self.unused.bytes -= partial.tally.bytes;
         Some(packet)
+    }
+
+    /// Says so if packets were dropped to make room for others.
+    pub fn limit_note(&self) -> Option<String> {
+        self.has_overflowed.then(|| {
+            format!("the fragmented IP packets exceed the limit of {MAX_PACKETS} at a time, so some were dropped")
+        })
     }
 
     /// The fragments that have not become part of a packet.

@@ -5,6 +5,7 @@ use super::pipe::Pipe;
 use crate::error::Error;
 use crate::input;
 use crate::input::compressed::{self, Counted};
+use crate::value::count;
 use std::cell::Cell;
 use std::cmp::Reverse;
 use std::collections::binary_heap::PeekMut;
@@ -27,6 +28,10 @@ pub struct Packets<'r> {
     /// The packets that were read but not returned yet, in order, each with the value of `pauses` at its arrival.
     held: VecDeque<(Packet, u64)>,
     held_bytes: usize,
+    /// The time of the last packet that a full buffer has let go, so that older ones come too late.
+    released: u64,
+    /// The number of packets that came too late to be sorted.
+    too_late: usize,
     /// The number of times that a pipe was idle.
     pauses: u64,
     position: Rc<Cell<u64>>,
@@ -83,6 +88,7 @@ impl<'r> Packets<'r> {
             match input.next(*index, &self.position) {
                 Ok(Next::Packet(packet)) => {
                     *time = packet.time;
+                    self.too_late += usize::from(packet.time < self.released);
                     self.held_bytes += packet.data.len();
                     let before = self.held.iter().rposition(|(held, _)| held.time <= packet.time);
                     self.held.insert(before.map_or(0, |at| at + 1), (packet, self.pauses));
@@ -98,16 +104,34 @@ impl<'r> Packets<'r> {
                 }
             }
         }
+        let is_full = self.is_full();
         let Some((packet, _)) = self.held.pop_front() else { return Next::End };
+        if is_full {
+            self.released = packet.time;
+        }
         self.held_bytes -= packet.data.len();
         Next::Packet(packet)
     }
 
     /// Whether the first packet has waited long enough for earlier ones. In a live capture, that is one whole pause.
     fn is_first_due(&self) -> bool {
-        self.held.len() >= REORDER_PACKETS
-            || self.held_bytes >= REORDER_BYTES
-            || self.held.front().is_some_and(|&(_, arrival)| self.pauses >= arrival + 2)
+        self.is_full() || self.held.front().is_some_and(|&(_, arrival)| self.pauses >= arrival + 2)
+    }
+
+    fn is_full(&self) -> bool {
+        self.held.len() >= REORDER_PACKETS || self.held_bytes >= REORDER_BYTES
+    }
+
+    /// Says so if packets were too far out of order to be sorted.
+    pub fn limit_note(&self) -> Option<String> {
+        (self.too_late > 0).then(|| {
+            format!(
+                "the capture has {} further out of order than the limit of {REORDER_PACKETS} packets or {} MiB, so bytes \
+                 may count as missing (sort it with `reordercap`)",
+                count(self.too_late, "packet", "packets"),
+                REORDER_BYTES >> 20
+            )
+        })
     }
 
     /// Reads nothing more. The packets that were already read are still returned.

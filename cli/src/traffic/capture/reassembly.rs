@@ -96,6 +96,10 @@ impl Reassembly {
             }
             let piece = first.remove();
             self.held -= OVERHEAD + piece.bytes.len();
+            if self.early.is_empty() {
+                // An empty tree keeps its root.
+                self.early = BTreeMap::new();
+            }
             if let Some(piece) = self.advance(at, piece) {
                 return Some(piece);
             }

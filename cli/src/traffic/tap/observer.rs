@@ -1,8 +1,10 @@
 //! Reads the messages of all connections from their bytes.
 
 use super::event::Event;
-use crate::traffic::connection::{Connection, room};
+use crate::limits;
+use crate::traffic::connection::Connection;
 use crate::traffic::observation::{Observation, Observe, Peers};
+use crate::traffic::room::Room;
 use std::collections::HashMap;
 use std::io;
 
@@ -43,11 +45,12 @@ impl Observer {
                 self.connections.insert(id, Open { connection: Connection::new(0, 0, true), peers });
             }
             Event::Bytes { connection: id, dir, time, bytes } => {
+                let open = self.open();
                 if let Some(Open { connection, peers }) = self.connections.get_mut(&id) {
                     let others = self.held.saturating_sub(connection.held());
-                    connection.receive(dir, time, &bytes, room(others), &mut |entry| {
-                        each(peers, Observation::Entry(&entry))
-                    })?;
+                    let room = Room::new(limits::CONNECTIONS.most, others, open);
+                    connection
+                        .receive(dir, time, &bytes, room, &mut |entry| each(peers, Observation::Entry(&entry)))?;
                     self.held = others.saturating_add(connection.held());
                 }
             }

@@ -13,6 +13,9 @@ use std::collections::VecDeque;
 /// The number of messages to keep.
 const MAX_LINES: usize = 10_000;
 
+/// Maximum number of APIs or clients in the table. Their rows are formatted for every frame.
+const MAX_ROWS: usize = 4096;
+
 /// The number of characters by which an arrow key moves the messages, and the most in all.
 const STEP: u16 = 20;
 const MAX_LEFT: u16 = 1000;
@@ -101,7 +104,8 @@ impl View {
     /// Shows the current summary, unless the view is paused.
     pub fn update(&mut self, summary: &Summary, headings: String, connections: usize) {
         if self.paused.is_none() {
-            (self.apis, self.clients) = (summary.rows(Group::Api), summary.rows(Group::Client));
+            self.apis = summary.rows(Group::Api, MAX_ROWS);
+            self.clients = summary.rows(Group::Client, MAX_ROWS);
             (self.headings, self.connections) = (headings, connections);
         }
     }
@@ -146,7 +150,8 @@ impl View {
             Span::styled(format!(" · {} {count}", self.connections), Modifier::DIM),
         ]);
         if let Some(lines) = &self.paused {
-            title.push_span(Span::styled(format!(" · paused, {} new messages", lines.len()), Color::Yellow));
+            let at_least = if lines.len() == MAX_LINES { "at least " } else { "" };
+            title.push_span(Span::styled(format!(" · paused, {at_least}{} new messages", lines.len()), Color::Yellow));
         }
         title
     }
