@@ -27,7 +27,7 @@ pub struct Context<'c, 'o> {
     /// What the connection may hold.
     pub room: Room,
     pub census: &'c mut Census,
-    /// The addresses that have answered a request.
+    /// The addresses that have answered a request, or received one on a connection that was forgotten.
     pub brokers: &'c mut Cache<SocketAddr, ()>,
     pub advertised: &'c mut Advertised,
     pub observe: &'c mut Observe<'o>,
@@ -82,6 +82,11 @@ impl Flow {
         let readings = self.readings.capacity() * size_of::<(Peers, Connection)>();
         let state: usize = self.readings.iter().map(|(_, of)| of.state_size()).sum();
         FLOW_SIZE + self.copies.len() * COPY_SIZE + readings + state + self.held()
+    }
+
+    /// The end that has received a request, if any has.
+    pub fn broker(&self) -> Option<SocketAddr> {
+        self.readings.first().filter(|_| self.is_kafka).map(|(peers, _)| peers.broker)
     }
 
     /// Whether forgetting it would cost a message, or the request of a response.

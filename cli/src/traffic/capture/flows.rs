@@ -150,6 +150,10 @@ impl Flows {
             } else {
                 self.census.forgotten_idle += 1;
             }
+            // The rest of the connection must not count as another protocol.
+            if let Some(broker) = flow.broker() {
+                self.brokers.put(broker, (), 0);
+            }
             self.forget(oldest, observe)?;
         }
         Ok(())

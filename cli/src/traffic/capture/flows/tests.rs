@@ -105,6 +105,7 @@ fn forgetting_an_active_connection_is_an_error() {
     let report = take_turns(100, 100_000);
     assert!(report.errors.contains("exceed the limit") && report.errors.contains("active"), "{}", report.errors);
     assert_eq!(report.summary["all"]["requests"], 200);
+    assert_eq!(report.summary["other"], 0);
     assert!(report.census.contains("at most") && !report.census.contains("filter"), "{}", report.census);
 
     let mut fleet = Fleet::new(100_000);
