@@ -266,7 +266,7 @@ impl fmt::Display for FaultKind {
 }
 
 /// Collects errors as text for standard error: the first ones in full, and the number of all others.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Faults {
     shown: Vec<String>,
     hidden: usize,
@@ -293,11 +293,6 @@ impl Faults {
     pub(crate) fn append(&mut self, others: Faults) {
         others.shown.into_iter().for_each(|text| self.add(|| text));
         self.add_hidden(others.hidden);
-    }
-
-    /// The texts of the errors that are shown.
-    pub(crate) fn texts(&self) -> &[String] {
-        &self.shown
     }
 
     /// The number of errors, shown or not.

@@ -125,7 +125,7 @@ pub(crate) fn run(
             if rows > limits::PAGE_ROWS.most {
                 return Err(Error::input(format_args!("the input exceeds {}", limits::PAGE_ROWS)));
             }
-            page.add(None, Cow::Borrowed(&bytes), tree, found.texts(), &Markup::default());
+            page.add(None, Cow::Borrowed(&bytes), tree, &found.clone().into_texts(), &Markup::default());
         }
         faults.append(found);
         if at >= bytes.len() {

@@ -5,13 +5,14 @@
 
 mod data;
 mod escape;
+mod totals;
 mod values;
 
 use super::notes::{self, CURRENT_KAFKA};
 use super::schema;
 use super::text::Text;
 use crate::error::Error;
-use crate::inspect::rows::Row;
+use crate::inspect::budget::Budget;
 use crate::inspect::{Explained, Tree};
 use crate::value::count;
 use escape::Escaping;
@@ -20,6 +21,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::borrow::Cow;
 use std::io::{self, Write};
 use std::ops::Range;
+use totals::Totals;
 use values::{Converter, Values};
 
 /// The styles of all pages.
@@ -27,7 +29,9 @@ pub(crate) const STYLES: &str = include_str!("html/page.css");
 /// The script of all pages.
 pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/text.js"),
+    include_str!("html/query.js"),
     include_str!("html/bytes.js"),
+    include_str!("html/contents.js"),
     include_str!("html/message.js"),
     include_str!("html/json.js"),
     include_str!("html/links.js"),
@@ -35,6 +39,7 @@ pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/lines.js"),
     include_str!("html/grid.js"),
     include_str!("html/tree.js"),
+    include_str!("html/reader.js"),
     include_str!("html/card.js"),
     include_str!("html/view.js"),
     include_str!("html/messages.js"),
@@ -61,6 +66,8 @@ pub(crate) struct Page<'a> {
     /// The parts of the input that are masked, in ascending order.
     masked: Vec<Range<usize>>,
     converter: Converter,
+    /// Limits the decompression for the totals of all messages.
+    budget: Budget,
 }
 
 /// A message in the list of a page's messages.
@@ -108,6 +115,8 @@ impl<'a> Page<'a> {
         };
         let rows = tree.to_rows(&input);
         let values = self.converter.convert(&input, message, &rows);
+        self.budget.earn(message.end.saturating_sub(message.start));
+        let totals = Totals::of(input.get(..message.end).unwrap_or_default(), &rows, &self.budget);
         let heading = html! {
             header {
                 div {
@@ -116,7 +125,7 @@ impl<'a> Page<'a> {
                     (version_notes(message))
                     @for note in &message.notes { p.note { (note) } }
                 }
-                (facts(message, &rows))
+                (facts(message, &totals))
             }
             @for error in errors { pre.error { (error) } }
             (more)
@@ -286,12 +295,10 @@ fn version_notes(message: &Explained) -> Markup {
 }
 
 /// What is known about a message as a whole.
-fn facts(message: &Explained, rows: &[Row]) -> Markup {
+fn facts(message: &Explained, totals: &Totals) -> Markup {
     let table = Message::from_name(&message.name).map(Message::schema);
     let api = table.and_then(|table| table.api_key);
-    let records_counts = || rows.iter().filter(|row| row.name == "recordsCount");
-    let records: i64 =
-        records_counts().filter_map(|row| row.value.as_ref()?.parse::<i64>().ok()).filter(|count| *count > 0).sum();
+    let if_any = |count: usize| (count > 0).then(|| count.to_string());
     let facts = [
         ("API key", api.map(|api| api.0.to_string())),
         ("versions", table.map(|table| schema::versions(table.versions()))),
@@ -299,8 +306,8 @@ fn facts(message: &Explained, rows: &[Row]) -> Markup {
         ("flexible", table.map(|table| schema::from_on(table.flexible_from()))),
         ("header", message.header_version.map(|version| format!("v{version}"))),
         ("bytes", Some(message.end.saturating_sub(message.start).to_string())),
-        ("record batches", Some(records_counts().count()).filter(|count| *count > 0).map(|count| count.to_string())),
-        ("records", Some(records).filter(|count| *count > 0).map(|count| count.to_string())),
+        ("record batches", if_any(totals.batches)),
+        ("records", if_any(totals.records)),
     ];
     html! {
         dl.facts {

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import { SHIFT } from './browser.mjs';
 import {
+  batch,
   browser,
   button,
   captured,
@@ -16,6 +17,7 @@ import {
   produceBody,
   project,
   row,
+  searchFor,
   state,
   vectors,
   zstd,
@@ -44,36 +46,6 @@ function batchesOf(bytes) {
 }
 
 const hex = (text) => Buffer.from(text).toString('hex');
-
-/** A batch of magic 2 with records of the form `[key, value, headers]`. */
-function batch(records, { isCompressed = false } = {}) {
-  const varint = (number) => {
-    const bytes = [];
-    for (var rest = number < 0 ? 1 : 2 * number; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
-    return Buffer.from([...bytes, rest]);
-  };
-  const sized = (bytes) =>
-    bytes === null ? varint(-1) : Buffer.concat([varint(Buffer.byteLength(bytes)), Buffer.from(bytes)]);
-  const record = ([key, value, headers = []], i) => {
-    const fields = [Buffer.from([0, 0]), varint(i), sized(key), sized(value), varint(headers.length)];
-    return sized(Buffer.concat([...fields, ...headers.flat().map(sized)]));
-  };
-  const payload = Buffer.concat(records.map(record));
-  const bytes = Buffer.concat([Buffer.alloc(61), isCompressed ? gzipSync(payload) : payload]);
-  bytes.writeInt32BE(bytes.length - 12, 8);
-  bytes[16] = 2;
-  bytes[22] = Number(isCompressed);
-  bytes.writeInt32BE(records.length - 1, 23);
-  bytes.fill(0xff, 43, 57);
-  bytes.writeInt32BE(records.length, 57);
-  let crc = -1;
-  for (const byte of bytes.subarray(21)) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
-  }
-  bytes.writeInt32BE(~crc, 17);
-  return bytes;
-}
 
 test('a decompressed record is copied in full, as `records --json` prints it', async () => {
   const body = kafkaView(['json', 'ShareFetchResponse', '--version', '1', '-'], readFileSync(zstdFile).subarray(9));
@@ -213,6 +185,8 @@ test('a page says what it leaves out because of its size', async () => {
   assert.equal(await copyField('value', 0), `"${hex('small')}"`);
   await assertRefused(/because of its size/, 'value', 1);
   await assertRefused(/because of their size/, 'value', 1, 'Copy hex');
+  await assertRefused(/Not shown.*because of their size/, 'value', 1, 'Show text');
+  assert.match((await searchFor('small')).gaps, /may be incomplete.*leaves out some decompressed records/);
 });
 
 test('Copy link and Copy hex give the selected field, also after Fold all', async () => {
@@ -222,4 +196,32 @@ test('Copy link and Copy hex give the selected field, also after Fold all', asyn
   assert.equal(await copy('Copy hex'), `1c${hex('value number 5')}`);
   await browser.open(await copy('Copy link'));
   assert.equal((await state()).title, '"value number 5"');
+});
+
+test('the buttons act on the selection, wherever the mouse is', async () => {
+  await browser.open(captured());
+  await browser.point(await row('Record[0]'), 'left');
+  for (const label of ['Copy hex', 'Copy JSON', 'Copy link']) {
+    const expected = await copy(label);
+    await browser.run((text) => navigator.clipboard.writeText(text), UNCHANGED);
+    // This field has no JSON, so its own Copy JSON would be disabled.
+    await browser.point(await row('length', 2));
+    await browser.press('Enter');
+    assert.equal(await browser.run(() => navigator.clipboard.readText()), expected, label);
+  }
+  await browser.press('Tab', SHIFT);
+  await browser.point(await row('key'));
+  assert.equal((await state()).path.at(-1), 'Record[0]', 'the card stays while the keyboard is in it');
+});
+
+test('without the clipboard API, as on an http:// server, a long value is copied whole', async () => {
+  const value = 'v'.repeat(5000);
+  await browser.open(produce(batch([['k', value]])));
+  await browser.point(await row('value'), 'left');
+  await browser.run(() => {
+    navigator.clipboard.writeText = undefined;
+    window.prompt = undefined;
+  });
+  await browser.point(await button('Copy JSON'), 'left');
+  assert.equal(await browser.run(() => navigator.clipboard.readText()), `"${hex(value)}"`);
 });

@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
 import './clipboard.mjs';
+import './reader.mjs';
+import './search.mjs';
 import {
+  batch,
   browser,
   button,
   captured,
@@ -20,8 +23,10 @@ import {
   project,
   row,
   saslToken,
+  searchFor,
   site,
   state,
+  threeRequests,
   vectors,
   zstd,
 } from './support.mjs';
@@ -104,13 +109,6 @@ test('a search finds names, values, text and hex', async () => {
   assert.equal((await state()).found, '');
 });
 
-/** Types a query into the search box. */
-async function searchFor(text) {
-  await browser.run(() => document.querySelector('.search input').select());
-  await browser.type(text);
-  return state();
-}
-
 test('a search finds text in decompressed records, and shows it', async () => {
   await browser.open(zstd());
   for (const query of ['temperature', 'TEMPERATURE', '74 65 6d 70 65 72']) {
@@ -136,19 +134,6 @@ test('a search covers all messages of a page', async () => {
   assert.equal((await searchFor('baseOffset')).message, 'ProduceRequest v9');
 });
 
-/** A page with an ApiVersions request, a SASL token, and a Produce request whose batch has a wrong checksum. */
-function threeRequests() {
-  const batch = readFileSync(join(project, 'tests/data/zstd/java-one.batch'));
-  batch[17] ^= 1;
-  const frame = (key, version, body) => {
-    const header = Buffer.from([0, 0, 0, 0, 0, key, 0, version, 0, 0, 0, 7, 0, 1, 0x2a, 0]);
-    header.writeInt32BE(header.length - 4 + body.length);
-    return Buffer.concat([header, body]);
-  };
-  const frames = [frame(18, 3, Buffer.from([1, 1, 0])), frame(36, 2, saslToken(4)), frame(0, 9, produceBody(batch))];
-  return page('three.html', ['explain', '-'], Buffer.concat(frames));
-}
-
 test('the first screen tells of errors and masks in any message, and a mask does not look like data', async () => {
   const url = threeRequests();
   for (const width of [390, 1280]) {
@@ -167,6 +152,33 @@ test('the first screen tells of errors and masks in any message, and a mask does
   assert.match(card, /masked/);
   await browser.point(await row('client_id'), 'left');
   assert.equal((await state()).lit, '00 01 2a', 'a real star');
+});
+
+test('the totals of a message include the batches that have no rows, and old formats', async () => {
+  const totals = async (body) => {
+    await browser.open(page('totals.html', ['explain', '--request', 'Produce', '--version', '9', '--body', '-'], body));
+    return browser.run(() => Array.from(document.querySelectorAll('.facts dd'), (it) => +it.textContent).slice(-2));
+  };
+  const pair = batch(Array(2).fill(['k', 'v']));
+  const topicData = [{ name: 't', partitionData: Array(1200).fill({ records: pair.toString('base64') }) }];
+  const body = kafkaView(['encode', 'ProduceRequest', '--version', '9'], JSON.stringify({ topicData }));
+  assert.deepEqual(await totals(body), [1200, 2400]);
+  assert.deepEqual(await totals(produceBody(Buffer.concat(Array(10001).fill(pair)))), [10001, 20002]);
+  assert.deepEqual(await totals(produceBody(Buffer.concat([pair, pair, pair])).subarray(0, -8)), [2, 4], 'cut off');
+  for (const codec of ['none', 'gzip']) {
+    const isOld = ({ expect }) => expect.batches[0]?.magic === 1 && expect.batches[0].codec === codec;
+    const { hex, expect } = vectors('records/batches.jsonl').find(isOld);
+    const expected = [expect.batches.length, expect.batches.flatMap(({ records }) => records).length];
+    assert.deepEqual(await totals(produceBody(Buffer.from(hex, 'hex'))), expected, codec);
+  }
+});
+
+test('a message counts the errors that it does not list', async () => {
+  const damaged = batch([['k', 'v']]);
+  damaged[17] ^= 1;
+  await browser.open(produce(Buffer.concat(Array(25).fill(damaged))));
+  const errors = await browser.run(() => Array.from(document.querySelectorAll('.error'), (it) => it.textContent));
+  assert.deepEqual(errors.slice(20), ['and 5 more errors']);
 });
 
 test('an error in compressed records links to their batch', async () => {

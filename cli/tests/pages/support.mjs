@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, beforeEach } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { Browser } from './browser.mjs';
 
 export const project = new URL('../../../', import.meta.url).pathname;
@@ -69,6 +70,36 @@ export const oneLargeField = (size) => page('token.html', explainToken, saslToke
 export const zstdFile = join(project, 'tests/data/zstd/share-fetch-response.bin');
 export const zstd = () => page('zstd.html', ['explain', '--response', 'ShareFetch', '--version', '1', zstdFile]);
 
+/** A batch of magic 2 with records of the form `[key, value, headers]`. */
+export function batch(records, { isCompressed = false } = {}) {
+  const varint = (number) => {
+    const bytes = [];
+    for (var rest = number < 0 ? 1 : 2 * number; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
+    return Buffer.from([...bytes, rest]);
+  };
+  const sized = (bytes) =>
+    bytes === null ? varint(-1) : Buffer.concat([varint(Buffer.byteLength(bytes)), Buffer.from(bytes)]);
+  const record = ([key, value, headers = []], i) => {
+    const fields = [Buffer.from([0, 0]), varint(i), sized(key), sized(value), varint(headers.length)];
+    return sized(Buffer.concat([...fields, ...headers.flat().map(sized)]));
+  };
+  const payload = Buffer.concat(records.map(record));
+  const bytes = Buffer.concat([Buffer.alloc(61), isCompressed ? gzipSync(payload) : payload]);
+  bytes.writeInt32BE(bytes.length - 12, 8);
+  bytes[16] = 2;
+  bytes[22] = Number(isCompressed);
+  bytes.writeInt32BE(records.length - 1, 23);
+  bytes.fill(0xff, 43, 57);
+  bytes.writeInt32BE(records.length, 57);
+  let crc = -1;
+  for (const byte of bytes.subarray(21)) {
+    crc ^= byte;
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
+  }
+  bytes.writeInt32BE(~crc, 17);
+  return bytes;
+}
+
 /** The body of a Produce request with these batches. */
 export function produceBody(batches) {
   const json = { topicData: [{ name: 't', partitionData: [{ records: batches.toString('base64') }] }] };
@@ -78,6 +109,19 @@ export function produceBody(batches) {
 /** The page of that request. */
 export const produce = (batches) =>
   page('produce.html', ['explain', '--request', 'Produce', '--version', '9', '--body', '-'], produceBody(batches));
+
+/** A page with an ApiVersions request, a SASL token, and a Produce request whose batch has a wrong checksum. */
+export function threeRequests() {
+  const batch = readFileSync(join(project, 'tests/data/zstd/java-one.batch'));
+  batch[17] ^= 1;
+  const frame = (key, version, body) => {
+    const header = Buffer.from([0, 0, 0, 0, 0, key, 0, version, 0, 0, 0, 7, 0, 1, 0x2a, 0]);
+    header.writeInt32BE(header.length - 4 + body.length);
+    return Buffer.concat([header, body]);
+  };
+  const frames = [frame(18, 3, Buffer.from([1, 1, 0])), frame(36, 2, saslToken(4)), frame(0, 9, produceBody(batch))];
+  return page('three.html', ['explain', '-'], Buffer.concat(frames));
+}
 
 /** The lines of a file in `tests/data`. */
 export const vectors = (file) =>
@@ -115,9 +159,17 @@ export const state = () =>
       path: texts('.path button'),
       card: texts('.details').join(),
       found: texts('.search output').join(),
+      gaps: texts('.gaps').join(),
       focused: document.activeElement.querySelector('.name')?.textContent ?? document.activeElement.className,
     };
   });
+
+/** Types a query into the search box. */
+export async function searchFor(text) {
+  await browser.run(() => document.querySelector('.search input').select());
+  await browser.type(text);
+  return state();
+}
 
 /** A selector for the row of a field. */
 export const row = (name, index = 0) =>

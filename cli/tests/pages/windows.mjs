@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { browser, button, captured, isInView, oneLargeField, row, site, state } from './support.mjs';
+import { browser, button, captured, isInView, oneLargeField, row, site, state, threeRequests } from './support.mjs';
 
 /** The middle of a byte in the grid, without scrolling. */
 const placeOfByte = (offset) =>
@@ -181,6 +181,51 @@ test('at each width, names break only between their words, and nothing is wider 
         };
       });
       assert.deepEqual([broken.flat(), overflow], [[], 0], `${name} at ${width} pixels`);
+    }
+  }
+});
+
+/** Phones, tablets, laptops and a desktop, upright and on their side. */
+const SIZES = [
+  [320, 570],
+  [390, 720],
+  [720, 390],
+  [800, 1100],
+  [930, 430],
+  [1024, 500],
+  [1110, 600],
+  [1366, 650],
+  [1920, 1000],
+];
+
+test('at each size, the list of messages fits, and nothing covers it', async () => {
+  const url = threeRequests();
+  for (const size of SIZES) {
+    await browser.resize(...size);
+    await browser.open(url);
+    await browser.point('.messages summary', 'left');
+    for (const i of [1, 2, 3]) assert(await isInView(`.messages a:nth-child(${i})`), `${size}: entry ${i}`);
+    assert.equal(await browser.run(() => document.documentElement.scrollWidth), size[0]);
+    await browser.press('Escape');
+    assert(!(await isInView('.messages a')), `${size}: Escape closes the list`);
+  }
+});
+
+test('at each size, a click on a byte or a field shows it, its value and the buttons', async () => {
+  const shown = (selector) => `.message:not([hidden]) ${selector}`;
+  for (const url of [site('ShareFetch-0.html#response'), captured()]) {
+    for (const size of SIZES) {
+      await browser.resize(...size);
+      for (const target of [shown('b[data-from="4"]'), shown('.field[data-row="12"] .name')]) {
+        await browser.open(url);
+        await browser.run((wanted) => document.querySelector(wanted).scrollIntoView({ block: 'nearest' }), target);
+        const { x, y } = await browser.run((it) => document.querySelector(it).getBoundingClientRect().toJSON(), target);
+        await browser.drag([{ x: x + 8, y: y + 8 }]);
+        const buttons = await Promise.all(['← Previous', 'Copy link'].map(button));
+        for (const selector of [target, shown('.details h2'), ...buttons]) {
+          assert(await isInView(selector), `${size}: ${selector} after a click on ${target} in ${url}`);
+        }
+      }
     }
   }
 });

@@ -1,15 +1,10 @@
 // The bytes that rows describe.
 
-/** Bytes as a string with one character per byte. */
-const binary = (bytes) => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
-const lowerAscii = (text) => text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
-
 /** The bytes of a message, or the decompressed records of a batch. The first one has the offset `start`. */
 class Bytes {
   #values;
   #owners;
   #masked;
-  #lower;
 
   /** `rows` are those of the whole message. `outer` is the row around the bytes. */
   constructor(base64, start, rows, outer) {
@@ -58,19 +53,20 @@ class Bytes {
     return row;
   }
 
-  /** Calls `found` with each range that equals a query as text, in either case, or as hex. */
-  find(query, found) {
-    const search = (content, pattern) => {
-      if (pattern.length < 2) return;
-      for (let at = content.indexOf(pattern); at >= 0; at = content.indexOf(pattern, at + 1)) {
-        found(this.start + at, this.start + at + pattern.length);
-      }
-    };
-    this.#lower ??= lowerAscii(this.binary);
-    search(this.#lower, lowerAscii(binary(new TextEncoder().encode(query))));
-    if (/^(0x)?([0-9a-f]{2} ?)+$/i.test(query)) {
-      const pairs = query.replace(/^0x| /gi, '').match(/../g);
-      search(this.binary, binary(pairs.map((pair) => parseInt(pair, 16))));
+  /** The signed varint at an offset, and the offset of its end. */
+  varint(at) {
+    const bytes = this.slice(at, at + 10);
+    const size = bytes.findIndex((byte) => byte < 0x80) + 1;
+    const zigzag = bytes.subarray(0, size).reduceRight((sum, byte) => sum * 0x80 + (byte & 0x7f), 0);
+    return { value: zigzag % 2 ? -(zigzag + 1) / 2 : zigzag / 2, end: at + size };
+  }
+
+  /** Calls `found` with each range that matches a query. It returns the offset at which the search continues. */
+  find({ pattern }, found) {
+    pattern.lastIndex = 0;
+    for (let match = pattern.exec(this.binary); match; match = pattern.exec(this.binary)) {
+      const from = this.start + match.index;
+      pattern.lastIndex = found({ from, to: from + match[0].length }) - this.start;
     }
   }
 }

@@ -5,15 +5,16 @@ const HELP =
   'Its place, its bytes and its meaning appear here. Click to select it. Drag over bytes to select some of them. ' +
   'Arrow keys move through bytes and fields, and / starts a search.';
 
-/** The number of bytes in an explanation: in hex, as text, and as text before a match. */
+/** The number of bytes that an explanation shows in hex. */
 const MOST_BYTES = 48;
-const MOST_CHARACTERS = 160;
-const BEFORE_MATCH = 24;
 
-/** The explanation of a view. In a narrow window, the styles dock it at the bottom, where it is open or closed. */
+/**
+ * The explanation of a view. In a small window, the styles dock it at the bottom, where it is open or closed. Its text may
+ * preview what the pointer hovers over, but its buttons always act on the selection.
+ */
 class Card {
-  /** The selection that the card explains. */
-  #explained;
+  /** The selection that the text is about. */
+  #described;
 
   constructor(view) {
     this.view = view;
@@ -24,13 +25,15 @@ class Card {
     const button = (text, onclick) => element('button', { onclick }, text);
     this.copyHex = button('Copy hex', () => this.#copyHex());
     this.copyJson = button('Copy JSON', () => this.#copyJson());
-    this.copyLink = button('Copy link', () => copyText(view.address(this.#explained), this.copyLink));
-    const steps = [button('← Previous', () => view.step(-1)), button('Next →', () => view.step(1))];
+    this.copyLink = button('Copy link', () => copyText(view.address(view.selection), this.copyLink));
+    this.showText = button('Show text', () => this.#showText());
+    const steps = [button('← Previous', () => view.step(-1)), button('Next →', () => view.step(1)), this.showText];
     const copies = [this.copyHex, this.copyJson, this.copyLink];
     this.tools = element('div', { class: 'tools' }, element('div', {}, ...steps), element('div', {}, ...copies));
     const close = element('button', { class: 'close', 'aria-label': 'Close', onclick: () => view.closeCard() }, '×');
     const attributes = { class: 'details', 'aria-label': 'Explanation' };
     this.element = element('section', attributes, close, this.content, this.notice, this.tools);
+    this.element.addEventListener('focusin', () => view.point());
   }
 
   get isDocked() {
@@ -47,24 +50,41 @@ class Card {
     return this.isDocked && height ? top : innerHeight;
   }
 
-  explain(selection) {
-    const { row, from, to, absent } = selection;
+  /** Explains the view's selection. */
+  explain() {
+    const { selection } = this.view;
+    const { row, absent } = selection;
     const hadFocus = this.content.contains(document.activeElement);
-    const isPart = this.message.isPart(selection);
-    this.#explained = selection;
     this.notice.replaceChildren();
-    this.tools.hidden = !row.parent && from === to;
+    this.tools.hidden = isNothing(selection);
     this.copyHex.disabled = Boolean(absent);
-    this.copyJson.disabled = Boolean(absent) || isPart || !hasJson(row);
-    if (this.tools.hidden) {
+    this.showText.disabled = Boolean(absent);
+    this.copyJson.disabled = Boolean(absent) || this.message.isPart(selection) || !hasJson(row);
+    this.#describe(selection);
+    if (hadFocus) this.content.querySelector('.path > :last-child')?.focus({ preventScroll: true });
+  }
+
+  /**
+   * Describes what the pointer hovers over, or else the selection. A docked card does not follow the pointer, because it
+   * could cover it. Neither does a card that the keyboard is using.
+   */
+  preview(pointed) {
+    const isFree = !this.isDocked && !this.element.querySelector(':focus-visible');
+    const selection = (isFree && pointed) || this.view.selection;
+    if (selection !== this.#described) this.#describe(selection);
+  }
+
+  #describe(selection) {
+    const { row, absent } = selection;
+    this.#described = selection;
+    if (isNothing(selection)) {
       this.content.replaceChildren(element('h2', {}, 'Point at a byte or a field'), element('p', {}, HELP));
     } else if (absent) {
       this.#draw(row, this.#describeAbsent(absent));
     } else {
-      this.#draw(row, isPart ? this.#describePart(selection) : this.#describeRow(selection));
+      this.#draw(row, this.message.isPart(selection) ? this.#describePart(selection) : this.#describeRow(selection));
     }
     this.content.scrollTop = 0;
-    if (hadFocus) this.content.querySelector('.path > :last-child')?.focus({ preventScroll: true });
   }
 
   #draw(row, { title, about, facts }) {
@@ -83,11 +103,11 @@ class Card {
     );
   }
 
-  #describeRow({ row, match }) {
+  #describeRow(selection) {
+    const { row } = selection;
     const { value, prefix } = splitValue(row.value);
     const facts = {
-      // The grid does not show decompressed records.
-      text: row.isInner && row.source && row.kind !== 'record' && excerpt(row, match),
+      text: this.#excerpt(selection),
       type: [row.kind, prefix].filter(Boolean).join(', '),
       ...this.#bytesFacts(row, row),
       schema: this.view.schema.facts(this.message.path(row).map(({ name }) => name)),
@@ -95,14 +115,23 @@ class Card {
     return { title: value || row.name, about: row.about, facts };
   }
 
-  #describePart({ row, from, to }) {
+  #describePart(selection) {
+    const { row, from, to } = selection;
     // The row that counts the hidden elements of a list has no name of its own.
-    const { name } = /^and \d+ more$/.test(row.name) ? row.parent : row;
+    const { name } = row.unlisted ? row.parent : row;
     return {
       title: `${count(to - from, 'byte')} of ${name}`,
       about: '',
-      facts: this.#bytesFacts(row, { from, to }),
+      facts: { text: this.#excerpt(selection), ...this.#bytesFacts(row, { from, to }) },
     };
+  }
+
+  /** More of a value that the tree shortens, or the text around a match. */
+  #excerpt(selection) {
+    const { row, match } = selection;
+    if (!row.source || !(match || row.value.includes('…'))) return '';
+    const contents = this.message.contentsOf(selection);
+    return contents.map((content) => content.excerpt(match)).join(' = ');
   }
 
   #describeAbsent(name) {
@@ -125,41 +154,57 @@ class Card {
     };
   }
 
+  #showText() {
+    const { selection } = this.view;
+    const { row, match } = selection;
+    const path = this.message.path(row).slice(-2);
+    const title = path.map(({ name }) => name).join(' › ') || row.name;
+    if (row.source) openReader(title, this.message.contentsOf(selection), match);
+    else this.notice.replaceChildren('Not shown: the page leaves out these bytes because of their size.');
+  }
+
   #copyHex() {
-    const { row } = this.#explained;
-    const { from, to } = row.isInner ? row : this.#explained;
+    const { selection } = this.view;
+    const { row } = selection;
+    const { from, to } = row.isInner ? row : selection;
     if (row.source) copyText(Array.from(row.source.slice(from, to), (byte) => hex(byte)).join(''), this.copyHex);
     else this.notice.replaceChildren('Not copied: the page leaves out these bytes because of their size.');
   }
 
   #copyJson() {
-    const { text, refusal } = jsonOf(this.message, this.#explained.row);
+    const { text, refusal } = jsonOf(this.message, this.view.selection.row);
     if (refusal) this.notice.replaceChildren(...prose(refusal));
     else copyText(text, this.copyJson);
   }
 }
 
-/** The bytes of a row as text, from its start or from shortly before the offset of a match. */
-function excerpt(row, match = row.from) {
-  const from = Math.max(row.from, match - BEFORE_MATCH);
-  const to = Math.min(row.to, from + MOST_CHARACTERS);
-  const text = Array.from(row.source.slice(from, to), graphic).join('');
-  return `${from > row.from ? '…' : ''}${text}${to < row.to ? '…' : ''}`;
-}
+/** Whether a selection is the empty one that a view starts with. */
+const isNothing = ({ row, from, to }) => !row.parent && from === to;
 
-/** Copies a text, and says so on the button. */
+/** Copies a text, and says on the button whether that worked. */
 async function copyText(text, button) {
-  try {
-    await navigator.clipboard.writeText(text);
-  } catch {
-    // Pages from http:// servers have no access to the clipboard.
-    prompt('Copy this text:', text);
-    return;
-  }
+  const isCopied = await writeClipboard(text);
   button.dataset.label ??= button.textContent;
   button.style.minWidth = `${button.getBoundingClientRect().width}px`;
-  button.textContent = 'Copied';
+  button.textContent = isCopied ? 'Copied' : 'Not copied';
   setTimeout(() => {
     button.textContent = button.dataset.label;
   }, 1000);
+}
+
+async function writeClipboard(text) {
+  try {
+    await navigator.clipboard.writeText(text);
+    return true;
+  } catch {
+    // Pages from http:// servers have only the older way.
+    const fill = (event) => {
+      event.clipboardData.setData('text/plain', text);
+      event.preventDefault();
+    };
+    addEventListener('copy', fill);
+    const isCopied = document.execCommand('copy');
+    removeEventListener('copy', fill);
+    return isCopied;
+  }
 }

@@ -1,7 +1,7 @@
 // The fields of a message.
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
-// offset of a text that was found in decompressed records, or `absent`, the name of a field that the message lacks.
+// range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
 
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
@@ -22,7 +22,9 @@ class Message {
       pointer: texts[pointer],
       document: documents[index],
       children: 0,
-      searched: [name, value],
+      // One row stands for the end of a long list. This is the number of elements in it.
+      unlisted: texts[name].startsWith('and ') ? parseInt(texts[name].slice(4)) : 0,
+      searched: [name, kind, about, value],
     }));
     for (const index of damaged) this.rows[index].isDamaged = true;
     this.bytes = new Bytes(bytes, start, this.rows, this.rows[0]);
@@ -34,6 +36,12 @@ class Message {
     }
     this.digits = Math.max(4, hex(this.bytes.end).length);
     this.#connectRows();
+    const summaries = this.rows.filter((row) => row.unlisted);
+    /** The number of elements that have no rows. */
+    this.unlisted = summaries.reduce((sum, row) => sum + row.unlisted, 0);
+    const hasRecords = this.rows.some(({ kind }) => kind === 'records');
+    this.mayHideBatches = hasRecords && summaries.some(({ kind }) => kind === 'batches' || kind === 'elements');
+    this.lacksRecords = this.rows.some((row) => !row.source);
   }
 
   /** Gives each row its parent, its place among its siblings, the index after its last descendant, and its bytes. */
@@ -85,22 +93,49 @@ class Message {
     return children;
   }
 
-  /** Finds a query in names, values and bytes, and returns selections in the order of the rows. Each row is found once. */
-  find(query) {
-    const lower = query.toLowerCase();
-    const isHit = this.texts.map((text) => text.toLowerCase().includes(lower));
-    const isFound = ({ searched: [name, value] }) => isHit[name] || isHit[value];
-    const found = this.rows.map((row) => (isFound(row) ? this.whole(row) : undefined));
-    this.bytes.find(query, (from, to) => {
-      const row = this.bytes.around(from, to);
-      found[row.index] ??= { row, from, to };
-    });
-    for (const records of this.decompressed.values()) {
-      records.find(query, (from, to) => {
-        const row = records.around(from, to);
-        found[row.index] ??= { ...this.whole(row), match: from };
-      });
+  /**
+   * Finds a query in the texts of the rows and in the bytes, and returns selections in the order of the rows. A field is
+   * one match. In elements without rows, each occurrence is one, and takes one from `room.left`.
+   */
+  find(query, room) {
+    const inBytes = new Map();
+    for (const source of [this.bytes, ...this.decompressed.values()]) {
+      source.find(query, (match) => this.#addMatch(inBytes, source, match, room));
     }
-    return found.filter(Boolean);
+    const [isInWords, isInValue] = [query.isInWords, query.isInValue].map((isIn) => {
+      const known = [];
+      return (number) => (known[number] ??= isIn.call(query, this.texts[number]));
+    });
+    const found = [];
+    for (const row of this.rows) {
+      const [name, kind, about, value] = row.searched;
+      const selections = inBytes.get(row);
+      // The message as a whole has no line in the tree.
+      const isShown = row.parent && (isInWords(name) || isInWords(kind) || isInWords(about) || isInValue(value));
+      if (isShown && !(row.unlisted && selections)) found.push(this.whole(row));
+      else if (selections) found.push(...selections);
+    }
+    return found;
+  }
+
+  /** Adds a match to the selections of its row. Returns the offset from which another match would count. */
+  #addMatch(inBytes, source, match, room) {
+    const first = source.at(match.from);
+    const row = source.around(match.from, match.to);
+    if (row.unlisted && --room.left < 0) return row.to;
+    const selection = row.isInner ? { ...this.whole(row), match } : { row, ...match, match };
+    if (!inBytes.has(row)) inBytes.set(row, [selection]);
+    else if (row.unlisted) inBytes.get(row).push(selection);
+    if (row.unlisted) return match.to;
+    // In a field that has been found, only a match that reaches beyond its end can be new.
+    const size = match.to - match.from;
+    return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
+  }
+
+  /** The texts in a selection. A search selects a part of a value, but the value is what the reader wants to see. */
+  contentsOf(selection) {
+    const { row, from, to, match } = selection;
+    const isWhole = !this.isPart(selection) || (match && !row.children);
+    return isWhole ? Content.allOf(row) : [new Content(row.source, from, to)];
   }
 }

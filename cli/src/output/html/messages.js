@@ -6,11 +6,17 @@ const LARGEST_PRINT = 1 << 16;
 /** The messages of a page. Each is read and drawn when it is first needed. */
 class Messages {
   #messages = new Map();
+  #schemas = new Map();
   #timer;
   views = new Map();
 
   constructor(sections) {
     this.sections = sections;
+    for (const schema of document.querySelectorAll('.schema')) {
+      this.#schemas.set(schema.dataset.name, new Schema(schema.querySelector('pre')));
+    }
+    addEventListener('click', ({ target }) => target.closest('.messages summary') || this.#closeList());
+    addEventListener('keydown', ({ key }) => key === 'Escape' && this.#closeList());
     addEventListener('hashchange', () => this.#followAddress());
     addEventListener('resize', () => this.view.grid.layOut());
     addEventListener('beforeprint', () => this.#print(true));
@@ -37,12 +43,28 @@ class Messages {
     for (const reference of document.querySelectorAll('.notes, .schema')) {
       reference.hidden = reference.dataset.name !== section.dataset.name;
     }
-    for (const list of document.querySelectorAll('details.messages')) list.open = false;
+    this.#closeList();
     if (!this.views.has(section)) {
-      this.views.set(section, new View(section, this.messageOf(section), () => this.#updateAddress()));
+      const schema = this.#schemas.get(section.dataset.name) ?? new Schema();
+      this.views.set(section, new View(section, this.messageOf(section), schema, () => this.#updateAddress()));
     }
     this.view = this.views.get(section);
+    this.number = this.sections.indexOf(section);
     this.view.grid.layOut();
+  }
+
+  /** Scrolls to a text outside the trees, after showing a message that it belongs to. */
+  reveal(passage) {
+    const hidden = passage.closest('[hidden]');
+    const isNamed = ({ dataset }) => dataset.name === hidden.dataset.name;
+    if (hidden) this.show(passage.closest('.message') ?? this.sections.find(isNamed));
+    if (!passage.matches('summary')) passage.closest('details')?.setAttribute('open', '');
+    this.view.card.isOpen = false;
+    passage.scrollIntoView({ block: 'center' });
+  }
+
+  #closeList() {
+    document.querySelector('details.messages')?.removeAttribute('open');
   }
 
   #followAddress() {

@@ -23,7 +23,7 @@ input.addEventListener('keydown', (event) => {
   }
 });
 addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.target === input) return;
+  if (event.key !== '/' || event.target === input || document.querySelector('dialog')) return;
   event.preventDefault();
   input.select();
 });

@@ -2,8 +2,8 @@
 
 /** The declaration of a message in Kafka's schema JSON. Each field is a line. */
 class Schema {
-  constructor(name) {
-    const text = document.querySelector(`.schema[data-name="${name}"] pre`);
+  /** `text` is the element with the JSON. Bytes that are not a message have none. */
+  constructor(text) {
     this.declaration = text ? JSON.parse(text.textContent) : {};
     this.lines = (text?.textContent.split('\n') ?? []).map((line) => {
       const [before, name, after = ''] = line.split(/(?<="name": )("\w+")/);

@@ -1,99 +1,144 @@
 // The two searches: in the messages of a page, and in the index of a site. `find` and `enter` return what to show in the box.
 
-/** Searches all messages of a page. */
+/** The texts of a page outside its trees. Each is one match. */
+const PASSAGES = 'main :is(.finding, h1, header p, .facts div, .error, summary, .changes li, tr, .schema pre > span)';
+
+/** The most matches that a search lists in elements without rows. A page may have millions. */
+const MOST_UNLISTED_MATCHES = 10_000;
+
+/** Searches all that a page shows: first the fields of all messages, and then the texts around them. */
 class MessageSearch {
-  /** Each has the number of a message on the page, and a selection in it. */
+  /** Each has the number of a message on the page and a selection in it, or else a passage. */
   #hits = [];
+  /** Whether there are more matches than hits. */
+  #hasMore = false;
+  /** The index of the hit that was shown last, and the selection at that time. */
+  #last;
+  #passages;
 
   constructor(messages) {
     this.messages = messages;
+    this.gaps = element('p', { class: 'gaps', role: 'status' });
+    document.querySelector('.bar').append(this.gaps);
   }
 
-  /** Marks the rows that match, and selects the first match at or after the selection. */
-  find(query) {
+  /** Marks the rows that match, and selects the first of them at or after the selection. */
+  find(text) {
     const { messages } = this;
-    const hitsIn = (section, number) => {
-      const selections = messages.messageOf(section).find(query);
-      return selections.map((selection) => ({ number, selection }));
-    };
-    for (const { selection } of this.#hits) selection.row.isHit = false;
-    this.#hits = query ? messages.sections.flatMap(hitsIn) : [];
-    for (const { selection } of this.#hits) selection.row.isHit = true;
+    const query = new Query(text);
+    const all = text ? messages.sections.map((section) => messages.messageOf(section)) : [];
+    const room = { left: MOST_UNLISTED_MATCHES };
+    const fields = all.flatMap((message, number) => {
+      return message.find(query, room).map((selection) => ({ number, selection }));
+    });
+    for (const { selection } of this.#hits) if (selection) selection.row.isHit = false;
+    for (const { selection } of fields) selection.row.isHit = true;
     for (const view of messages.views.values()) view.tree.lines.redraw();
-    return this.#select(
-      Math.max(
-        0,
-        this.#order().findIndex((order) => order >= 0),
-      ),
-    );
+    this.#hits = text ? fields.concat(this.#findPassages(query)) : [];
+    this.#hasMore = room.left < 0;
+    this.gaps.textContent = this.#describeGaps(all);
+    const next = fields.findIndex((hit) => this.#order(hit) >= 0);
+    return this.#show(Math.max(0, next));
   }
 
-  /** Selects the match after the selection, or before it. */
+  /** Shows the next match or the previous one. If the reader has selected something since, it starts from there. */
   enter(isBackward) {
-    const orders = this.#order();
-    if (isBackward) return this.#select(orders.findLastIndex((order) => order < 0));
-    return this.#select(
-      Math.max(
-        0,
-        orders.findIndex((order) => order > 0),
-      ),
-    );
+    if (this.#last?.selection === this.messages.view.selection) {
+      return this.#show((this.#last.index + (isBackward ? -1 : 1)) % this.#hits.length);
+    }
+    if (isBackward) return this.#show(this.#hits.findLastIndex((hit) => this.#order(hit) < 0));
+    const next = this.#hits.findIndex((hit) => this.#order(hit) > 0);
+    return this.#show(Math.max(0, next));
   }
 
   leave() {
     this.messages.view.focus();
   }
 
-  /** For each hit, a number that is negative if the hit is before the selection, and positive if it is after it. */
-  #order() {
-    const { view, sections } = this.messages;
-    const current = sections.indexOf(view.section);
-    return this.#hits.map(
-      ({ number, selection }) => number - current || selection.row.index - view.selection.row.index,
-    );
+  #findPassages(query) {
+    this.#passages ??= Array.from(document.querySelectorAll(PASSAGES), (passage) => {
+      return { passage, text: passage.textContent };
+    });
+    return this.#passages.filter(({ text }) => query.isInWords(text));
   }
 
-  /** Selects a hit. The index -1 means the last one. */
-  #select(index) {
+  /** Says what the search of some messages has not covered. The text is empty if it has covered everything. */
+  #describeGaps(all) {
+    const unlisted = all.reduce((sum, message) => sum + message.unlisted, 0);
+    const gaps = [
+      unlisted && `The tree leaves out ${count(unlisted, 'element')}, where only the bytes are searched.`,
+      all.some((message) => message.mayHideBatches) && 'Batches among them are not decompressed.',
+      this.#hasMore && `The search stops after ${MOST_UNLISTED_MATCHES.toLocaleString('en')} matches there.`,
+      all.some((message) => message.lacksRecords) && 'The page leaves out some decompressed records.',
+    ].filter(Boolean);
+    return gaps.length ? `The count may be incomplete. ${gaps.join(' ')}` : '';
+  }
+
+  /** A number that is negative if a hit is before the selection, and positive if it is after it. */
+  #order({ number, selection }) {
+    const { view, number: current } = this.messages;
+    return selection ? number - current || selection.row.index - view.selection.row.index : 1;
+  }
+
+  /** Shows a hit. The index -1 means the last one. */
+  #show(index) {
     const { messages } = this;
     const hit = this.#hits.at(index);
+    document.querySelector('.match')?.classList.remove('match');
+    this.#last = undefined;
     if (!hit) return '0 of 0';
-    const section = messages.sections[hit.number];
-    if (section !== messages.view.section) messages.show(section);
-    messages.view.select(hit.selection);
-    return `${this.#hits.indexOf(hit) + 1} of ${this.#hits.length}`;
+    if (hit.passage) {
+      messages.reveal(hit.passage);
+      hit.passage.classList.add('match');
+    } else {
+      if (hit.number !== messages.number) messages.show(messages.sections[hit.number]);
+      messages.view.select(hit.selection);
+    }
+    this.#last = { index: this.#hits.indexOf(hit), selection: messages.view.selection };
+    return `${this.#last.index + 1} of ${this.#hits.length}${this.#hasMore ? '+' : ''}`;
   }
 }
 
-/** Searches the APIs by key, by name, by the names of their messages, and by their fields. */
+/** Searches the APIs by key, name, message, field and description. A version may follow each of them. */
 class ApiSearch {
   /** The address of the best match. */
   #best;
 
   constructor(rows) {
     this.apis = rows.map((row) => {
-      const { textContent, href } = row.querySelector('th a');
-      const name = textContent.toLowerCase();
-      const addresses = new Map([
-        [row.dataset.key, href],
-        [name, href],
-        [`${name}request`, `${href}#request`],
-        [`${name}response`, `${href}#response`],
+      const link = row.querySelector('th a');
+      const name = link.textContent.toLowerCase();
+      // The exact names, and the message that each opens.
+      const hashes = new Map([
+        [row.dataset.key, ''],
+        [name, ''],
+        [`${name}request`, '#request'],
+        [`${name}response`, '#response'],
       ]);
-      return { row, href, name, addresses, fields: row.dataset.names.toLowerCase() };
+      const versions = new Map(Array.from(row.querySelectorAll('.versions a'), (to) => [Number(to.textContent), to]));
+      return { row, link, name, hashes, versions, about: row.querySelector('th p').textContent };
     });
   }
 
-  /** Shows the APIs that match. Ignores case and the separators between words. */
+  /** Shows the APIs that match. A number at the end is a version, unless the whole text is a key. */
   find(text) {
-    const query = text.toLowerCase().replace(/[\s_-]/g, '');
-    const isExact = ({ addresses }) => addresses.has(query);
-    const isInName = ({ name }) => `${name}request ${name}response`.includes(query);
-    const isInField = ({ fields }) => fields.includes(query);
-    const found = [isExact, isInName, isInField].flatMap((matches) => this.apis.filter(matches));
-    for (const api of this.apis) api.row.hidden = !found.includes(api);
-    this.#best = found[0]?.addresses.get(query) ?? found[0]?.href;
-    return count(new Set(found).size, 'API');
+    const isKey = this.apis.some(({ row }) => row.dataset.key === text);
+    const [, words = text, version] = (!isKey && /^(.*?)[\s_-]*(?:v|version)? ?(\d+)$/i.exec(text)) || [];
+    const query = new Query(words);
+    const linkOf = (api) => (version ? api.versions.get(Number(version)) : api.link);
+    const ranks = [
+      ({ hashes }) => hashes.has(query.name),
+      ({ name }) => query.isInWords(`${name}request,${name}response`),
+      ({ row }) => query.isInWords(row.dataset.names),
+      ({ about }) => query.isInWords(about),
+    ];
+    const found = new Set(ranks.flatMap((matches) => this.apis.filter(linkOf).filter(matches)));
+    const [best] = found;
+    for (const api of this.apis) api.row.hidden = !found.has(api);
+    document.querySelector('.match')?.classList.remove('match');
+    if (best && text) linkOf(best).classList.add('match');
+    this.#best = best && linkOf(best).href + (best.hashes.get(query.name) ?? '');
+    return count(found.size, 'API');
   }
 
   /** Opens the best match. */
@@ -103,6 +148,6 @@ class ApiSearch {
   }
 
   leave() {
-    this.apis[0].row.querySelector('th a').focus({ preventScroll: true });
+    this.apis[0].link.focus({ preventScroll: true });
   }
 }

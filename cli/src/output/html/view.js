@@ -6,11 +6,11 @@ class View {
   #pane;
 
   /** `onSelect` is called after each change of the selection. */
-  constructor(section, message, onSelect) {
+  constructor(section, message, schema, onSelect) {
     this.section = section;
     this.message = message;
     this.onSelect = onSelect;
-    this.schema = new Schema(section.dataset.name);
+    this.schema = schema;
     // The initial selection is empty. Its row is the whole message, which has no line in the tree.
     this.selection = { row: message.rows[0], from: message.bytes.start, to: message.bytes.start };
     this.grid = new Grid(this);
@@ -25,7 +25,7 @@ class View {
     section.querySelector('.data').after(panes);
     this.grid.layOut();
     this.tree.layOut();
-    this.card.explain(this.selection);
+    this.card.explain();
     this.#linkErrors();
   }
 
@@ -42,9 +42,11 @@ class View {
     const { row, absent } = selection;
     const old = this.selection;
     this.point();
+    // The panes fit below the bar, whose height depends on how it wraps.
+    this.section.style.setProperty('--covered', `${document.querySelector('.bar').offsetHeight}px`);
     this.selection = selection;
     this.#pane = pane ?? this.#pane;
-    this.card.explain(selection);
+    this.card.explain();
     this.card.isOpen = true;
     this.grid.showSelection(old);
     this.tree.showSelection();
@@ -55,12 +57,16 @@ class View {
     this.onSelect();
   }
 
-  /** Scrolls until neither the bar nor the card covers the selection. Only the grid can show a part of a field. */
+  /**
+   * Scrolls until the card and the selection are in the window, and neither the bar nor the card covers the selection. Only
+   * the grid can show a part of a field.
+   */
   #scrollWindow() {
     const pane = this.message.isPart(this.selection) ? this.grid : this.#pane;
-    const place = pane.reveal()?.getBoundingClientRect();
-    const top = Math.max(0, document.querySelector('.bar').getBoundingClientRect().bottom);
-    if (place) scrollBy(0, distanceInto(place, top + 8, this.card.coversFrom - 8));
+    for (const wanted of [!this.card.isDocked && this.card.element, pane.reveal()].filter(Boolean)) {
+      const top = Math.max(0, document.querySelector('.bar').getBoundingClientRect().bottom);
+      scrollBy(0, distanceInto(wanted.getBoundingClientRect(), top + 8, this.card.coversFrom - 8));
+    }
   }
 
   /** Selects what the parameters `at` and `field` of an address name. */
@@ -81,14 +87,14 @@ class View {
     if (rows[at]) this.select(this.message.whole(rows[at]));
   }
 
-  /** Points at a possible selection, or at nothing. A docked card does not follow, because it could cover the pointer. */
+  /** Points at a possible selection, or at nothing. */
   point(pointed) {
     const old = this.pointed;
     if (['row', 'from', 'to'].every((key) => pointed?.[key] === old?.[key])) return;
     this.pointed = pointed;
     this.tree.showPointed(old);
     this.grid.redraw(old, pointed);
-    if (!this.card.isDocked) this.card.explain(pointed ?? this.selection);
+    this.card.preview(pointed);
   }
 
   closeCard() {

@@ -1,0 +1,107 @@
+// Tests that a search covers all that a page shows, or says that it does not.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SHIFT } from './browser.mjs';
+import { batch, browser, captured, isInView, produce, row, searchFor, site, state } from './support.mjs';
+
+test('a search counts and visits the matches in records that have no rows, and says what it leaves out', async () => {
+  const records = Array.from({ length: 1500 }, (_, i) => ['k', i >= 1000 && i % 5 === 0 ? `Nädel ${i}` : `hay ${i}`]);
+  for (const isCompressed of [false, true]) {
+    await browser.open(produce(batch(records, { isCompressed })));
+    const { found, card, gaps } = await searchFor('NÄDEL');
+    assert.equal(found, '1 of 100');
+    assert.match(card, /Nädel 1000/);
+    assert.match(gaps, /may be incomplete.* 500 elements/);
+    assert(await isInView('.gaps'));
+    await browser.press('Enter');
+    assert.equal((await state()).found, '2 of 100');
+    await browser.press('Enter', SHIFT);
+    await browser.press('Enter', SHIFT);
+    assert.equal((await state()).found, '100 of 100');
+    assert.match((await state()).card, /Nädel 1495/);
+    assert.equal((await searchFor('ä')).found, '1 of 100');
+    await browser.press('Escape');
+    assert.equal((await state()).gaps, '');
+  }
+});
+
+test('a search says when it stops counting, and finds one character deep in a value', async () => {
+  await browser.open(produce(batch(Array.from({ length: 1500 }, () => ['k', 'needle'.repeat(30)]))));
+  const { found, gaps } = await searchFor('needle');
+  assert.equal(found, '1 of 11000+');
+  assert.match(gaps, /stops after 10,000 matches/);
+
+  await browser.open(produce(batch([['k', `${'x'.repeat(500)}~`]], { isCompressed: true })));
+  const { selected, gaps: none } = await searchFor('xx~');
+  assert.deepEqual([selected, none], ['value', '']);
+  await browser.point(await row('key'), 'left');
+  assert.equal((await searchFor('~')).selected, 'value');
+});
+
+test('a search finds both forms of a topic ID, types, and names in any spelling', async () => {
+  await browser.open(captured());
+  const line = await browser.run((wanted) => document.querySelector(wanted).innerText, await row('TopicId'));
+  const ids = [/[\da-f-]{36}/.exec(line)[0], /prints it as (\S+)/.exec(line)[1]];
+  for (const [query, expected] of [
+    ...ids.map((id) => [id, 'TopicId']),
+    ['delivery_count', 'DeliveryCount'],
+    ['correlationId', 'correlation_id'],
+    ['varlong', 'timestampDelta'],
+    ['acquisition lock timeout ms', 'AcquisitionLockTimeoutMs'],
+  ]) {
+    const { found, selected } = await searchFor(query);
+    assert.deepEqual([found !== '0 of 0', selected], [true, expected], query);
+  }
+  assert.equal((await searchFor('valuenumber')).found, '0 of 0', 'the separators in a value count');
+});
+
+test('a search finds the errors, changes and schemas around the trees, and shows them', async () => {
+  for (const size of [
+    [390, 720],
+    [1366, 650],
+  ]) {
+    await browser.resize(...size);
+    await browser.open(site('ShareFetch-1.html'));
+    const { found, message } = await searchFor('SHARE_SESSION_NOT_FOUND');
+    assert.match(found, /^1 of /);
+    assert.equal(message, 'ShareFetchResponse v1');
+    assert(await isInView('.notes .match code'));
+
+    const visited = new Set();
+    const total = Number((await searchFor('AcquisitionLock')).found.split(' of ')[1]);
+    for (let i = 0; i < total; i++) {
+      await browser.press('Enter');
+      const place = await browser.run(() => {
+        const match = document.querySelector('.match');
+        const { top, bottom } = match?.getBoundingClientRect() ?? {};
+        return top > 0 && bottom < innerHeight ? match.closest('details')?.className : 'elsewhere';
+      });
+      visited.add(place);
+    }
+    assert(visited.has('changes') && visited.has('schema'), [...visited].join());
+  }
+});
+
+test('the index finds a version of an API', async () => {
+  for (const [query, expected] of [
+    ['ShareFetch 0', 'ShareFetchRequest v0'],
+    ['OffsetFetch v9', 'OffsetFetchRequest v9'],
+    ['fetchV12', 'FetchRequest v12'],
+    ['share fetch response version 1', 'ShareFetchResponse v1'],
+    ['Metadata-4', 'MetadataRequest v4'],
+    ['1 12', 'FetchRequest v12'],
+    ['12', 'HeartbeatRequest v4'],
+  ]) {
+    await browser.open(site('index.html'));
+    assert.notEqual((await searchFor(query)).found, '0 APIs', query);
+    const loaded = browser.nextLoad();
+    await browser.press('Enter');
+    await loaded;
+    assert.equal((await state()).message, expected);
+  }
+  await browser.open(site('index.html'));
+  assert.equal((await searchFor('ShareFetch 99')).found, '0 APIs');
+  const about = await browser.run(() => document.querySelector('.apis th p').textContent);
+  assert.equal((await searchFor(about)).found, '1 API');
+});
