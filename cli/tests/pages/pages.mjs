@@ -96,12 +96,12 @@ test('a search finds names, values, text and hex', async () => {
     return state();
   };
   let { found, selected } = await search('leaderEpoch');
-  assert.deepEqual([found, selected], ['1 of 2', 'LeaderEpoch']);
+  assert.deepEqual([found, selected], ['2 of 6', 'LeaderEpoch'], 'a name is better than the earlier weak match');
   await browser.press('Enter');
   ({ found, selected } = await state());
-  assert.deepEqual([found, selected], ['2 of 2', 'partitionLeaderEpoch']);
+  assert.deepEqual([found, selected], ['3 of 6', 'partitionLeaderEpoch']);
   await browser.press('Enter', SHIFT);
-  assert.equal((await state()).found, '1 of 2');
+  assert.equal((await state()).found, '2 of 6');
   assert.equal((await search('number 5')).title, '"value number 5"');
   assert.equal((await search('3a 98')).selected, 'AcquisitionLockTimeoutMs');
   assert.equal((await search('no such field')).found, '0 of 0');
@@ -121,9 +121,9 @@ test('a search finds text in decompressed records, and shows it', async () => {
 test('a search covers all messages of a page', async () => {
   await browser.open(site('ShareFetch-1.html'));
   let { found, message, selected } = await searchFor('AcquisitionLock');
-  assert.deepEqual([found, message, selected], ['1 of 1', 'ShareFetchResponse v1', 'AcquisitionLockTimeoutMs']);
+  assert.deepEqual([found, message, selected], ['1 of 4', 'ShareFetchResponse v1', 'AcquisitionLockTimeoutMs']);
   await browser.follow('.messages a[href="#request"]');
-  assert.equal((await state()).found, '1 of 1');
+  assert.equal((await state()).found, '1 of 4');
   await searchFor('correlation_id');
   for (const expected of ['2 of 2 ShareFetchResponse v1', '1 of 2 ShareFetchRequest v1']) {
     await browser.press('Enter');

@@ -74,8 +74,11 @@ test('at each width, the card does not get under a mouse that hovers over bytes'
   for (const width of [800, 1000]) {
     await browser.resize(width, 720);
     await browser.open(url);
+    await browser.resize(width, Math.round((await placeOfByte(0x30)).y) + 30);
+    await browser.settle();
+    // In a lower window, the grid shows fewer lines.
+    await browser.run(() => messages.view.grid.lines.drawn(0x30 / messages.view.grid.width).scrollIntoView(false));
     const place = await placeOfByte(0x30);
-    await browser.resize(width, Math.round(place.y) + 30);
     for (let i = 0; i < 4; i++) {
       await browser.hover({ ...place, x: place.x + (i % 2) });
       await browser.settle();

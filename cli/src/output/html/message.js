@@ -2,6 +2,7 @@
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
 // range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
+// `isWeak` says that a search has found only the type or the description of the row.
 
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
@@ -106,14 +107,15 @@ class Message {
       const known = [];
       return (number) => (known[number] ??= isIn.call(query, this.texts[number]));
     });
-    const found = [];
-    for (const row of this.rows) {
+    // The first row is the message as a whole, which has no line in the tree. Only its bytes can match.
+    const found = inBytes.get(this.rows[0]) ?? [];
+    for (const row of this.rows.slice(1)) {
       const [name, kind, about, value] = row.searched;
       const selections = inBytes.get(row);
-      // The message as a whole has no line in the tree.
-      const isShown = row.parent && (isInWords(name) || isInWords(kind) || isInWords(about) || isInValue(value));
-      if (isShown && !(row.unlisted && selections)) found.push(this.whole(row));
-      else if (selections) found.push(...selections);
+      const isNamed = isInWords(name) || isInValue(value);
+      if (selections && (row.unlisted || !isNamed)) found.push(...selections);
+      else if (isNamed) found.push(this.whole(row));
+      else if (isInWords(kind) || isInWords(about)) found.push({ ...this.whole(row), isWeak: true });
     }
     return found;
   }

@@ -18,7 +18,7 @@ class Messages {
     addEventListener('click', ({ target }) => target.closest('.messages summary') || this.#closeList());
     addEventListener('keydown', ({ key }) => key === 'Escape' && this.#closeList());
     addEventListener('hashchange', () => this.#followAddress());
-    addEventListener('resize', () => this.view.grid.layOut());
+    addEventListener('resize', () => this.view.layOut());
     addEventListener('beforeprint', () => this.#print(true));
     addEventListener('afterprint', () => this.#print(false));
     this.#followAddress();
@@ -50,7 +50,7 @@ class Messages {
     }
     this.view = this.views.get(section);
     this.number = this.sections.indexOf(section);
-    this.view.grid.layOut();
+    this.view.layOut();
   }
 
   /** Scrolls to a text outside the trees, after showing a message that it belongs to. */

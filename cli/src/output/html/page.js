@@ -11,6 +11,7 @@ const input = document.querySelector('.search input');
 const output = document.querySelector('.search output');
 const tell = (result) => {
   output.textContent = input.value.trim() ? result : '';
+  input.style.setProperty('--result', output.textContent.length);
 };
 input.addEventListener('input', () => tell(search.find(input.value.trim())));
 input.addEventListener('keydown', (event) => {

@@ -22,7 +22,7 @@ class MessageSearch {
     document.querySelector('.bar').append(this.gaps);
   }
 
-  /** Marks the rows that match, and selects the first of them at or after the selection. */
+  /** Marks the rows that match, and selects the first of them from the selection on. It prefers those that are not weak. */
   find(text) {
     const { messages } = this;
     const query = new Query(text);
@@ -37,8 +37,10 @@ class MessageSearch {
     this.#hits = text ? fields.concat(this.#findPassages(query)) : [];
     this.#hasMore = room.left < 0;
     this.gaps.textContent = this.#describeGaps(all);
-    const next = fields.findIndex((hit) => this.#order(hit) >= 0);
-    return this.#show(Math.max(0, next));
+    const strong = fields.filter(({ selection }) => !selection.isWeak);
+    const candidates = strong.length ? strong : fields;
+    const first = candidates.find((hit) => this.#order(hit) >= 0) ?? candidates[0];
+    return this.#show(first ? fields.indexOf(first) : 0);
   }
 
   /** Shows the next match or the previous one. If the reader has selected something since, it starts from there. */

@@ -20,13 +20,25 @@ class View {
     this.status = element('p', { class: 'hidden', role: 'status' });
     const left = element('div', { class: 'left' }, this.grid.legend, this.grid.element, this.card.element, this.status);
     const right = element('div', { class: 'right' }, this.tree.tools, this.tree.element);
-    const panes = element('div', { class: 'panes' }, left, right);
-    panes.addEventListener('keydown', ({ key }) => key === 'Escape' && this.closeCard());
-    section.querySelector('.data').after(panes);
-    this.grid.layOut();
+    this.panes = element('div', { class: 'panes' }, left, right);
+    this.panes.addEventListener('keydown', ({ key }) => key === 'Escape' && this.closeCard());
+    section.querySelector('.data').after(this.panes);
+    this.layOut();
     this.tree.layOut();
     this.card.explain();
     this.#linkErrors();
+  }
+
+  /** Fits the panes to the window. */
+  layOut() {
+    this.panes.style.setProperty('--above', `${this.panes.offsetTop}px`);
+    this.#measureBar();
+    this.grid.layOut();
+  }
+
+  /** The height of the bar depends on how it wraps, and on what a search has to say. */
+  #measureBar() {
+    this.panes.style.setProperty('--covered', `${document.querySelector('.bar').offsetHeight}px`);
   }
 
   /** Adds links to the errors of the message, which name a byte. */
@@ -42,8 +54,7 @@ class View {
     const { row, absent } = selection;
     const old = this.selection;
     this.point();
-    // The panes fit below the bar, whose height depends on how it wraps.
-    this.section.style.setProperty('--covered', `${document.querySelector('.bar').offsetHeight}px`);
+    this.#measureBar();
     this.selection = selection;
     this.#pane = pane ?? this.#pane;
     this.card.explain();
