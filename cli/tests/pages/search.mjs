@@ -105,3 +105,14 @@ test('the index finds a version of an API', async () => {
   const about = await browser.run(() => document.querySelector('.apis th p').textContent);
   assert.equal((await searchFor(about)).found, '1 API');
 });
+
+test('a match across two compressed records selects all of the compressed bytes', async () => {
+  const records = Array.from({ length: 2 }, () => ['k', 'zq']);
+  await browser.open(produce(batch(records, { isCompressed: true })));
+  // The first value, its number of headers, and the length of the second record.
+  const { found, selected, card } = await searchFor('7a 71 00 12');
+  assert.deepEqual([found, selected], ['1 of 1', 'records']);
+  await browser.point(await row('key'), 'left');
+  await browser.point(await row('records'), 'left');
+  assert.equal(card, (await state()).card);
+});

@@ -125,7 +125,9 @@ class Message {
     const first = source.at(match.from);
     const row = source.around(match.from, match.to);
     if (row.unlisted && --room.left < 0) return row.to;
-    const selection = row.isInner ? { ...this.whole(row), match } : { row, ...match, match };
+    // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
+    const selection = source === this.bytes ? { row, ...match } : this.whole(row);
+    if (source === row.source) selection.match = match;
     if (!inBytes.has(row)) inBytes.set(row, [selection]);
     else if (row.unlisted) inBytes.get(row).push(selection);
     if (row.unlisted) return match.to;
