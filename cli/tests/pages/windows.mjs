@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { browser, button, captured, isInView, oneLargeField, row, site, state } from './support.mjs';
+import { browser, button, captured, isInView, oneLargeField, row, site, state, threeRequests } from './support.mjs';
 
 /** The middle of a byte in the grid, without scrolling. */
 const placeOfByte = (offset) =>
@@ -74,8 +74,11 @@ test('at each width, the card does not get under a mouse that hovers over bytes'
   for (const width of [800, 1000]) {
     await browser.resize(width, 720);
     await browser.open(url);
+    await browser.resize(width, Math.round((await placeOfByte(0x30)).y) + 30);
+    await browser.settle();
+    // In a lower window, the grid shows fewer lines.
+    await browser.run(() => messages.view.grid.lines.drawn(0x30 / messages.view.grid.width).scrollIntoView(false));
     const place = await placeOfByte(0x30);
-    await browser.resize(width, Math.round(place.y) + 30);
     for (let i = 0; i < 4; i++) {
       await browser.hover({ ...place, x: place.x + (i % 2) });
       await browser.settle();
@@ -181,6 +184,51 @@ test('at each width, names break only between their words, and nothing is wider 
         };
       });
       assert.deepEqual([broken.flat(), overflow], [[], 0], `${name} at ${width} pixels`);
+    }
+  }
+});
+
+/** Phones, tablets, laptops and a desktop, upright and on their side. */
+const SIZES = [
+  [320, 570],
+  [390, 720],
+  [720, 390],
+  [800, 1100],
+  [930, 430],
+  [1024, 500],
+  [1110, 600],
+  [1366, 650],
+  [1920, 1000],
+];
+
+test('at each size, the list of messages fits, and nothing covers it', async () => {
+  const url = threeRequests();
+  for (const size of SIZES) {
+    await browser.resize(...size);
+    await browser.open(url);
+    await browser.point('.messages summary', 'left');
+    for (const i of [1, 2, 3]) assert(await isInView(`.messages a:nth-child(${i})`), `${size}: entry ${i}`);
+    assert.equal(await browser.run(() => document.documentElement.scrollWidth), size[0]);
+    await browser.press('Escape');
+    assert(!(await isInView('.messages a')), `${size}: Escape closes the list`);
+  }
+});
+
+test('at each size, a click on a byte or a field shows it, its value and the buttons', async () => {
+  const shown = (selector) => `.message:not([hidden]) ${selector}`;
+  for (const url of [site('ShareFetch-0.html#response'), captured()]) {
+    for (const size of SIZES) {
+      await browser.resize(...size);
+      for (const target of [shown('b[data-from="4"]'), shown('.field[data-row="12"] .name')]) {
+        await browser.open(url);
+        await browser.run((wanted) => document.querySelector(wanted).scrollIntoView({ block: 'nearest' }), target);
+        const { x, y } = await browser.run((it) => document.querySelector(it).getBoundingClientRect().toJSON(), target);
+        await browser.drag([{ x: x + 8, y: y + 8 }]);
+        const buttons = await Promise.all(['← Previous', 'Copy link'].map(button));
+        for (const selector of [target, shown('.details h2'), ...buttons]) {
+          assert(await isInView(selector), `${size}: ${selector} after a click on ${target} in ${url}`);
+        }
+      }
     }
   }
 });

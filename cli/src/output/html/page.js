@@ -11,6 +11,7 @@ const input = document.querySelector('.search input');
 const output = document.querySelector('.search output');
 const tell = (result) => {
   output.textContent = input.value.trim() ? result : '';
+  input.style.setProperty('--result', output.textContent.length);
 };
 input.addEventListener('input', () => tell(search.find(input.value.trim())));
 input.addEventListener('keydown', (event) => {
@@ -23,7 +24,7 @@ input.addEventListener('keydown', (event) => {
   }
 });
 addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.target === input) return;
+  if (event.key !== '/' || event.target === input || document.querySelector('dialog')) return;
   event.preventDefault();
   input.select();
 });
