@@ -30,13 +30,13 @@ pub(crate) const REQUESTS: Limit = Limit::count(2_000_000, "requests");
 /// The elements of an array that `diff` matches by key, from the first place where the keys of both sides differ.
 pub(crate) const REORDERED: Limit = Limit::count(8_000_000, "elements");
 
-/// The connections of a capture or a tap, with their incomplete messages and their requests in flight. `Room` divides it.
+/// The connections of a capture or a tap, with their incomplete messages and their requests in flight. `Pool` divides it.
 pub(crate) const CONNECTIONS: Limit = Limit::mebibytes(384);
 
 /// The clients in a summary, and likewise its APIs.
 pub(crate) const SUMMARY: Limit = Limit::mebibytes(128);
 
-/// Each kind of thing that traffic teaches: the names of topics, the brokers, and the advertised addresses.
+/// Each table of what is learned from traffic: the names of topics, the brokers, and the advertised addresses.
 pub(crate) const CACHE: Limit = Limit::mebibytes(64);
 
 /// Writes the notes about limits that were reached.

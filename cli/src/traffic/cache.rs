@@ -1,4 +1,4 @@
-//! Keeps what traffic teaches, such as the names of topics, in bounded memory.
+//! Keeps what is learned from traffic, such as the names of topics, in bounded memory.
 
 use crate::limits;
 use lru::LruCache;

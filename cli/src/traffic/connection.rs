@@ -6,7 +6,7 @@ use super::exchange::Exchange;
 use super::failure::{Cause, Ending, Failure, Protocol};
 use super::judge::{Judge, MAX_LENGTH};
 use super::observation::Outcome;
-use super::room::Room;
+use super::room::{Held, Room};
 use super::search::{self, End, Found, Place, Search};
 use super::stream::Dir;
 use kafka_view::DecodeErrorKind;
@@ -318,10 +318,15 @@ impl Connection {
     }
 
     /// The memory for incomplete messages and requests in flight.
-    #[must_use]
-    pub fn held(&self) -> usize {
+    pub(super) fn held(&self) -> Held {
         let front = self.s2c.front().map_or(0, |front| front.bytes.len());
-        self.c2s.buffer.capacity() + self.s2c.buffer.capacity() + front + self.exchange.held()
+        let messages = self.c2s.buffer.capacity() + self.s2c.buffer.capacity() + front;
+        Held { messages, requests: self.exchange.held() }
+    }
+
+    /// Forgets the oldest requests in flight until the rest fit in `room` bytes.
+    pub(super) fn trim_requests(&mut self, room: usize) {
+        self.exchange.forget_oldest(room);
     }
 
     fn side(&mut self, dir: Dir) -> &mut Side {
@@ -575,7 +580,7 @@ mod tests {
                     Ok(())
                 };
                 connection.receive(Dir::C2s, 0, chunk, Room { message: ROOM, ..Room::FULL }, &mut each).unwrap();
-                let buffers = connection.held() - connection.exchange.held();
+                let buffers = connection.held().messages;
                 assert!(buffers <= 2 * ROOM, "{buffers} bytes");
             }
             let second = large.len() + small.len();

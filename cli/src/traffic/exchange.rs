@@ -88,8 +88,12 @@ pub(super) struct Pending {
 }
 
 impl Pending {
-    fn size(&self) -> usize {
-        REQUEST_SIZE + self.context.client.id_len()
+    /// The memory that it adds to the request before it, with which it may share the client ID.
+    fn size_after(&self, previous: Option<&Pending>) -> usize {
+        let client = &self.context.client;
+        let ids = previous.and_then(|previous| previous.context.client.id.as_ref()).zip(client.id.as_ref());
+        let is_shared = ids.is_some_and(|(previous, id)| Arc::ptr_eq(previous, id));
+        REQUEST_SIZE + if is_shared { 0 } else { client.id_len() }
     }
 }
 
@@ -132,7 +136,7 @@ impl Exchange {
             let context = Context { at, time, client: client.clone() };
             let after = self.one_way.take();
             let pending = Pending { request: preamble, context, is_invalid: false, after };
-            self.requests_size += pending.size();
+            self.requests_size += pending.size_after(self.in_flight.last_key_value().map(|(_, last)| last));
             self.in_flight.insert(at, pending);
             self.by_id.insert((preamble.correlation_id, at));
             self.forget_oldest(room.requests);
@@ -156,8 +160,8 @@ impl Exchange {
     }
 
     /// Forgets the oldest requests until the rest fit in `room` bytes. An observer cannot make the client wait.
-    fn forget_oldest(&mut self, room: usize) {
-        while self.requests_size > room && self.in_flight.len() > MIN_IN_FLIGHT {
+    pub(super) fn forget_oldest(&mut self, room: usize) {
+        while self.held() > room {
             let Some((_, at)) = self.oldest() else { return };
             self.remove(at);
             self.forgotten += 1;
@@ -188,7 +192,12 @@ impl Exchange {
     fn remove(&mut self, at: usize) -> Option<Pending> {
         let pending = self.in_flight.remove(&at)?;
         self.by_id.remove(&(pending.request.correlation_id, at));
-        self.requests_size -= pending.size();
+        let previous = self.in_flight.range(..at).next_back().map(|(_, previous)| previous);
+        if let Some((_, next)) = self.in_flight.range(at..).next() {
+            self.requests_size += next.size_after(previous);
+            self.requests_size -= next.size_after(Some(&pending));
+        }
+        self.requests_size -= pending.size_after(previous);
         if self.in_flight.is_empty() {
             // An empty tree keeps its root, and most connections of a fleet are idle.
             self.in_flight = BTreeMap::new();
@@ -301,15 +310,16 @@ impl Exchange {
         api != ApiKey::API_VERSIONS && versions.is_none_or(|versions| !versions.contains(&version))
     }
 
-    /// The approximate memory for the requests in flight.
+    /// The approximate memory for the requests in flight, if there are enough to forget some.
     pub(super) fn held(&self) -> usize {
-        if self.in_flight.is_empty() { 0 } else { ROOTS_SIZE + self.requests_size }
+        if self.in_flight.len() > MIN_IN_FLIGHT { self.requests_size } else { 0 }
     }
 
-    /// The memory for what is known about the client and the broker.
+    /// The memory for what is known about the client and the broker, and for the requests that are always kept.
     pub(super) fn state_size(&self) -> usize {
         let versions = self.supported.capacity() * size_of::<(ApiKey, RangeInclusive<i16>)>();
-        versions + self.client.as_ref().map_or(0, Client::id_len)
+        let requests = if self.in_flight.is_empty() { 0 } else { ROOTS_SIZE + self.requests_size - self.held() };
+        versions + requests + self.client.as_ref().map_or(0, Client::id_len)
     }
 
     /// The kind of the next frame from the client.
@@ -358,5 +368,19 @@ mod tests {
         assert_eq!(request(5, b"\xff\xff"), (app.clone(), false));
         assert_eq!(request(4, b"\0\x03app"), (app, false));
         assert_eq!(request(4, b"\xff\xff"), (None, true));
+    }
+
+    #[test]
+    fn requests_that_share_a_client_id_pay_for_it_once() {
+        let mut exchange = Exchange::default();
+        for (id, letter) in (0..).zip(*b"aaabaa") {
+            let content = [&[0, 12, 0, 0, 0, 0, 0, id, 0, 200][..], &[letter; 200], &[0; 8]].concat();
+            exchange.request(&content, id.into(), None, Room::FULL);
+        }
+        assert_eq!(exchange.requests_size, 6 * REQUEST_SIZE + 3 * 200);
+        for (id, requests, client_ids) in [(0, 5, 3), (3, 4, 2), (2, 3, 2), (1, 2, 1), (5, 1, 1), (4, 0, 0)] {
+            exchange.response(&[0, 0, 0, id, 0, 0]);
+            assert_eq!(exchange.requests_size, requests * REQUEST_SIZE + client_ids * 200, "after #{id}");
+        }
     }
 }

@@ -120,7 +120,7 @@ impl Search {
         self.candidates.iter().any(|candidate| candidate.is_convincing)
     }
 
-    /// Whether the search has passed over offsets without trying them, because it had used up its effort.
+    /// Whether the search has passed over offsets because it had used up its effort, or had too many likely messages.
     pub const fn has_given_up(&self) -> bool {
         self.has_given_up
     }
@@ -194,6 +194,7 @@ impl Search {
                 // The first candidate stays, because all others may be its records.
                 let weak = self.candidates.iter().skip(1).position(|candidate| !candidate.is_convincing);
                 self.candidates.remove(1 + weak.unwrap_or(0));
+                self.has_given_up |= weak.is_none();
             }
             self.candidates.push(Candidate { at, place, due, is_convincing });
         }
@@ -412,5 +413,16 @@ mod tests {
         assert!(search.has_given_up());
         search.earn(2 * request.len());
         assert!(is_found(&mut search));
+    }
+
+    #[test]
+    fn dropping_a_convincing_candidate_is_giving_up() {
+        // The beginning of a SaslAuthenticate request with 64 KiB of data.
+        let front = b"\0\x01\0\x11\0\x24\0\0\x7f\x7f\x7f\x7f\0\x03app\0\x01\0\0xxxxxxxxxxxxxxxx";
+        for (fronts, has_given_up) in [(MAX_CANDIDATES - 4, false), (MAX_CANDIDATES + 1, true)] {
+            let mut search = Search::new(Place::Inside);
+            search.find(Judge::Request, &front.repeat(fronts), End::Open);
+            assert_eq!(search.has_given_up(), has_given_up, "{fronts} candidates");
+        }
     }
 }

@@ -39,7 +39,7 @@ impl Topics {
         self.wanted.iter().any(|wanted| wanted == name)
     }
 
-    /// Starts to read a message. Any struct that has both the name and the ID of a topic teaches the name: most of them
+    /// Starts to read a message. Any struct that has both the name and the ID of a topic supplies the name: most of them
     /// are in Metadata responses.
     pub(super) fn learn(&mut self) -> Learning<'_> {
         Learning { topics: self, open: Vec::new(), has_wanted: false }

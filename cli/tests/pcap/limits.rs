@@ -23,11 +23,12 @@ fn packets_too_far_out_of_order_are_named() {
     let requests: Vec<_> = (0..1100).map(|id| heartbeat(id)[0].clone()).collect();
     let writes: Vec<_> = requests.iter().map(|request| (0, request.as_slice())).collect();
     let segments = Recording::of(&writes).segments(40_000, 1, 1448);
-    for (delay, is_named) in [(1023, false), (1024, true)] {
+    for (late, delay, note) in [(1, 1023, None), (1, 1024, Some("has 1 packet")), (50, 1024, Some("has 50 packets"))] {
         let mut packets: Vec<_> = segments.iter().map(|it| (it.time, it.packet(Link::Raw, false))).collect();
-        packets[10..=10 + delay].rotate_left(1);
+        packets[10..10 + late + delay].rotate_left(late);
         let output = show(&["--summary", "--json"], &pcapng(Link::Raw, &packets));
-        assert_eq!(output.stderr.contains("1 packet further out of order"), is_named, "{}", output.stderr);
+        let expected = note.map(|note| format!("kafka-view: note: the capture {note}"));
+        assert_eq!(output.stderr.split_once(" further out of order").map(|(front, _)| front), expected.as_deref());
         assert_eq!(lines(&output)[0]["all"]["requests"], 1100);
     }
 }

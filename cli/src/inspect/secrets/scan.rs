@@ -12,6 +12,7 @@ use kafka_view::schema::{Event, FieldType, MessageKind, Secret, Value, Walk};
 use kafka_view::storage::Topic;
 use kafka_view::{ApiKey, DecodeError, Uuid};
 use std::ops::Range;
+use std::sync::LazyLock;
 
 /// Replaces each byte of a secret.
 pub(super) const STAR: u8 = b'*';
@@ -21,6 +22,10 @@ const METADATA_TOPIC_ID: Uuid = Uuid(1_u128.to_be_bytes());
 
 /// The checksum in a batch of magic 2. It covers all bytes after it.
 const CRC: Range<usize> = 17..21;
+
+/// Each message of a capture needs its header, and a search by name is slow.
+static REQUEST_HEADER: LazyLock<Option<Message>> = LazyLock::new(|| Message::from_name("RequestHeader"));
+static RESPONSE_HEADER: LazyLock<Option<Message>> = LazyLock::new(|| Message::from_name("ResponseHeader"));
 
 /// The secrets found in an input. All ranges are offsets in that input.
 pub(crate) struct Found<'a> {
@@ -119,12 +124,12 @@ impl<'a> Found<'a> {
             (What::Requests, Err(_)) => return,
         };
         let (header, header_version) = match kind {
-            MessageKind::Response => ("ResponseHeader", api.response_header_version(version)),
-            _ => ("RequestHeader", api.request_header_version(version)),
+            MessageKind::Response => (*RESPONSE_HEADER, api.response_header_version(version)),
+            _ => (*REQUEST_HEADER, api.request_header_version(version)),
         };
         let message = Message::of(api, kind);
         let mut walked = Walked::starting_at(span.start);
-        if let Some(header) = Message::from_name(header).filter(|_| starts_with != StartsWith::Body) {
+        if let Some(header) = header.filter(|_| starts_with != StartsWith::Body) {
             self.walk(header, header_version.unwrap_or(0), span.end, &mut walked);
         }
         if let (Some(message), None) = (message, &walked.failure) {

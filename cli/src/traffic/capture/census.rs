@@ -37,6 +37,8 @@ pub struct Census {
     /// The number of open connections that did not fit in memory: those that waited for something, and the others.
     pub forgotten_active: usize,
     pub forgotten_idle: usize,
+    /// The number of closed connections that did not fit in memory while late segments could still arrive.
+    pub forgotten_closed: usize,
     /// The number of holes that count as lost because there was no room to wait for a retransmission.
     pub abandoned_holes: usize,
     /// The notes of the tables that were full.
@@ -89,7 +91,7 @@ impl Census {
     }
 
     /// Whether open connections were forgotten. Each may have come back, and then looked like another one.
-    pub const fn has_forgotten(&self) -> bool {
+    const fn has_forgotten(&self) -> bool {
         self.forgotten_active + self.forgotten_idle > 0
     }
 
@@ -115,9 +117,16 @@ impl Census {
         let mut notes = self.full_tables.clone();
         if self.forgotten_idle > 0 {
             notes.push(format!(
-                "the connections exceed {}: forgot {}; one that has traffic again counts as a new one",
+                "the connections exceed {}: forgot {}; a connection that resumes counts as new",
                 limits::CONNECTIONS,
                 count(self.forgotten_idle, "idle connection", "idle connections")
+            ));
+        }
+        if self.forgotten_closed > 0 {
+            notes.push(format!(
+                "the connections exceed {}: forgot {}; a segment that is repeated after that counts twice",
+                limits::CONNECTIONS,
+                count(self.forgotten_closed, "closed connection", "closed connections")
             ));
         }
         if self.abandoned_holes > 0 {
@@ -151,9 +160,13 @@ impl Census {
             flaws.push(format!("a snap length of {length} bytes truncated {packets} (capture with `tcpdump -s 0`)"));
         }
         if self.one_way > 0 {
+            let advice = if self.has_forgotten() {
+                "either `src port` or `dst port` left out the other direction, or a forgotten connection was split"
+            } else {
+                "filter by `port`, not `src port` or `dst port`"
+            };
             flaws.push(format!(
-                "only one direction of {} was captured, and a response is readable only with its request \
-                 (filter by `port`, not `src port` or `dst port`)",
+                "only one direction of {} was seen, and a response is readable only with its request ({advice})",
                 count(self.one_way, "connection", "connections")
             ));
         }

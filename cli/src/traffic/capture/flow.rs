@@ -2,6 +2,7 @@
 
 use super::census::Census;
 use super::handshake::Handshake;
+use super::nat::{FIRST_SIZE, First};
 use super::reassembly::{Piece, Reassembly};
 use super::segment::{Path, Segment};
 use crate::traffic::advertised::Advertised;
@@ -10,14 +11,15 @@ use crate::traffic::connection::{Connection, Each};
 use crate::traffic::entry::Entry;
 use crate::traffic::failure::Failure;
 use crate::traffic::observation::{Observation, Observe, Outcome, Peers};
-use crate::traffic::room::Room;
+use crate::traffic::room::{Held, Room};
 use crate::traffic::stream::Dir;
 use proxy_header::{ParseConfig, ProxyHeader};
 use std::net::SocketAddr;
+use std::rc::Rc;
 use std::{io, mem};
 
 /// The approximate memory for a connection without its readings, including its entries in the tables of a capture.
-pub const FLOW_SIZE: usize = size_of::<Flow>() + 400;
+const FLOW_SIZE: usize = size_of::<Flow>() + FIRST_SIZE + 400;
 
 /// The approximate memory for the addresses of a copy behind a NAT.
 const COPY_SIZE: usize = 12 * size_of::<Path>();
@@ -35,10 +37,10 @@ pub struct Context<'c, 'o> {
 
 /// A TCP connection.
 pub struct Flow {
-    path: Path,
+    pub first: Rc<First>,
     /// The other addresses under which a NAT has made it appear.
     pub copies: Vec<Path>,
-    /// The bytes along `path`, and those in the opposite direction.
+    /// The bytes along the path of `first`, and those in the opposite direction.
     forward: Reassembly,
     backward: Reassembly,
     /// The connection is read with each end as the client, until one of the readings finds a request.
@@ -59,9 +61,9 @@ pub struct Flow {
 }
 
 impl Flow {
-    pub fn new(path: Path) -> Self {
+    pub fn new(first: First) -> Self {
         Flow {
-            path,
+            first: Rc::new(first),
             copies: Vec::new(),
             forward: Reassembly::default(),
             backward: Reassembly::default(),
@@ -81,7 +83,8 @@ impl Flow {
     pub fn size(&self) -> usize {
         let readings = self.readings.capacity() * size_of::<(Peers, Connection)>();
         let state: usize = self.readings.iter().map(|(_, of)| of.state_size()).sum();
-        FLOW_SIZE + self.copies.len() * COPY_SIZE + readings + state + self.held()
+        let Held { messages, requests } = self.held();
+        FLOW_SIZE + self.copies.len() * COPY_SIZE + readings + state + messages + requests
     }
 
     /// The end that has received a request, if any has.
@@ -96,8 +99,19 @@ impl Flow {
     }
 
     /// The memory for waiting segments, incomplete messages and requests in flight.
-    pub fn held(&self) -> usize {
-        self.forward.held + self.backward.held + self.readings.iter().map(|(_, of)| of.held()).sum::<usize>()
+    pub fn held(&self) -> Held {
+        let mut held = Held { messages: self.forward.held + self.backward.held, requests: 0 };
+        for (_, connection) in &self.readings {
+            let Held { messages, requests } = connection.held();
+            held.messages += messages;
+            held.requests += requests;
+        }
+        held
+    }
+
+    /// Forgets the oldest requests in flight until the rest fit in `room` bytes.
+    pub fn trim_requests(&mut self, room: usize) {
+        self.readings.iter_mut().for_each(|(_, connection)| connection.trim_requests(room));
     }
 
     /// Whether no segment was added yet.
@@ -164,7 +178,7 @@ impl Flow {
     }
 
     fn stream(&mut self, from: SocketAddr) -> &mut Reassembly {
-        if from == self.path.from { &mut self.forward } else { &mut self.backward }
+        if from == self.first.path.from { &mut self.forward } else { &mut self.backward }
     }
 
     fn passed(&self) -> u64 {
@@ -212,7 +226,7 @@ impl Flow {
         bytes: &[u8],
         context: &mut Context<'_, '_>,
     ) -> io::Result<()> {
-        let path = if from == self.path.from { self.path } else { self.path.reversed() };
+        let path = if from == self.first.path.from { self.first.path } else { self.first.path.reversed() };
         if self.tls.is_none() && Connection::is_encrypted(bytes) {
             self.tls = Some(Handshake::new(path, self.opener, bytes));
         }
@@ -232,7 +246,7 @@ impl Flow {
             connection.skip_preface(direction(&peers, from), size.unwrap_or(0));
             (peers, connection)
         };
-        self.readings = vec![reading(self.path), reading(self.path.reversed())];
+        self.readings = vec![reading(self.first.path), reading(self.first.path.reversed())];
         bytes.get(size.unwrap_or(0)..).unwrap_or_default()
     }
 
@@ -267,7 +281,7 @@ impl Flow {
 
     /// Reports what is incomplete. The sequence numbers stay, so that late segments do not begin a new connection.
     fn close(&mut self, context: &mut Context<'_, '_>) -> io::Result<()> {
-        let (time, Path { from, to }) = (self.time, self.path);
+        let (time, Path { from, to }) = (self.time, self.first.path);
         // Requests go first, so that their responses can be read.
         let is_client = self.readings.first().is_none_or(|(peers, _)| peers.client == from);
         for from in if is_client { [from, to] } else { [to, from] } {

@@ -4,30 +4,39 @@ use super::attempts::Attempts;
 use super::census::Census;
 use super::export::Export;
 use super::file::Packet;
-use super::flow::{Context, FLOW_SIZE, Flow};
+use super::flow::{Context, Flow};
 use super::fragments::Fragments;
-use super::nat::Recent;
+use super::nat::{First, Firsts};
 use super::segment::{Content, Path, Segment};
 use crate::traffic::advertised::Advertised;
 use crate::traffic::cache::Cache;
 use crate::traffic::observation::Observe;
-use crate::traffic::room::Room;
+use crate::traffic::room::Pool;
 use lru::LruCache;
 use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
 
-/// Closed connections are remembered for their late segments, in one of this many parts of the memory.
-const CLOSED_SHARE: usize = 16;
+/// Closed connections are remembered for their late segments, for this many microseconds. Linux stops retransmitting
+/// after about 15 minutes.
+const CLOSED_TIME: u64 = 16 * 60 * 1_000_000;
+
+/// A connection that has closed.
+struct Closed {
+    key: Path,
+    serial: u64,
+    time: u64,
+}
 
 /// The connections in a capture.
 pub struct Flows {
     /// The key is the sorted path.
     flows: LruCache<Path, Flow>,
-    closed: VecDeque<Path>,
+    closed: VecDeque<Closed>,
     /// For each direction of a connection that a NAT has translated, the addresses under which it was seen first.
     originals: HashMap<Path, Path>,
-    recent: Recent,
+    firsts: Firsts,
+    next_serial: u64,
     fragments: Fragments,
     export: Export,
     brokers: Cache<SocketAddr, ()>,
@@ -36,7 +45,7 @@ pub struct Flows {
     /// The memory for all connections, its limit, and the part of it that they [hold](Flow::held).
     size: usize,
     limit: usize,
-    held: usize,
+    pool: Pool,
     census: Census,
 }
 
@@ -47,7 +56,8 @@ impl Flows {
             flows: LruCache::unbounded(),
             closed: VecDeque::new(),
             originals: HashMap::new(),
-            recent: Recent::default(),
+            firsts: Firsts::default(),
+            next_serial: 0,
             fragments: Fragments::new(),
             export: Export::default(),
             brokers: Cache::default(),
@@ -55,7 +65,7 @@ impl Flows {
             attempts: Attempts::new(),
             size: 0,
             limit,
-            held: 0,
+            pool: Pool::new(limit),
             census: Census::default(),
         }
     }
@@ -105,15 +115,12 @@ impl Flows {
         let brokers = self.brokers.limit_note("brokers", "connections without a request may count as other protocols");
         let full_tables = [self.fragments.limit_note(), self.advertised.limit_note(), brokers];
         let full_tables = full_tables.into_iter().flatten().collect();
-        // A part of a connection may have only one direction, whatever the capture's filter.
-        let one_way = if self.census.has_forgotten() { 0 } else { self.census.one_way };
-        Ok(Census { fragments: self.fragments.unused(), full_tables, one_way, ..self.census })
+        Ok(Census { fragments: self.fragments.unused(), full_tables, ..self.census })
     }
 
     fn add_segment(&mut self, mut segment: Segment<'_>, observe: &mut Observe<'_>) -> io::Result<()> {
         segment.path = self.route(&segment, observe)?;
         let key = segment.path.sorted();
-        let connections = self.flows.len();
         let Some(flow) = self.flows.get_mut(&key) else { return Ok(()) };
         if segment.is_opening() && flow.is_empty() {
             if let Some(advertisement) = self.advertised.find(segment.path.from.ip(), segment.path.to) {
@@ -123,28 +130,50 @@ impl Flows {
         self.attempts.add(&segment, observe)?;
         let was_closed = flow.is_closed();
         self.size -= flow.size();
-        self.held -= flow.held();
-        let room = Room::new(self.limit, self.held, connections);
+        self.pool.remove(flow.held());
+        let room = self.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
         flow.add(&segment, &mut Context { room, census, brokers, advertised, observe })?;
         self.size += flow.size();
-        self.held += flow.held();
+        self.pool.add(flow.held());
         if flow.is_closed() && !was_closed {
-            self.closed.push_back(key);
+            self.closed.push_back(Closed { key, serial: flow.first.serial, time: segment.time });
         }
-        self.make_room(observe)
+        self.trim_requests();
+        self.make_room(segment.time, observe)
     }
 
-    /// Forgets connections until the rest fit in memory.
-    fn make_room(&mut self, observe: &mut Observe<'_>) -> io::Result<()> {
-        while self.size > self.limit || self.closed.len() * FLOW_SIZE > self.limit / CLOSED_SHARE {
-            let Some(old) = self.closed.pop_front() else { break };
+    /// Forgets the oldest requests of each connection if all requests exceed their part of the pool.
+    fn trim_requests(&mut self) {
+        let Some(share) = self.pool.request_share(self.flows.iter().map(|(_, flow)| flow.held())) else { return };
+        for (_, flow) in &mut self.flows {
+            self.size -= flow.size();
+            self.pool.remove(flow.held());
+            flow.trim_requests(share);
+            self.size += flow.size();
+            self.pool.add(flow.held());
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.size + self.closed.len() * size_of::<Closed>() > self.limit
+    }
+
+    /// Forgets the connections that closed long ago, and then others until the rest fit in memory.
+    fn make_room(&mut self, now: u64, observe: &mut Observe<'_>) -> io::Result<()> {
+        while let Some(&Closed { key, serial, time }) = self.closed.front() {
+            let is_recent = now.saturating_sub(time) < CLOSED_TIME;
+            if is_recent && !self.is_full() {
+                break;
+            }
+            self.closed.pop_front();
             // A new connection may have taken its addresses.
-            if self.flows.peek(&old).is_some_and(Flow::is_closed) {
-                self.forget(old, observe)?;
+            if self.flows.peek(&key).is_some_and(|flow| flow.first.serial == serial) {
+                self.census.forgotten_closed += usize::from(is_recent);
+                self.forget(key, observe)?;
             }
         }
-        while let Some((&oldest, flow)) = self.flows.peek_lru().filter(|_| self.size > self.limit) {
+        while let Some((&oldest, flow)) = self.flows.peek_lru().filter(|_| self.is_full()) {
             if flow.is_active() || self.attempts.is_open(oldest) {
                 self.census.forgotten_active += 1;
             } else {
@@ -171,13 +200,16 @@ impl Flows {
             return Ok(path);
         }
         self.forget(path.sorted(), observe)?;
-        if let Some(original) = self.recent.original(segment).filter(|&original| self.continues(original, segment)) {
+        let first = First::new(segment, self.next_serial);
+        if let Some(original) = self.firsts.original(&first).filter(|&original| self.continues(original, segment)) {
             self.add_copy(path, original);
             return Ok(original);
         }
         self.originals.remove(&path);
         self.originals.remove(&path.reversed());
-        let flow = Flow::new(path);
+        let flow = Flow::new(first);
+        self.next_serial += 1;
+        self.firsts.insert(&flow.first);
         self.size += flow.size();
         self.flows.put(path.sorted(), flow);
         Ok(path)
@@ -203,16 +235,17 @@ impl Flows {
     fn forget(&mut self, key: Path, observe: &mut Observe<'_>) -> io::Result<()> {
         let Some(flow) = self.flows.pop(&key) else { return Ok(()) };
         self.size -= flow.size();
-        self.held -= flow.held();
+        self.pool.remove(flow.held());
         for path in flow.copies.iter().flat_map(|copy| [*copy, copy.reversed()]) {
             // The addresses may belong to a later connection by now.
             if self.originals.get(&path).is_some_and(|original| original.sorted() == key) {
                 self.originals.remove(&path);
             }
         }
+        self.firsts.remove(&flow.first);
         self.export.forget(key);
         self.attempts.forget(key, observe)?;
-        let room = Room::new(self.limit, self.held, self.flows.len());
+        let room = self.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
         flow.finish(&mut Context { room, census, brokers, advertised, observe })
     }

@@ -4,10 +4,15 @@
 //! numbers stay the same, and they begin at random values, so they identify the connection.
 
 use super::segment::{Path, Segment, Vantage, distance};
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
-/// The number of new connections to remember.
-const MAX_RECENT: usize = 1024;
+/// The approximate memory for a first segment and its entries in the index.
+pub const FIRST_SIZE: usize = size_of::<First>() + 150;
+
+/// The most connections to compare for one sequence number. Only generated captures have more, and then the number
+/// identifies none of them.
+const MAX_OF_A_NUMBER: usize = 16;
 
 /// The longest time between two copies of a SYN, in microseconds.
 const MAX_DELAY: u64 = 1_000_000;
@@ -15,12 +20,15 @@ const MAX_DELAY: u64 = 1_000_000;
 /// The most bytes in flight between the first segments of two copies.
 const MAX_DISTANCE: i64 = 16 << 20;
 
-/// The first segments of the latest connections.
+/// The first segments of all connections in memory, by each of their sequence numbers and by their serial number.
 #[derive(Default)]
-pub struct Recent(VecDeque<First>);
+pub struct Firsts(BTreeMap<(u32, u64), Rc<First>>);
 
-struct First {
-    path: Path,
+/// The first segment of a connection.
+pub struct First {
+    /// Tells connections with the same addresses apart. Later ones have higher numbers.
+    pub serial: u64,
+    pub path: Path,
     vantage: Vantage,
     time: u64,
     /// The sequence numbers of its first byte, and after its last one.
@@ -29,25 +37,41 @@ struct First {
     ack: Option<u32>,
 }
 
-impl Recent {
-    /// Takes the first segment with new addresses. Returns its other addresses, if its connection is already known.
-    pub fn original(&mut self, segment: &Segment<'_>) -> Option<Path> {
-        let &Segment { path, vantage, time, ack, .. } = segment;
-        let start = segment.start();
-        let end = start.wrapping_add(u32::try_from(segment.size()).unwrap_or(0));
-        let new = First { path, vantage, time, start, end, ack };
-        let original = self.0.iter().rev().find_map(|old| old.translate(&new));
-        if original.is_none() {
-            if self.0.len() == MAX_RECENT {
-                self.0.pop_front();
-            }
-            self.0.push_back(new);
+impl Firsts {
+    pub fn insert(&mut self, first: &Rc<First>) {
+        for number in first.numbers() {
+            self.0.insert((number, first.serial), Rc::clone(first));
         }
-        original
+    }
+
+    pub fn remove(&mut self, first: &First) {
+        for number in first.numbers() {
+            self.0.remove(&(number, first.serial));
+        }
+    }
+
+    /// Takes the first segment with new addresses. Returns its other addresses, if its connection is already known.
+    pub fn original(&self, new: &First) -> Option<Path> {
+        let with_number = |number| self.0.range((number, 0)..=(number, u64::MAX)).rev().take(MAX_OF_A_NUMBER);
+        let candidates = [new.start].into_iter().chain(new.ack).flat_map(with_number);
+        let originals = candidates.filter_map(|(_, old)| Some((old.serial, old.translate(new)?)));
+        originals.max_by_key(|&(serial, _)| serial).map(|(_, path)| path)
     }
 }
 
 impl First {
+    pub fn new(segment: &Segment<'_>, serial: u64) -> Self {
+        let &Segment { path, vantage, time, ack, .. } = segment;
+        let start = segment.start();
+        let end = start.wrapping_add(u32::try_from(segment.size()).unwrap_or(0));
+        First { serial, path, vantage, time, start, end, ack }
+    }
+
+    /// A copy begins at one of these sequence numbers, or acknowledges one.
+    fn numbers(&self) -> impl Iterator<Item = u32> {
+        [self.start, self.end].into_iter().chain(self.ack)
+    }
+
     /// The addresses of `new` in this connection, if it is a copy of this segment or of the next one. The latter
     /// happens if the capture begins between two copies.
     fn translate(&self, new: &First) -> Option<Path> {

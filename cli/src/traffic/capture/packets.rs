@@ -28,7 +28,7 @@ pub struct Packets<'r> {
     /// The packets that were read but not returned yet, in order, each with the value of `pauses` at its arrival.
     held: VecDeque<(Packet, u64)>,
     held_bytes: usize,
-    /// The time of the last packet that a full buffer has let go, so that older ones come too late.
+    /// The latest time of a packet that a full buffer has let go. Older packets come too late.
     released: u64,
     /// The number of packets that came too late to be sorted.
     too_late: usize,
@@ -107,7 +107,7 @@ impl<'r> Packets<'r> {
         let is_full = self.is_full();
         let Some((packet, _)) = self.held.pop_front() else { return Next::End };
         if is_full {
-            self.released = packet.time;
+            self.released = self.released.max(packet.time);
         }
         self.held_bytes -= packet.data.len();
         Next::Packet(packet)

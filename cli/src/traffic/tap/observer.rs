@@ -4,22 +4,26 @@ use super::event::Event;
 use crate::limits;
 use crate::traffic::connection::Connection;
 use crate::traffic::observation::{Observation, Observe, Peers};
-use crate::traffic::room::Room;
+use crate::traffic::room::Pool;
 use std::collections::HashMap;
 use std::io;
 
 /// The open connections.
-#[derive(Default)]
 pub struct Observer {
     connections: HashMap<u64, Open>,
-    /// The number of bytes that all of them hold.
-    held: usize,
+    pool: Pool,
 }
 
 /// An open connection.
 struct Open {
     connection: Connection,
     peers: Peers,
+}
+
+impl Default for Observer {
+    fn default() -> Self {
+        Observer { connections: HashMap::new(), pool: Pool::new(limits::CONNECTIONS.most) }
+    }
 }
 
 impl Observer {
@@ -45,18 +49,19 @@ impl Observer {
                 self.connections.insert(id, Open { connection: Connection::new(0, 0, true), peers });
             }
             Event::Bytes { connection: id, dir, time, bytes } => {
-                let open = self.open();
                 if let Some(Open { connection, peers }) = self.connections.get_mut(&id) {
-                    let others = self.held.saturating_sub(connection.held());
-                    let room = Room::new(limits::CONNECTIONS.most, others, open);
-                    connection
-                        .receive(dir, time, &bytes, room, &mut |entry| each(peers, Observation::Entry(&entry)))?;
-                    self.held = others.saturating_add(connection.held());
+                    self.pool.remove(connection.held());
+                    let room = self.pool.room();
+                    let received = connection
+                        .receive(dir, time, &bytes, room, &mut |entry| each(peers, Observation::Entry(&entry)));
+                    self.pool.add(connection.held());
+                    received?;
                 }
+                self.trim_requests();
             }
             Event::Closed { connection: id, first, time } => {
                 if let Some(Open { connection, peers }) = self.connections.remove(&id) {
-                    self.held = self.held.saturating_sub(connection.held());
+                    self.pool.remove(connection.held());
                     let closed = first.map(|dir| (dir, time));
                     let outcome =
                         connection.end(time, closed, &mut |entry| each(&peers, Observation::Entry(&entry)))?;
@@ -66,5 +71,38 @@ impl Observer {
             Event::Note(_) => {}
         }
         Ok(())
+    }
+
+    /// Forgets the oldest requests of each connection if all requests exceed their part of the pool.
+    fn trim_requests(&mut self) {
+        let held = self.connections.values().map(|open| open.connection.held());
+        let Some(share) = self.pool.request_share(held) else { return };
+        for Open { connection, .. } in self.connections.values_mut() {
+            self.pool.remove(connection.held());
+            connection.trim_requests(share);
+            self.pool.add(connection.held());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::traffic::stream::Dir;
+    use test_support::capture::heartbeat;
+
+    #[test]
+    fn the_requests_of_silent_connections_leave_room_for_messages() {
+        let mut observer = Observer { pool: Pool::new(500_000), ..Observer::default() };
+        let room = observer.pool.room();
+        let peers = Peers { client: ([192, 0, 2, 1], 20_000).into(), broker: ([192, 0, 2, 2], 9092).into() };
+        let requests: Vec<_> = (0..200).flat_map(|id| heartbeat(id)[0].clone()).collect();
+        for connection in 0..20 {
+            let bytes = Event::Bytes { connection, dir: Dir::C2s, time: 0, bytes: requests.clone() };
+            for event in [Event::Opened(connection, peers), bytes] {
+                observer.take(event, &mut |_, _| Ok(())).unwrap();
+            }
+            assert_eq!(observer.pool.room(), room);
+        }
     }
 }

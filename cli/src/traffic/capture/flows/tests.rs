@@ -17,6 +17,7 @@ struct Fleet {
     traffic: Traffic,
     /// The next sequence numbers of each device and of the broker.
     next: HashMap<u32, [u32; 2]>,
+    time: u64,
 }
 
 /// What `pcap --summary` reports.
@@ -31,7 +32,7 @@ struct Report {
 impl Fleet {
     fn new(limit: usize) -> Self {
         let traffic = Traffic::new(&Selection::default(), Detail::default(), Secrets::Auto).unwrap();
-        Fleet { flows: Flows::new(limit), traffic, next: HashMap::new() }
+        Fleet { flows: Flows::new(limit), traffic, next: HashMap::new(), time: 0 }
     }
 
     /// The next segment from one end of a device's connection.
@@ -42,13 +43,17 @@ impl Fleet {
         let (seq, ack) = (next[from], Some(next[1 - from]));
         next[from] += u32::try_from(payload.len()).unwrap();
         let vantage = Vantage::Interface((0, 0));
-        Segment { path, vantage, time: 0, seq, ack, syn: false, fin: false, rst: false, payload, cut: 0 }
+        Segment { path, vantage, time: self.time, seq, ack, syn: false, fin: false, rst: false, payload, cut: 0 }
+    }
+
+    fn add_unchecked(&mut self, segment: Segment<'_>) {
+        let mut text = Text { out: &mut io::sink(), colour: false, width: None };
+        self.flows.add_segment(segment, &mut |peers, seen| self.traffic.observe(peers, seen, &mut text)).unwrap();
     }
 
     /// Adds a segment, and checks the memory.
     fn add(&mut self, segment: Segment<'_>) {
-        let mut text = Text { out: &mut io::sink(), colour: false, width: None };
-        self.flows.add_segment(segment, &mut |peers, seen| self.traffic.observe(peers, seen, &mut text)).unwrap();
+        self.add_unchecked(segment);
         let size: usize = self.flows.flows.iter().map(|(_, flow)| flow.size()).sum();
         assert!(size == self.flows.size && size <= self.flows.limit, "{size} bytes, {} counted", self.flows.size);
     }
@@ -135,11 +140,28 @@ fn closed_connections_are_forgotten_first() {
         fleet.heartbeats(device, BROKER, 0..1);
         fleet.reset(device);
     }
-    assert!(fleet.flows.flows.len() < 4);
     fleet.heartbeats(0, BROKER, 0..1);
     let report = fleet.finish();
-    assert_eq!((report.errors.as_str(), report.notes.as_str()), ("", ""));
+    assert!(report.errors.is_empty() && report.notes.contains("closed connections"), "{}", report.notes);
     assert_eq!(report.census, "connections with Kafka messages: 200");
+}
+
+#[test]
+fn closed_connections_last_while_segments_may_be_retransmitted() {
+    let mut fleet = Fleet::new(300_000);
+    let request = &heartbeat(0)[CLIENT];
+    let segments: Vec<_> = (0..100).map(|device| fleet.segment(device, CLIENT, request)).collect();
+    for (device, &segment) in (0..).zip(&segments) {
+        fleet.add(segment);
+        fleet.reset(device);
+    }
+    segments.into_iter().for_each(|segment| fleet.add(Segment { time: 900_000_000, ..segment }));
+    fleet.time = 3_600_000_000;
+    fleet.heartbeats(100, CLIENT, 0..1);
+    let left = fleet.flows.flows.len();
+    let report = fleet.finish();
+    assert_eq!(report.summary["all"]["requests"], 101);
+    assert_eq!((report.errors.as_str(), report.notes.as_str(), left), ("", "", 1));
 }
 
 /// The requests alone would take 1.5 MB.
@@ -162,6 +184,30 @@ fn requests_that_are_never_answered_stay_within_the_limit() {
     assert_eq!(report.summary["all"]["requests"], 6001);
     assert_eq!(report.summary["failures"][0]["unanswered"], 200);
     assert!(report.census.contains("only one direction of 29 connections"), "{}", report.census);
+}
+
+#[test]
+fn the_requests_of_silent_connections_leave_room_for_messages() {
+    for (devices, requests) in [(12, 200), (40, 200), (150, 40)] {
+        let mut fleet = Fleet::new(if devices > 100 { 1_200_000 } else { 500_000 });
+        (0..devices).for_each(|device| fleet.heartbeats(device, CLIENT, 0..requests));
+        let message = authenticate(20_000);
+        let mut segments: Vec<_> = message.chunks(1448).map(|packet| fleet.segment(0, CLIENT, packet)).collect();
+        segments.swap(3, 4);
+        segments.into_iter().for_each(|segment| fleet.add(segment));
+        let report = fleet.finish();
+        assert_eq!((report.errors.as_str(), report.notes.as_str()), ("", ""), "{devices} devices");
+        assert_eq!(report.summary["decoded"], report.summary["payload"]);
+    }
+}
+
+#[test]
+fn a_one_way_capture_is_named_even_if_connections_are_forgotten() {
+    let mut fleet = Fleet::new(100_000);
+    (0..200).for_each(|device| fleet.heartbeats(device, BROKER, 0..1));
+    let report = fleet.finish();
+    assert!(report.notes.contains("idle connections"), "{}", report.notes);
+    assert!(report.census.contains("only one direction of 200 connections"), "{}", report.census);
 }
 
 #[test]
@@ -217,5 +263,22 @@ fn the_addresses_of_a_copy_last_as_long_as_its_connection() {
         assert_eq!(fleet.flows.originals.len(), 2 * fleet.flows.flows.len());
     }
     assert!(fleet.flows.flows.len() < 100);
+    fleet.next.insert(100, [0, 500]);
+    let copy_of_first = First::new(&Segment { vantage: Vantage::Unknown, ..fleet.segment(100, CLIENT, request) }, 100);
+    assert!(fleet.flows.firsts.original(&copy_of_first).is_none());
     assert_eq!(fleet.finish().summary["all"]["requests"], 100);
+}
+
+#[test]
+fn a_copy_is_recognized_after_many_other_connections() {
+    let mut fleet = Fleet::new(20 << 20);
+    let request = &heartbeat(1)[CLIENT];
+    fleet.next.extend((0..1100).map(|device| (device, [device * 1000, device * 1000 + 500])));
+    let segments: Vec<_> = (0..1100).map(|device| fleet.segment(device, CLIENT, request)).collect();
+    segments.iter().for_each(|&segment| fleet.add_unchecked(segment));
+    for segment in segments {
+        let path = Path { to: ([192, 0, 2, 3], 9092).into(), ..segment.path };
+        fleet.add_unchecked(Segment { path, vantage: Vantage::Interface((1, 0)), ..segment });
+    }
+    assert_eq!(fleet.finish().summary["all"]["requests"], 1100);
 }
