@@ -46,6 +46,7 @@ pub struct Search {
     candidates: Vec<Candidate>,
     /// The number of bytes decoded so far.
     effort: Cell<usize>,
+    has_given_up: bool,
 }
 
 /// How likely a message is to begin at an offset, most likely first.
@@ -105,13 +106,23 @@ impl Search {
 
     /// Begins another search in the same stream.
     pub fn restart(&mut self, place: Place) {
-        let Search { received, is_lossy, .. } = *self;
-        *self = Search { received, is_lossy, effort: self.effort.clone(), ..Search::new(place) };
+        let Search { received, is_lossy, has_given_up, .. } = *self;
+        *self = Search { received, is_lossy, has_given_up, effort: self.effort.clone(), ..Search::new(place) };
     }
 
     /// Asks for more evidence from now on, because the stream has lost bytes.
     pub fn note_loss(&mut self) {
         self.is_lossy = true;
+    }
+
+    /// Whether the search waits for the end of a likely message.
+    pub fn has_convincing_candidate(&self) -> bool {
+        self.candidates.iter().any(|candidate| candidate.is_convincing)
+    }
+
+    /// Whether the search has passed over offsets because it had used up its effort, or had too many likely messages.
+    pub const fn has_given_up(&self) -> bool {
+        self.has_given_up
     }
 
     /// Allows more effort, because the stream has grown.
@@ -136,6 +147,7 @@ impl Search {
                 continue;
             }
             if self.effort.get() > max_effort {
+                self.has_given_up = true;
                 break;
             }
             let place = match at {
@@ -182,6 +194,7 @@ impl Search {
                 // The first candidate stays, because all others may be its records.
                 let weak = self.candidates.iter().skip(1).position(|candidate| !candidate.is_convincing);
                 self.candidates.remove(1 + weak.unwrap_or(0));
+                self.has_given_up |= weak.is_none();
             }
             self.candidates.push(Candidate { at, place, due, is_convincing });
         }
@@ -397,7 +410,19 @@ mod tests {
         };
         let mut search = Search::default();
         assert_eq!((0..100).filter(|_| is_found(&mut search)).count(), EFFORT_PER_BYTE + 1);
+        assert!(search.has_given_up());
         search.earn(2 * request.len());
         assert!(is_found(&mut search));
+    }
+
+    #[test]
+    fn dropping_a_convincing_candidate_is_giving_up() {
+        // The beginning of a SaslAuthenticate request with 64 KiB of data.
+        let front = b"\0\x01\0\x11\0\x24\0\0\x7f\x7f\x7f\x7f\0\x03app\0\x01\0\0xxxxxxxxxxxxxxxx";
+        for (fronts, has_given_up) in [(MAX_CANDIDATES - 4, false), (MAX_CANDIDATES + 1, true)] {
+            let mut search = Search::new(Place::Inside);
+            search.find(Judge::Request, &front.repeat(fronts), End::Open);
+            assert_eq!(search.has_given_up(), has_given_up, "{fronts} candidates");
+        }
     }
 }

@@ -6,11 +6,11 @@ class View {
   #pane;
 
   /** `onSelect` is called after each change of the selection. */
-  constructor(section, message, onSelect) {
+  constructor(section, message, schema, onSelect) {
     this.section = section;
     this.message = message;
     this.onSelect = onSelect;
-    this.schema = new Schema(section.dataset.name);
+    this.schema = schema;
     // The initial selection is empty. Its row is the whole message, which has no line in the tree.
     this.selection = { row: message.rows[0], from: message.bytes.start, to: message.bytes.start };
     this.grid = new Grid(this);
@@ -20,13 +20,25 @@ class View {
     this.status = element('p', { class: 'hidden', role: 'status' });
     const left = element('div', { class: 'left' }, this.grid.legend, this.grid.element, this.card.element, this.status);
     const right = element('div', { class: 'right' }, this.tree.tools, this.tree.element);
-    const panes = element('div', { class: 'panes' }, left, right);
-    panes.addEventListener('keydown', ({ key }) => key === 'Escape' && this.closeCard());
-    section.querySelector('.data').after(panes);
-    this.grid.layOut();
+    this.panes = element('div', { class: 'panes' }, left, right);
+    this.panes.addEventListener('keydown', ({ key }) => key === 'Escape' && this.closeCard());
+    section.querySelector('.data').after(this.panes);
+    this.layOut();
     this.tree.layOut();
-    this.card.explain(this.selection);
+    this.card.explain();
     this.#linkErrors();
+  }
+
+  /** Fits the panes to the window. */
+  layOut() {
+    this.panes.style.setProperty('--above', `${this.panes.offsetTop}px`);
+    this.#measureBar();
+    this.grid.layOut();
+  }
+
+  /** The height of the bar depends on how it wraps, and on what a search has to say. */
+  #measureBar() {
+    this.panes.style.setProperty('--covered', `${document.querySelector('.bar').offsetHeight}px`);
   }
 
   /** Adds links to the errors of the message, which name a byte. */
@@ -42,9 +54,10 @@ class View {
     const { row, absent } = selection;
     const old = this.selection;
     this.point();
+    this.#measureBar();
     this.selection = selection;
     this.#pane = pane ?? this.#pane;
-    this.card.explain(selection);
+    this.card.explain();
     this.card.isOpen = true;
     this.grid.showSelection(old);
     this.tree.showSelection();
@@ -55,12 +68,16 @@ class View {
     this.onSelect();
   }
 
-  /** Scrolls until neither the bar nor the card covers the selection. Only the grid can show a part of a field. */
+  /**
+   * Scrolls until the card and the selection are in the window, and neither the bar nor the card covers the selection. Only
+   * the grid can show a part of a field.
+   */
   #scrollWindow() {
     const pane = this.message.isPart(this.selection) ? this.grid : this.#pane;
-    const place = pane.reveal()?.getBoundingClientRect();
-    const top = Math.max(0, document.querySelector('.bar').getBoundingClientRect().bottom);
-    if (place) scrollBy(0, distanceInto(place, top + 8, this.card.coversFrom - 8));
+    for (const wanted of [!this.card.isDocked && this.card.element, pane.reveal()].filter(Boolean)) {
+      const top = Math.max(0, document.querySelector('.bar').getBoundingClientRect().bottom);
+      scrollBy(0, distanceInto(wanted.getBoundingClientRect(), top + 8, this.card.coversFrom - 8));
+    }
   }
 
   /** Selects what the parameters `at` and `field` of an address name. */
@@ -81,14 +98,14 @@ class View {
     if (rows[at]) this.select(this.message.whole(rows[at]));
   }
 
-  /** Points at a possible selection, or at nothing. A docked card does not follow, because it could cover the pointer. */
+  /** Points at a possible selection, or at nothing. */
   point(pointed) {
     const old = this.pointed;
     if (['row', 'from', 'to'].every((key) => pointed?.[key] === old?.[key])) return;
     this.pointed = pointed;
     this.tree.showPointed(old);
     this.grid.redraw(old, pointed);
-    if (!this.card.isDocked) this.card.explain(pointed ?? this.selection);
+    this.card.preview(pointed);
   }
 
   closeCard() {

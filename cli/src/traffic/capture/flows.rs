@@ -6,52 +6,66 @@ use super::export::Export;
 use super::file::Packet;
 use super::flow::{Context, Flow};
 use super::fragments::Fragments;
-use super::nat::Recent;
+use super::nat::{First, Firsts};
 use super::segment::{Content, Path, Segment};
 use crate::traffic::advertised::Advertised;
+use crate::traffic::cache::Cache;
 use crate::traffic::observation::Observe;
+use crate::traffic::room::Pool;
 use lru::LruCache;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
 
-/// Maximum number of connections to follow. If there are more, the one without traffic for the longest time is dropped.
-const MAX_FLOWS: usize = 1 << 14;
+/// Closed connections are remembered for their late segments, for this many microseconds. Linux stops retransmitting
+/// after about 15 minutes.
+const CLOSED_TIME: u64 = 16 * 60 * 1_000_000;
 
-/// Maximum number of closed connections to remember, for their late segments.
-const MAX_CLOSED: usize = 1024;
+/// A connection that has closed.
+struct Closed {
+    key: Path,
+    serial: u64,
+    time: u64,
+}
 
 /// The connections in a capture.
 pub struct Flows {
     /// The key is the sorted path.
     flows: LruCache<Path, Flow>,
-    closed: VecDeque<Path>,
+    closed: VecDeque<Closed>,
     /// For each direction of a connection that a NAT has translated, the addresses under which it was seen first.
-    originals: LruCache<Path, Path>,
-    recent: Recent,
+    originals: HashMap<Path, Path>,
+    firsts: Firsts,
+    next_serial: u64,
     fragments: Fragments,
     export: Export,
-    brokers: HashSet<SocketAddr>,
+    brokers: Cache<SocketAddr, ()>,
     advertised: Advertised,
     attempts: Attempts,
-    /// The number of bytes in memory.
-    held: usize,
+    /// The memory for all connections, its limit, and the part of it that they [hold](Flow::held).
+    size: usize,
+    limit: usize,
+    pool: Pool,
     census: Census,
 }
 
 impl Flows {
-    pub fn new() -> Self {
+    /// Follows as many connections as fit in `limit` bytes. Beyond that, it forgets the one that has been silent longest.
+    pub fn new(limit: usize) -> Self {
         Flows {
             flows: LruCache::unbounded(),
             closed: VecDeque::new(),
-            originals: LruCache::unbounded(),
-            recent: Recent::default(),
+            originals: HashMap::new(),
+            firsts: Firsts::default(),
+            next_serial: 0,
             fragments: Fragments::new(),
-            export: Export::new(MAX_FLOWS),
-            brokers: HashSet::new(),
-            advertised: Advertised::new(),
+            export: Export::default(),
+            brokers: Cache::default(),
+            advertised: Advertised::default(),
             attempts: Attempts::new(),
-            held: 0,
+            size: 0,
+            limit,
+            pool: Pool::new(limit),
             census: Census::default(),
         }
     }
@@ -72,7 +86,7 @@ impl Flows {
         match content {
             Content::Tcp(segment) => return self.add_segment(segment, observe),
             Content::Unreachable(path, seq) => {
-                let path = self.originals.peek(&path).copied().unwrap_or(path);
+                let path = self.originals.get(&path).copied().unwrap_or(path);
                 return self.attempts.add_unreachable(path, seq, observe);
             }
             Content::Exported => {
@@ -98,7 +112,10 @@ impl Flows {
         while let Some((&oldest, _)) = self.flows.peek_lru() {
             self.forget(oldest, observe)?;
         }
-        Ok(Census { fragments: self.fragments.unused(), ..self.census })
+        let brokers = self.brokers.limit_note("brokers", "connections without a request may count as other protocols");
+        let full_tables = [self.fragments.limit_note(), self.advertised.limit_note(), brokers];
+        let full_tables = full_tables.into_iter().flatten().collect();
+        Ok(Census { fragments: self.fragments.unused(), full_tables, ..self.census })
     }
 
     fn add_segment(&mut self, mut segment: Segment<'_>, observe: &mut Observe<'_>) -> io::Result<()> {
@@ -111,17 +128,62 @@ impl Flows {
             }
         }
         self.attempts.add(&segment, observe)?;
-        let (others, was_closed) = (self.held - flow.held(), flow.is_closed());
+        let was_closed = flow.is_closed();
+        self.size -= flow.size();
+        self.pool.remove(flow.held());
+        let room = self.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
-        flow.add(&segment, &mut Context { others, census, brokers, advertised, observe })?;
-        self.held = others + flow.held();
+        flow.add(&segment, &mut Context { room, census, brokers, advertised, observe })?;
+        self.size += flow.size();
+        self.pool.add(flow.held());
         if flow.is_closed() && !was_closed {
-            self.closed.push_back(key);
+            self.closed.push_back(Closed { key, serial: flow.first.serial, time: segment.time });
         }
-        if self.closed.len() > MAX_CLOSED {
-            if let Some(old) = self.closed.pop_front().filter(|old| self.flows.peek(old).is_some_and(Flow::is_closed)) {
-                self.forget(old, observe)?;
+        self.trim_requests();
+        self.make_room(segment.time, observe)
+    }
+
+    /// Forgets the oldest requests of each connection if all requests exceed their part of the pool.
+    fn trim_requests(&mut self) {
+        let Some(share) = self.pool.request_share(self.flows.iter().map(|(_, flow)| flow.held())) else { return };
+        for (_, flow) in &mut self.flows {
+            self.size -= flow.size();
+            self.pool.remove(flow.held());
+            flow.trim_requests(share);
+            self.size += flow.size();
+            self.pool.add(flow.held());
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.size + self.closed.len() * size_of::<Closed>() > self.limit
+    }
+
+    /// Forgets the connections that closed long ago, and then others until the rest fit in memory.
+    fn make_room(&mut self, now: u64, observe: &mut Observe<'_>) -> io::Result<()> {
+        while let Some(&Closed { key, serial, time }) = self.closed.front() {
+            let is_recent = now.saturating_sub(time) < CLOSED_TIME;
+            if is_recent && !self.is_full() {
+                break;
             }
+            self.closed.pop_front();
+            // A new connection may have taken its addresses.
+            if self.flows.peek(&key).is_some_and(|flow| flow.first.serial == serial) {
+                self.census.forgotten_closed += usize::from(is_recent);
+                self.forget(key, observe)?;
+            }
+        }
+        while let Some((&oldest, flow)) = self.flows.peek_lru().filter(|_| self.is_full()) {
+            if flow.is_active() || self.attempts.is_open(oldest) {
+                self.census.forgotten_active += 1;
+            } else {
+                self.census.forgotten_idle += 1;
+            }
+            // The rest of the connection must not count as another protocol.
+            if let Some(broker) = flow.broker() {
+                self.brokers.put(broker, (), 0);
+            }
+            self.forget(oldest, observe)?;
         }
         Ok(())
     }
@@ -138,22 +200,30 @@ impl Flows {
             return Ok(path);
         }
         self.forget(path.sorted(), observe)?;
-        if let Some(original) = self.recent.original(segment).filter(|&original| self.continues(original, segment)) {
-            self.census.translated += 1;
-            self.originals.put(path, original);
-            self.originals.put(path.reversed(), original.reversed());
-            while self.originals.len() > 2 * MAX_FLOWS {
-                self.originals.pop_lru();
-            }
+        let first = First::new(segment, self.next_serial);
+        if let Some(original) = self.firsts.original(&first).filter(|&original| self.continues(original, segment)) {
+            self.add_copy(path, original);
             return Ok(original);
         }
-        self.originals.pop(&path);
-        self.originals.pop(&path.reversed());
-        if let Some((&oldest, _)) = self.flows.peek_lru().filter(|_| self.flows.len() >= MAX_FLOWS) {
-            self.forget(oldest, observe)?;
-        }
-        self.flows.put(path.sorted(), Flow::new(path));
+        self.originals.remove(&path);
+        self.originals.remove(&path.reversed());
+        let flow = Flow::new(first);
+        self.next_serial += 1;
+        self.firsts.insert(&flow.first);
+        self.size += flow.size();
+        self.flows.put(path.sorted(), flow);
         Ok(path)
+    }
+
+    /// Follows the segments that take `path` as part of the connection that was first seen as `original`.
+    fn add_copy(&mut self, path: Path, original: Path) {
+        let Some(flow) = self.flows.peek_mut(&original.sorted()) else { return };
+        self.size -= flow.size();
+        flow.copies.push(path);
+        self.size += flow.size();
+        self.census.translated += 1;
+        self.originals.insert(path, original);
+        self.originals.insert(path.reversed(), original.reversed());
     }
 
     /// Whether a segment belongs to a known connection if it takes this path.
@@ -161,10 +231,25 @@ impl Flows {
         self.flows.peek_mut(&path.sorted()).is_some_and(|flow| !flow.is_replaced_by(&Segment { path, ..*segment }))
     }
 
+    /// Ends a connection, and removes it from all tables.
     fn forget(&mut self, key: Path, observe: &mut Observe<'_>) -> io::Result<()> {
         let Some(flow) = self.flows.pop(&key) else { return Ok(()) };
-        self.held -= flow.held();
+        self.size -= flow.size();
+        self.pool.remove(flow.held());
+        for path in flow.copies.iter().flat_map(|copy| [*copy, copy.reversed()]) {
+            // The addresses may belong to a later connection by now.
+            if self.originals.get(&path).is_some_and(|original| original.sorted() == key) {
+                self.originals.remove(&path);
+            }
+        }
+        self.firsts.remove(&flow.first);
+        self.export.forget(key);
+        self.attempts.forget(key, observe)?;
+        let room = self.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
-        flow.finish(&mut Context { others: self.held, census, brokers, advertised, observe })
+        flow.finish(&mut Context { room, census, brokers, advertised, observe })
     }
 }
+
+#[cfg(test)]
+mod tests;
