@@ -52,7 +52,7 @@ pub mod refused;
 mod share;
 #[cfg(feature = "std")]
 mod std_network;
-#[cfg(all(feature = "file", unix))]
+#[cfg(feature = "std")]
 mod threaded_dns;
 #[cfg(feature = "rustls")]
 mod tls;
@@ -80,6 +80,8 @@ pub(crate) use host::HostClock;
 pub(crate) use host::NetworkDiagnostics;
 #[cfg(feature = "tokio")]
 pub use keepalive::enable_keepalive;
+#[doc(hidden)]
+pub use network::NetworkKind;
 pub use network::{Blocking, Network};
 pub use outbox::Outbox;
 #[cfg(all(feature = "file", unix))]
@@ -88,11 +90,13 @@ pub use producer::Producer;
 #[cfg(feature = "tokio")]
 pub(crate) use producer::SEND_RETRY_MS;
 #[cfg(feature = "std")]
+pub(crate) use producer::{DeliveryReport, ProducerCall};
+#[cfg(feature = "std")]
 pub(crate) use reach::Reach;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};
-#[cfg(all(feature = "file", unix))]
+#[cfg(feature = "std")]
 pub(crate) use threaded_dns::ThreadedDnsNetwork;
 #[cfg(feature = "rustls")]
 pub use tls::Tls;

@@ -59,6 +59,9 @@ pub struct Config<'a> {
     /// Default: 0, which allows no growth. A [`Client`](crate::Client) sets 128 MiB, unless you call its
     /// [`memory`](crate::Client::memory).
     pub memory_limit: usize,
+    /// Whether the settings come from properties that choose `SASL_PLAINTEXT`.
+    #[cfg(feature = "std")]
+    pub(crate) allows_plaintext_secrets: bool,
 }
 
 impl<'a> Config<'a> {
@@ -80,6 +83,8 @@ impl<'a> Config<'a> {
             create_topics: false,
             request_buffer_len: SIZES.default_request_buffer_len,
             memory_limit: 0,
+            #[cfg(feature = "std")]
+            allows_plaintext_secrets: false,
         }
     }
 

@@ -167,7 +167,8 @@ pub enum NetworkError {
     /// The peer asked for a client certificate, and the connection ended before the peer accepted or refused it. A refusal looks
     /// like this if its alert is lost. So does a broken link, so another attempt may succeed.
     TlsClientAuthInterrupted,
-    /// A `Client` has refused to connect, because it would send its password or token to another machine without TLS.
+    /// The network has refused to connect, because the client would send its password or token to another machine without TLS. Turn
+    /// TLS on, or call `allow_plaintext_secrets` on the `Client` or the network.
     PlaintextLogin,
 }
 

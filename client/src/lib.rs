@@ -27,7 +27,7 @@
 //! | read partitions of my choice, without a group | [`Client::consumer`] | [`owned::Consumer`] |
 //! | consume, transform and produce | [`Client::pipeline`] | [`owned::Pipeline`] |
 //!
-//! A shared producer and an outbox work in the background. The other clients work only while you call them.
+//! A blocking producer, a shared producer and an outbox work in the background. The other clients work only while you call them.
 //!
 //! The same clients exist in two lower-level forms, which need neither `std` nor a heap:
 //!

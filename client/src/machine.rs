@@ -3,6 +3,7 @@
 //! A client never touches the network. Its caller asks each [`Socket`] for an [`Action`], performs it, and reports the result.
 
 use crate::address::Address;
+use crate::config::Config;
 use crate::connection::{Connection, ConnectionPhase, SplicedRecords};
 use crate::error::NetworkError;
 use crate::time::Time;
@@ -79,6 +80,10 @@ impl<'a, 'm> Socket<'a, 'm> {
     #[must_use]
     pub fn deadline_ms(&self) -> u64 {
         self.connection.timeout_at()
+    }
+
+    pub(crate) fn config(&self) -> &'m Config<'m> {
+        self.connection.config()
     }
 
     /// Queues the connect. Its timeout is suspended until `start_connect`, unless a canceled attempt has started it.

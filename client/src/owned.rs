@@ -33,7 +33,7 @@
 //!
 //! Such a client has the methods and the `Copy` errors of the client that it wraps, which has the same name in
 //! [`adapters`](crate::adapters). The methods block on a [`Blocking`](crate::adapters::Blocking) network, and are async on a
-//! `TokioNetwork`. On any network, `with` and `with_ref` give access to the wrapped client.
+//! `TokioNetwork`. `with` and `with_ref` give access to the wrapped client, except in a `Producer<Std>`.
 
 #![allow(clippy::missing_errors_doc, reason = "a method's variants refer to the one that lists the errors")]
 
@@ -72,6 +72,10 @@ mod outcome_table;
 mod partition_count;
 mod pipeline;
 mod producer;
+#[cfg(feature = "std")]
+mod producer_drop;
+#[cfg(feature = "std")]
+mod producer_thread;
 #[cfg(feature = "std")]
 mod ready;
 #[cfg(any(feature = "tokio", all(feature = "file", unix)))]

@@ -8,6 +8,7 @@
 // failed batch is resent, the `pool` owns the batches' memory, and the `window` limits the size of requests.
 mod accumulator;
 mod arena;
+mod attendance;
 mod backlog;
 mod config;
 mod delivery;

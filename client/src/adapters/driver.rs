@@ -263,6 +263,7 @@ async fn start_queued_connects<'m>(
         let Some(mut socket) = machine.socket(index) else { break };
         let Some(Action::Connect(address)) = socket.action() else { break };
         socket.start_connect(now);
+        network.prepare_connect(socket.config());
         match network.connect(index, address, socket.deadline_ms().min(hard_limit_ms)).await {
             Ok(()) => socket.connected(),
             Err(error) => socket.failed(error),

@@ -5,6 +5,7 @@ use super::driver::MAX_WRITE_SLICES;
 use super::reach::{Reach, is_beyond_reach};
 #[cfg(feature = "rustls")]
 pub(super) use super::tls_session::TlsSession;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::{Time, millis};
 use core::fmt;
@@ -39,6 +40,9 @@ pub(super) struct HostNetworkCore {
     /// The latest error of each address that has failed recently. The oldest is first.
     peer_errors: Vec<PeerError>,
     pub suspects: SuspectAddresses,
+    /// Whether the application answers for the link: it has supplied the streams, or has allowed plaintext secrets.
+    pub is_link_trusted: bool,
+    /// Where the next connect may go.
     pub reach: Reach,
     patience: ConnectPatience,
     /// The text and uptime of each recent warning.
@@ -177,6 +181,7 @@ impl HostNetworkCore {
             last_error: None,
             peer_errors: Vec::new(),
             suspects: SuspectAddresses::default(),
+            is_link_trusted: true,
             reach: Reach::Anywhere,
             patience: ConnectPatience::default(),
             #[cfg(feature = "log")]
@@ -259,12 +264,21 @@ impl HostNetworkCore {
         class
     }
 
+    /// Keeps the following connects on loopback if their login would reveal a password or token.
+    pub fn limit_reach(&mut self, config: &Config<'_>) {
+        let is_protected = self.is_link_trusted || self.has_tls();
+        self.reach = if is_protected { Reach::Anywhere } else { Reach::on_untrusted_link(config) };
+    }
+
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
+        NetworkDiagnostics { has_tls: self.has_tls(), peer_errors: &self.peer_errors }
+    }
+
+    fn has_tls(&self) -> bool {
         #[cfg(feature = "rustls")]
-        let has_tls = self.tls.is_some();
+        return self.tls.is_some();
         #[cfg(not(feature = "rustls"))]
-        let has_tls = false;
-        NetworkDiagnostics { has_tls, peer_errors: &self.peer_errors }
+        false
     }
 
     /// Returns whether to log this text as a warning, which is allowed once per `WARNING_INTERVAL_MS` for each text.

@@ -1,6 +1,7 @@
 //! The [`Network`] trait, through which a client gets sockets, clocks and entropy from its platform.
 
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
 
@@ -16,11 +17,18 @@ pub trait Network {
     /// client then uses that `SOCKETS`, unless `set_max_sockets` allows more.
     const SOCKETS: usize = usize::MAX;
 
+    #[doc(hidden)]
+    const KIND: NetworkKind = NetworkKind::Other;
+
     /// Reads the clocks.
     fn now(&mut self) -> Time;
 
     /// Unpredictable bytes, for SCRAM nonces, member IDs and jitter. A client asks once.
     fn entropy(&mut self) -> [u8; 32];
+
+    /// Announces the client's settings before each [`connect`](Self::connect). The networks for hosts learn here whether the login
+    /// would reveal a password or token.
+    fn prepare_connect(&mut self, _config: &Config<'_>) {}
 
     /// Connects a socket. It may return as soon as the attempt has started, and report a failure in a read or write.
     ///
@@ -86,6 +94,29 @@ pub trait Network {
     async fn wait(&mut self, deadline_ms: u64);
 }
 
+/// Tells this crate's networks for hosts from all others. It decides what an owned producer does when it is dropped, and whether a
+/// thread may share it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NetworkKind {
+    Other,
+    /// A `StdNetwork`.
+    Blocking,
+    /// The network of a `Client`'s blocking clients.
+    BlockingClient,
+    /// A `TokioNetwork`, or the network of a `Client`'s async clients.
+    Tokio,
+}
+
+impl NetworkKind {
+    #[cfg(feature = "std")]
+    pub(crate) const fn is_known_to_block(self) -> bool {
+        match self {
+            NetworkKind::Blocking | NetworkKind::BlockingClient => true,
+            NetworkKind::Tokio | NetworkKind::Other => false,
+        }
+    }
+}
+
 /// Marks a [`Network`], a storage or a clock that needs no executor, as the [`blocking`](crate::blocking) clients require.
 ///
 /// Its futures block, or poll the hardware each time that they are polled. An `EmbeddedNetwork` is `Blocking` if its `Clock`
@@ -105,6 +136,7 @@ impl<N: Blocking> Blocking for &mut N {}
 /// the client is dropped.
 impl<N: Network> Network for &mut N {
     const SOCKETS: usize = N::SOCKETS;
+    const KIND: NetworkKind = N::KIND;
 
     fn now(&mut self) -> Time {
         N::now(self)
@@ -112,6 +144,10 @@ impl<N: Network> Network for &mut N {
 
     fn entropy(&mut self) -> [u8; 32] {
         N::entropy(self)
+    }
+
+    fn prepare_connect(&mut self, config: &Config<'_>) {
+        N::prepare_connect(self, config);
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {

@@ -2,6 +2,7 @@
 //!
 //! The rule applies to the IP addresses of each connection, so it also covers the brokers that the metadata advertises.
 
+use crate::config::Config;
 use crate::error::NetworkError;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -16,6 +17,12 @@ pub(crate) enum Reach {
 }
 
 impl Reach {
+    /// Where a client with these settings may connect, if its link is neither encrypted nor trusted.
+    pub fn on_untrusted_link(config: &Config<'_>) -> Self {
+        let reveals_secret = config.sasl.is_some_and(|sasl| sasl.reveals_secret());
+        if reveals_secret && !config.allows_plaintext_secrets { Reach::Loopback } else { Reach::Anywhere }
+    }
+
     /// Keeps the addresses that are within reach. Fails if that removes all of them.
     pub fn select(self, mut addresses: Vec<SocketAddr>) -> io::Result<Vec<SocketAddr>> {
         let has_addresses = !addresses.is_empty();

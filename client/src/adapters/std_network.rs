@@ -9,11 +9,11 @@ use super::host::{
     tag_as_resolve_error, zero_len_as_eof,
 };
 use super::keepalive;
-use super::network::{Blocking, Network};
-use super::reach::Reach;
+use super::network::{Blocking, Network, NetworkKind};
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
@@ -81,12 +81,17 @@ enum StdSocketState<S> {
 impl StdNetwork {
     /// A network of plain TCP connections.
     ///
+    /// PLAIN and OAUTHBEARER send the password or token itself. With these mechanisms, the network connects only to loopback
+    /// addresses, unless you call `with_tls` or [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
+    ///
     /// # Errors
     ///
     /// The system has no entropy or file descriptors.
     pub fn new() -> io::Result<Self> {
         let reset_on_close = |stream: &StdStream| reset_on_close(&stream.0);
-        Ok(StdNetwork { can_skip_drained_reads: true, reset_on_close, ..Self::with_streams(|_, tcp| Ok(tcp))? })
+        let mut network = Self::with_streams(|_, tcp| Ok(tcp))?;
+        network.host.is_link_trusted = false;
+        Ok(StdNetwork { can_skip_drained_reads: true, reset_on_close, ..network })
     }
 }
 
@@ -120,15 +125,19 @@ impl<S: Read + Write> StdNetwork<S> {
         self
     }
 
+    /// Lets PLAIN and OAUTHBEARER send their password or token to other machines without TLS, where anyone on the network can read
+    /// it. `security.protocol=SASL_PLAINTEXT` in the properties has the same effect.
+    #[must_use]
+    pub fn allow_plaintext_secrets(mut self) -> Self {
+        self.host.is_link_trusted = true;
+        self
+    }
+
     /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
     /// [`io::Error`].
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
-    }
-
-    pub(crate) fn set_reach(&mut self, reach: Reach) {
-        self.host.reach = reach;
     }
 
     pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
@@ -145,13 +154,11 @@ impl<S: Read + Write> StdNetwork<S> {
     }
 
     /// Creates the waker with which another thread ends `wait`. A network can have only one.
-    #[cfg(all(feature = "file", unix))]
     pub(super) fn new_waker(&self) -> io::Result<mio::Waker> {
         mio::Waker::new(self.poll.registry(), Token(usize::MAX))
     }
 
     /// The clock and the deadlines, for a network that does the DNS lookups itself.
-    #[cfg(all(feature = "file", unix))]
     pub(super) fn host(&mut self) -> &mut HostNetworkCore {
         &mut self.host
     }
@@ -290,6 +297,7 @@ impl<S> StdSocket<S> {
 
 impl<S: Read + Write> Network for StdNetwork<S> {
     const SOCKETS: usize = super::host::SOCKETS;
+    const KIND: NetworkKind = NetworkKind::Blocking;
 
     fn now(&mut self) -> Time {
         self.host.clock.now()
@@ -297,6 +305,10 @@ impl<S: Read + Write> Network for StdNetwork<S> {
 
     fn entropy(&mut self) -> [u8; 32] {
         self.host.entropy()
+    }
+
+    fn prepare_connect(&mut self, config: &Config<'_>) {
+        self.host.limit_reach(config);
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {

@@ -3,11 +3,12 @@
 use super::dial::ConnectDeadline;
 use super::host::{NetworkDiagnostics, insert_socket};
 use super::network::Network;
-use super::reach::Reach;
 use super::std_network::StdNetwork;
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
+use core::fmt;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::string::String;
 use std::sync::Arc;
@@ -15,10 +16,12 @@ use std::sync::mpsc::{Receiver, channel};
 use std::vec::{IntoIter, Vec};
 use std::{io, thread};
 
-/// Looks up each host name on a short-lived thread. Until the lookup has ended, its socket is not ready.
+/// Once it has been made responsive, it looks up each host name on a short-lived thread. Until the lookup has ended, its socket is
+/// not ready.
 pub(crate) struct ThreadedDnsNetwork {
     inner: StdNetwork,
-    waker: Arc<mio::Waker>,
+    /// Without a waker, the network starts no threads, and lookups block.
+    waker: Option<Arc<mio::Waker>>,
     lookups: Vec<Option<DnsLookup>>,
 }
 
@@ -31,17 +34,15 @@ struct DnsLookup {
 }
 
 impl ThreadedDnsNetwork {
-    pub fn new(inner: StdNetwork) -> io::Result<Self> {
-        Ok(ThreadedDnsNetwork { waker: inner.new_waker()?.into(), inner, lookups: Vec::new() })
+    pub fn new(inner: StdNetwork) -> Self {
+        ThreadedDnsNetwork { inner, waker: None, lookups: Vec::new() }
     }
 
-    /// The waker that ends the current or the next `wait`.
-    pub fn waker(&self) -> Arc<mio::Waker> {
-        Arc::clone(&self.waker)
-    }
-
-    pub fn set_reach(&mut self, reach: Reach) {
-        self.inner.set_reach(reach);
+    /// Moves the lookups to threads, and returns the waker that ends the current or the next `wait`. Call it only once.
+    pub fn make_responsive(&mut self) -> io::Result<Arc<mio::Waker>> {
+        let waker = Arc::new(self.inner.new_waker()?);
+        self.waker = Some(Arc::clone(&waker));
+        Ok(waker)
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
@@ -76,14 +77,18 @@ impl Network for ThreadedDnsNetwork {
         self.inner.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &Config<'_>) {
+        self.inner.prepare_connect(config);
+    }
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        if address.host.parse::<IpAddr>().is_ok() {
+        let is_name = address.host.parse::<IpAddr>().is_err();
+        let Some(waker) = self.waker.clone().filter(|_| is_name) else {
             return self.inner.connect(socket, address, deadline_ms).await;
-        }
+        };
         let deadline = self.inner.host().start_attempt(deadline_ms);
         let (sender, result) = channel();
         let target = (String::from(address.host), address.port);
-        let waker = self.waker();
         let spawned = thread::Builder::new().name("kafka-view-dns".into()).spawn(move || {
             // The connect may have timed out meanwhile.
             if sender.send(target.to_socket_addrs()).is_ok() {
@@ -136,5 +141,11 @@ impl Network for ThreadedDnsNetwork {
 
     async fn wait(&mut self, deadline_ms: u64) {
         self.inner.wait(deadline_ms).await;
+    }
+}
+
+impl fmt::Debug for ThreadedDnsNetwork {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.inner.fmt(f)
     }
 }

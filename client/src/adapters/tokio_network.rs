@@ -9,11 +9,11 @@ use super::host::{
     insert_socket, io_slices, zero_len_as_eof,
 };
 use super::keepalive::{self, enable_keepalive};
-use super::network::Network;
-use super::reach::Reach;
+use super::network::{Network, NetworkKind};
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
@@ -72,11 +72,14 @@ enum TokioSocketState<S> {
 impl TokioNetwork {
     /// A network of plain TCP connections.
     ///
+    /// PLAIN and OAUTHBEARER send the password or token itself. With these mechanisms, the network connects only to loopback
+    /// addresses, unless you call `with_tls` or [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
+    ///
     /// # Errors
     ///
     /// The system has no entropy.
     pub fn new() -> io::Result<Self> {
-        let network = Self::with_boxed_connector(Box::new(|address, deadline, core| {
+        let mut network = Self::with_boxed_connector(Box::new(|address, deadline, core| {
             let host = String::from(address.host);
             let port = address.port;
             let suspects = core.suspects.clone();
@@ -86,6 +89,7 @@ impl TokioNetwork {
                 connect_with_keepalive(addresses, suspects, deadline).await
             })
         }))?;
+        network.host.is_link_trusted = false;
         let reset_on_close = |stream: &TcpStream| reset_on_close(stream);
         Ok(TokioNetwork { has_keepalive: keepalive::IS_KEEPALIVE_TUNABLE, reset_on_close, ..network })
     }
@@ -159,15 +163,19 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         self
     }
 
+    /// Lets PLAIN and OAUTHBEARER send their password or token to other machines without TLS, where anyone on the network can read
+    /// it. `security.protocol=SASL_PLAINTEXT` in the properties has the same effect.
+    #[must_use]
+    pub fn allow_plaintext_secrets(mut self) -> Self {
+        self.host.is_link_trusted = true;
+        self
+    }
+
     /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
     /// [`io::Error`].
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
-    }
-
-    pub(crate) fn set_reach(&mut self, reach: Reach) {
-        self.host.reach = reach;
     }
 
     pub(crate) fn diagnostics(&self) -> NetworkDiagnostics<'_> {
@@ -250,6 +258,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     const SOCKETS: usize = super::host::SOCKETS;
+    const KIND: NetworkKind = NetworkKind::Tokio;
 
     fn now(&mut self) -> Time {
         self.host.clock.now()
@@ -257,6 +266,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
 
     fn entropy(&mut self) -> [u8; 32] {
         self.host.entropy()
+    }
+
+    fn prepare_connect(&mut self, config: &Config<'_>) {
+        self.host.limit_reach(config);
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {

@@ -8,8 +8,8 @@ use kafka_view::records::RecordBatch;
 
 /// A blocking producer.
 ///
-/// It works only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping, and
-/// [`flush`](Self::flush) before you drop it: queued records are dropped with it.
+/// It works only during its calls, so a record leaves sooner if you wait in [`run_for`](Self::run_for). Pauses between the calls
+/// count against no delivery timeout. [`flush`](Self::flush) before you drop it: queued records are dropped with it.
 #[derive(Debug)]
 pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)>(adapters::Producer<'m, N, H>);
 

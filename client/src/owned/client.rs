@@ -282,27 +282,25 @@ macro_rules! constructors {
     ($network:ident, $new_network:ident $(, $async:ident . $await:ident, $send:ident)?) => {
         /// Creates a producer, and [checks the cluster](Client#mistakes-show-at-the-start).
         pub $($async)? fn producer(&self) -> Result<Producer<$network>, ClientError> {
-            let settings = &self.settings;
-            let config = settings.producer_config()?;
-            let mut producer = Producer::new(self.network(&config.client)?, &config, settings.memory_len)?;
-            producer.apply_settings(settings);
-            producer.finish_on_drop();
-            if !settings.is_lazy {
-                producer.ready()$(.$await)??;
-            }
-            Ok(producer)
+            self.start_producer(None)$(.$await)?
         }
 
         /// Like `producer`, and passes the outcome of every batch to `handler`. Only `flush` then reports undelivered records.
+        /// The handler runs only inside your calls of the producer.
         pub $($async)? fn producer_with_handler<H>(&self, handler: H) -> Result<Producer<$network, H>, ClientError>
+        where
+            H: FnMut(&mut Delivery<'_, '_>) $(+ $send)? + 'static,
+        {
+            self.start_producer(Some(handler))$(.$await)?
+        }
+
+        $($async)? fn start_producer<H>(&self, handler: Option<H>) -> Result<Producer<$network, H>, ClientError>
         where
             H: FnMut(&mut Delivery<'_, '_>) $(+ $send)? + 'static,
         {
             let settings = &self.settings;
             let config = settings.producer_config()?;
-            let mut producer = Producer::with_handler(self.network(&config.client)?, &config, settings.memory_len, handler)?;
-            producer.apply_settings(settings);
-            producer.finish_on_drop();
+            let mut producer = Producer::<$network, H>::start(self.network(&config.client)?, &config, settings, handler)?;
             if !settings.is_lazy {
                 producer.ready()$(.$await)??;
             }
@@ -378,9 +376,8 @@ macro_rules! constructors {
         }
 
         fn network(&self, config: &Config<'_>) -> Result<$network, ClientError> {
-            let mut network = self.settings.$new_network()?;
-            network.set_reach(self.settings.reach(config)?);
-            Ok($network(network))
+            self.settings.check_reach(config)?;
+            Ok($network(self.settings.$new_network()?))
         }
     };
 }

@@ -59,6 +59,25 @@ macro_rules! forward {
             }
         }
 
+        #[cfg(feature = "std")]
+        impl $(<$H: $handler>)? $client<Std $(, $H)?> {
+            /// Runs a call that may block.
+            fn with_blocking<'a, T>(&'a mut self, call: impl for<'m> FnOnce(&'a mut adapters::$client<'m, Std $(, $H)?>) -> T) -> T {
+                self.with(call)
+            }
+        }
+
+        #[cfg(feature = "std")]
+        #[allow(private_bounds, reason = "the method is private too")]
+        impl<N: super::runtime::HostNetwork $(, $H: $handler)?> $client<N $(, $H)?> {
+            fn explain_current_error(&self) -> Option<ClientError> {
+                self.with_ref(|client| {
+                    let error = crate::cluster::ClusterClient::current_error(client.machine())?;
+                    Some(client.explain(error))
+                })
+            }
+        }
+
         impl<N: Network $(, $H)?> core::fmt::Debug for $client<N $(, $H)?> {
             fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
                 f.debug_struct(stringify!($client)).finish_non_exhaustive()

@@ -3,6 +3,7 @@
 
 use crate::adapters::Network;
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
 
@@ -46,6 +47,10 @@ impl<N: Network> Network for NonWaitingNetwork<'_, N> {
 
     fn entropy(&mut self) -> [u8; 32] {
         self.inner.entropy()
+    }
+
+    fn prepare_connect(&mut self, config: &Config<'_>) {
+        self.inner.prepare_connect(config);
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {

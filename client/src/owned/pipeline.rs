@@ -81,7 +81,7 @@ macro_rules! run_schedule {
     (@run $pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
         $pipeline.rewind_if_send_was_canceled();
         let Pipeline { consumer, output: Output { producer, .. }, schedule } = &mut *$pipeline;
-        consumer.with(|consumer| producer.with(|producer| $run(schedule.$method(consumer, producer $(, $argument)?))))
+        consumer.with(|consumer| producer.with_local(|producer| $run(schedule.$method(consumer, producer $(, $argument)?))))
     }};
 }
 
@@ -108,7 +108,7 @@ impl<N: Network> Pipeline<N> {
         Ok(Pipeline {
             consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, memory_len)?,
             output: Output {
-                producer: Producer::with_handler(output_network, output, memory_len, ignore)?,
+                producer: Producer::for_pipeline(output_network, output, memory_len, ignore)?,
                 has_unfinished_send: false,
             },
             schedule: CommitSchedule::new(interval_ms),
@@ -288,7 +288,7 @@ impl WithExplanation {
         match error {
             PipelineError::Consume(error) => pipeline.consumer.with_ref(|consumer| consumer.explain(error)),
             PipelineError::Produce(error) => {
-                let error = pipeline.output.producer.with_ref(|producer| producer.explain(error));
+                let error = pipeline.output.producer.with_local_ref(|producer| producer.explain(error));
                 let facts = ErrorFacts { resend_method: ResendMethod::NewPipeline, ..error.facts().clone() };
                 ClientError::new(error.kind(), facts)
             }

@@ -7,24 +7,26 @@ use super::{
     error::{ClientError, ErrorFacts, ErrorKind, ResendMethod},
     explain::Explain,
     partition_count::await_partition_count,
+    producer_drop::finish_briefly,
+    producer_thread::ThreadedProducer,
     ready::check_cluster,
     runtime::{HostNetwork, Std},
     settings::{ApplySettings, ClientSettings},
 };
 #[cfg(feature = "tokio")]
-use super::{runtime::Tokio, waiting::box_future};
-use crate::adapters::{self, Network};
+use super::{producer_drop::finish_with_explanation, runtime::Tokio, waiting::box_future};
+use crate::adapters::{self, Network, NetworkKind};
+#[cfg(feature = "std")]
+use crate::adapters::{DeliveryReport, ProducerCall};
+#[cfg(feature = "std")]
+use crate::cluster::ClusterClient;
+use crate::connection::LoginFailure;
 use crate::error::Error;
 use crate::producer::{Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
 use alloc::{boxed::Box, vec::Vec};
+use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
-#[cfg(feature = "std")]
-use std::string::ToString;
-
-/// How long the drop of a blocking producer waits for its queued records.
-#[cfg(feature = "std")]
-const DROP_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Sends records from one thread or task. [`Client::producer`](crate::Client::producer) creates it.
 ///
@@ -41,26 +43,41 @@ const DROP_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// `send` only queues a record, and `flush` tells you whether the records are stored.
 ///
-/// Dropping a `Producer<Std>` flushes for up to 5 seconds, unless the thread is panicking, or a flush has just failed or timed
-/// out. Other producers cannot wait in a drop, so **call `flush` before you drop them**. A producer from a `Client` logs an error
-/// with the number of records that its drop loses.
+/// A `Producer<Std>` has a thread, which keeps sending while your program does something else. The handler runs, and errors are
+/// returned, only inside your calls. The other producers send only during their calls: after a pause, `send` first works off the
+/// waiting records. A pause counts against no delivery timeout. On tokio, a [`SharedProducer`](super::SharedProducer) sends in the
+/// background.
 ///
-/// The producer has no background task, so records leave only during calls of its methods. Wait with `run_for` instead of
-/// sleeping, or use a [`SharedProducer`](super::SharedProducer), which sends in the background.
+/// Dropping a producer on `Std` or a `StdNetwork` flushes for up to 5 seconds, unless the thread is panicking, or a flush has just
+/// failed or timed out. Other producers cannot wait in a drop, so **call `flush` before you drop them**. On this crate's networks for
+/// hosts, a drop reports the number of records that it loses: to the logger, or else on standard error.
 ///
 /// It is idempotent by default, and retries for two minutes. Each partition stores its records once and in order.
 ///
 /// `N` is [`Std`](super::Std), [`Tokio`](super::Tokio) or [a network of your own](super#a-network-of-your-own). `H` is the
 /// handler of outcomes, if there is one.
 pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
+    home: ProducerHome<N, H>,
+}
+
+/// Where the wrapped producer is kept.
+enum ProducerHome<N: 'static, H: 'static> {
+    Local(LocalProducer<N, H>),
+    /// Only a `Producer<Std>` has a thread.
+    #[cfg(feature = "std")]
+    Threaded(ThreadedProducer<H>),
+}
+
+/// A producer that only the application's calls drive.
+struct LocalProducer<N: 'static, H: 'static> {
     cell: ProducerCell<N, H>,
-    /// A `Drop` impl cannot have stricter bounds than its type, so a `Client` supplies the function that the drop calls.
-    on_drop: Option<fn(&mut ProducerCell<N, H>)>,
+    /// A `Drop` impl cannot have stricter bounds than its type, so the constructor supplies the function that the drop calls.
+    on_drop: fn(&mut ProducerCell<N, H>),
 }
 
 /// The producer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-struct ProducerCell<N: 'static, H: 'static> {
+pub(super) struct ProducerCell<N: 'static, H: 'static> {
     strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
@@ -70,13 +87,13 @@ struct ProducerCell<N: 'static, H: 'static> {
     memory: Box<Memory<'this, Vec<u8>, 16, 512, 32, 32, 64>>,
     #[borrows(config, mut memory)]
     #[not_covariant]
-    client: adapters::Producer<'this, N, H>,
+    pub client: adapters::Producer<'this, N, H>,
 }
 
 waiting_methods! {
     impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
         /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link.
-        /// A later call sends the record. Records with the same key go to the same partition, as in the Java client.
+        /// Records with the same key go to the same partition, as in the Java client.
         ///
         /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
         ///
@@ -102,16 +119,17 @@ waiting_methods! {
         ///
         /// Records were not stored, or may not have been. Or the client has an error that retrying is unlikely to fix, and the
         /// records stay queued.
-        async fn flush() -> Result<(), ProduceError> = flush;
+        async fn flush() -> Result<(), ProduceError>;
 
         /// Like `flush`, for at most `timeout`. If the time runs out, `last_failure` says why.
-        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError> = flush_timeout;
+        async fn flush_timeout(timeout: Duration) -> Result<Flushed, ProduceError>;
 
-        /// Sends and receives for a time. Use it instead of sleeping. It ends early with the errors of `flush`.
+        /// Sends and receives for a time. It ends early with the errors of `flush`.
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
 
-        /// Closes all connections without waiting for responses, so flush first. The next records connect again.
-        async fn disconnect() = adapters::Producer::disconnect;
+        /// Closes all connections without waiting for responses, so flush first. The next records connect again. The thread of a
+        /// `Producer<Std>` rests until the next call that may wait, so `try_send` causes no I/O.
+        async fn disconnect() = disconnect;
 
         /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
         /// [`Client`](crate::Client#mistakes-show-at-the-start), which calls this unless it is lazy.
@@ -123,29 +141,49 @@ waiting_methods! {
 impl<N: Network> Producer<N> {
     /// Creates a producer with `memory_len` bytes, which connects on demand. See [`adapters::Producer::new`].
     pub fn new(network: N, config: &ProducerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
-        Self::build(network, config, memory_len, |producer| producer)
+        Ok(Self::local(ProducerCell::build(network, config, memory_len, None)?, Self::finish))
     }
 }
 
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     /// Like [`new`](Producer::new), and passes every outcome to `handler`. See [`adapters::Producer::on_delivery`].
     pub fn with_handler(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
-        Self::build(network, config, memory_len, |producer| producer.on_delivery(handler))
+        Ok(Self::local(ProducerCell::build(network, config, memory_len, Some(handler))?, Self::finish))
     }
 
-    fn build(
-        network: N,
-        config: &ProducerConfig<'_>,
-        memory_len: usize,
-        add_handler: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
-    ) -> Result<Self, Error> {
-        let cell = ProducerCell::try_new(
+    /// A pipeline's producer does nothing when it is dropped, because the inputs of its queued records are not committed.
+    pub(super) fn for_pipeline(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
+        Ok(Self::local(ProducerCell::build(network, config, memory_len, Some(handler))?, |_| ()))
+    }
+
+    fn local(cell: ProducerCell<N, H>, on_drop: fn(&mut ProducerCell<N, H>)) -> Self {
+        Producer { home: ProducerHome::Local(LocalProducer { cell, on_drop }) }
+    }
+
+    /// What the drop of a producer from `new` or `with_handler` does.
+    #[cfg_attr(not(feature = "std"), expect(unused_variables))]
+    fn finish(cell: &mut ProducerCell<N, H>) {
+        #[cfg(feature = "std")]
+        if N::KIND != NetworkKind::Other {
+            cell.with_client_mut(|client| finish_briefly(&mut client.call()));
+        }
+    }
+}
+
+impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCell<N, H> {
+    pub(super) fn build(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: Option<H>) -> Result<Self, Error> {
+        ProducerCell::try_new(
             OwnedConfigStrings::new(&config.client, None, &[])?,
             |strings| Ok(strings.producer_config(config)),
             Memory::on_heap(memory_len),
-            |config, memory| adapters::Producer::new(network, config, memory).map(add_handler),
-        )?;
-        Ok(Producer { cell, on_drop: None })
+            |config, memory| Ok(adapters::Producer::new(network, config, memory)?.with_handler(handler)),
+        )
+    }
+}
+
+impl<N, H> Drop for LocalProducer<N, H> {
+    fn drop(&mut self) {
+        (self.on_drop)(&mut self.cell);
     }
 }
 
@@ -159,7 +197,19 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> Producer<Std, H> {
     /// The topic does not exist or is forbidden, the login fails, or there is no answer within
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub fn partition_count(&mut self, topic: &str) -> Result<u32, ClientError> {
-        self.with(|client| adapters::block_on(partition_count(client, topic)))
+        self.with_blocking(|call| adapters::block_on(partition_count(call, topic)))
+    }
+
+    pub(super) fn start(network: Std, config: &ProducerConfig<'_>, settings: &ClientSettings, handler: Option<H>) -> Result<Self, ClientError> {
+        Ok(Producer { home: ProducerHome::Threaded(ThreadedProducer::start(network, config, settings, handler)?) })
+    }
+
+    /// Runs a call that may block.
+    fn with_blocking<T>(&mut self, call: impl FnOnce(&mut ProducerCall<'_, '_, Std, H>) -> T) -> T {
+        match &mut self.home {
+            ProducerHome::Local(local) => local.cell.with_client_mut(|client| call(&mut client.call())),
+            ProducerHome::Threaded(threaded) => threaded.call(call),
+        }
     }
 }
 
@@ -169,104 +219,166 @@ impl<H: FnMut(&mut Delivery<'_, '_>) + Send> Producer<Tokio, H> {
     pub async fn partition_count(&mut self, topic: &str) -> Result<u32, ClientError> {
         self.with(|client| box_future(partition_count(client, topic))).await
     }
-}
 
-forward! {
-    impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
-        /// Queues a record without any I/O. It fails with [`Error::Full`] instead of waiting for memory.
-        fn try_send(record: &Record<'_>) -> Result<(), Error>;
+    pub(super) fn start(network: Tokio, config: &ProducerConfig<'_>, settings: &ClientSettings, handler: Option<H>) -> Result<Self, ClientError> {
+        let cell = ProducerCell::build(network, config, settings.memory_len, handler)?;
+        let mut producer = Self::local(cell, |cell| cell.with_client_mut(|client| finish_with_explanation(&mut client.call())));
+        producer.apply_settings(settings);
+        Ok(producer)
     }
 }
 
-#[cfg(feature = "std")]
-impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Explain for adapters::Producer<'_, N, H> {
-    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
-        let kind = error.into();
-        let network = self.network.diagnostics();
-        let facts = match kind {
-            ErrorKind::Produce(_) => ErrorFacts::of_delivery(kind, self.first_undelivered(), &self.machine, &network),
-            _ => ErrorFacts::collect(kind, None, &self.machine, &network),
-        };
-        ClientError::new(kind, ErrorFacts { resend_method: ResendMethod::Handler, ..facts })
+/// The methods that never wait, on any network.
+impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
+    /// Queues a record without any I/O. It fails with [`Error::Full`] instead of waiting for memory.
+    ///
+    /// See [`adapters::Producer::try_send`] for details and errors.
+    pub fn try_send(&mut self, record: &Record<'_>) -> Result<(), Error> {
+        match &mut self.home {
+            ProducerHome::Local(local) => local.cell.with_client_mut(|client| client.try_send(record)),
+            #[cfg(feature = "std")]
+            ProducerHome::Threaded(threaded) => threaded.try_send(record),
+        }
+    }
+
+    /// The latest error, such as an outage that the client is waiting out.
+    #[must_use]
+    pub fn last_error(&self) -> Option<Error> {
+        match &self.home {
+            ProducerHome::Local(local) => local.cell.with_client(|client| client.machine.last_error()),
+            #[cfg(feature = "std")]
+            ProducerHome::Threaded(threaded) => threaded.inspect(|client| client.machine.last_error()),
+        }
+    }
+
+    /// A producer's drop does not depend on its earlier calls.
+    fn allow_blocking(&mut self) {}
+}
+
+/// The methods that lend out the wrapped client. A `Producer<Std>` shares that with its thread, so calling them on one does not
+/// compile. Its errors and its `last_failure` have the same details.
+impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
+    const CAN_LEND: () = assert!(
+        !matches!(N::KIND, NetworkKind::BlockingClient),
+        "a `Producer<Std>` shares its state with a thread, and cannot lend it out; call `last_failure` for the details of an error"
+    );
+
+    /// Runs `call` with mutable access to the wrapped client.
+    pub fn with<'a, T>(&'a mut self, call: impl for<'m> FnOnce(&'a mut adapters::Producer<'m, N, H>) -> T) -> T {
+        let () = Self::CAN_LEND;
+        self.with_local(call)
+    }
+
+    /// Runs `call` with shared access to the wrapped client, for example to query its `machine`.
+    pub fn with_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::Producer<'m, N, H>) -> T) -> T {
+        let () = Self::CAN_LEND;
+        self.with_local_ref(call)
+    }
+
+    /// Details of a failed login: the broker's reason, the mechanisms that it supports, or a hint at what it expects.
+    #[must_use]
+    pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        self.with_ref(|client| client.machine.login_failure())
+    }
+
+    /// The network.
+    #[must_use]
+    pub fn network(&self) -> &N {
+        self.with_ref(|client| client.network())
+    }
+
+    /// Like `with`, for a caller that knows that the producer has no thread.
+    pub(super) fn with_local<'a, T>(&'a mut self, call: impl for<'m> FnOnce(&'a mut adapters::Producer<'m, N, H>) -> T) -> T {
+        match &mut self.home {
+            ProducerHome::Local(local) => local.cell.with_client_mut(|client| call(client)),
+            #[cfg(feature = "std")]
+            ProducerHome::Threaded(_) => unreachable!("only a `Client`'s blocking producer has a thread"),
+        }
+    }
+
+    /// Like `with_ref`, for a caller that knows that the producer has no thread.
+    pub(super) fn with_local_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::Producer<'m, N, H>) -> T) -> T {
+        match &self.home {
+            ProducerHome::Local(local) => local.cell.with_client(|client| call(client)),
+            #[cfg(feature = "std")]
+            ProducerHome::Threaded(_) => unreachable!("only a `Client`'s blocking producer has a thread"),
+        }
     }
 }
 
-#[cfg(feature = "std")]
-impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> ApplySettings for Producer<N, H> {
-    fn apply_settings(&mut self, settings: &ClientSettings) {
-        self.with(|client| settings.apply_to(&mut client.machine));
+impl<N: Network, H> fmt::Debug for Producer<N, H> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Producer").finish_non_exhaustive()
     }
 }
 
 #[cfg(feature = "std")]
 #[allow(private_bounds, reason = "the method is private too")]
 impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
-    /// Makes a drop flush if it may block, and log the records that are lost.
-    ///
-    /// A pipeline's producer needs neither, because the inputs of its queued records are not committed.
-    pub(super) fn finish_on_drop(&mut self) {
-        self.on_drop = Some(|cell| cell.with_client_mut(finish));
-    }
-}
-
-impl<N, H> Drop for Producer<N, H> {
-    fn drop(&mut self) {
-        if let Some(on_drop) = self.on_drop {
-            on_drop(&mut self.cell);
+    fn explain_current_error(&self) -> Option<ClientError> {
+        fn current<N: HostNetwork, H>(client: &adapters::Producer<'_, N, H>) -> Option<ClientError> {
+            Some(client.explain(client.machine.current_error()?))
+        }
+        match &self.home {
+            ProducerHome::Local(local) => local.cell.with_client(|client| current(client)),
+            ProducerHome::Threaded(threaded) => threaded.inspect(current),
         }
     }
 }
 
 #[cfg(feature = "std")]
-fn finish<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(client: &mut adapters::Producer<'_, N, H>) {
-    let may_block = N::IS_BLOCKING && !std::thread::panicking();
-    let mut flush_error = None;
-    if may_block && !client.machine.is_empty() && !client.is_unchanged_since_flush() {
-        flush_error = adapters::block_on(client.flush_timeout(DROP_FLUSH_TIMEOUT)).err();
-    }
-    for error in flush_error.into_iter().chain(client.take_undelivered()) {
-        error!("a producer was dropped with an error: {}", client.explain(error).to_string().as_str());
-    }
-    let count = client.machine.queued_record_count();
-    if count > 0 {
-        error!("a producer was dropped with queued records, so {} may not have been stored", count);
+impl<N: HostNetwork, H> Explain for adapters::Producer<'_, N, H> {
+    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
+        explain(error.into(), &self.machine, &self.network, self.report())
     }
 }
 
 #[cfg(feature = "std")]
-async fn flush<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
-    client: &mut adapters::Producer<'_, N, H>,
-) -> Result<(), ClientError> {
-    let result = client.flush().await;
-    client.on_flush_ended();
-    result.map_err(|error| client.explain(error))
+impl<N: HostNetwork, H> Explain for ProducerCall<'_, '_, N, H> {
+    fn explain(&self, error: impl Into<ErrorKind>) -> ClientError {
+        explain(error.into(), self.machine, self.network, self.report)
+    }
 }
 
 #[cfg(feature = "std")]
-async fn flush_timeout<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
-    client: &mut adapters::Producer<'_, N, H>,
-    timeout: Duration,
-) -> Result<Flushed, ClientError> {
-    let result = client.flush_timeout(timeout).await;
-    client.on_flush_ended();
-    result.map_err(|error| client.explain(error))
+fn explain(kind: ErrorKind, machine: &crate::producer::Producer<'_>, network: &impl HostNetwork, report: &DeliveryReport) -> ClientError {
+    let network = network.diagnostics();
+    let facts = match kind {
+        ErrorKind::Produce(_) => ErrorFacts::of_delivery(kind, report.first_undelivered(), machine, &network),
+        _ => ErrorFacts::collect(kind, None, machine, &network),
+    };
+    ClientError::new(kind, ErrorFacts { resend_method: ResendMethod::Handler, ..facts })
 }
 
 #[cfg(feature = "std")]
-async fn ready<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
-    client: &mut adapters::Producer<'_, N, H>,
-) -> Result<(), ClientError> {
-    check_cluster(&mut client.network, &mut client.machine).await.map_err(|error| client.explain(error))
+impl<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)> ApplySettings for Producer<N, H> {
+    fn apply_settings(&mut self, settings: &ClientSettings) {
+        self.with_local(|client| settings.apply_to(&mut client.machine));
+    }
 }
 
 #[cfg(feature = "std")]
-async fn partition_count<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
-    client: &mut adapters::Producer<'_, N, H>,
+async fn disconnect<'a, 'm: 'a, N: HostNetwork + 'a, H: FnMut(&mut Delivery<'_, '_>) + 'a>(
+    client: impl Into<ProducerCall<'a, 'm, N, H>>,
+) {
+    client.into().disconnect().await;
+}
+
+#[cfg(feature = "std")]
+async fn ready<'a, 'm: 'a, N: HostNetwork + 'a, H: 'a>(client: impl Into<ProducerCall<'a, 'm, N, H>>) -> Result<(), ClientError> {
+    let call = client.into();
+    check_cluster(call.network, call.machine).await.map_err(|error| call.explain(error))
+}
+
+#[cfg(feature = "std")]
+async fn partition_count<'a, 'm: 'a, N: HostNetwork + 'a, H: 'a>(
+    client: impl Into<ProducerCall<'a, 'm, N, H>>,
     topic: &str,
 ) -> Result<u32, ClientError> {
-    await_partition_count(&mut client.network, &mut client.machine, topic).await.map_err(|error| {
+    let call = client.into();
+    await_partition_count(call.network, call.machine, topic).await.map_err(|error| {
         let kind = error.into();
-        let facts = ErrorFacts::collect(kind, Some((topic, None)), &client.machine, &client.network.diagnostics());
+        let facts = ErrorFacts::collect(kind, Some((topic, None)), call.machine, &call.network.diagnostics());
         ClientError::new(kind, facts)
     })
 }

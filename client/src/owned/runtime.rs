@@ -5,16 +5,18 @@
 
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
-use crate::adapters::{Network, NetworkDiagnostics, StdNetwork};
+use crate::adapters::{Network, NetworkDiagnostics, NetworkKind, ThreadedDnsNetwork};
 use crate::address::Address;
+use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
 
 /// Marks a blocking client, as in `Producer<Std>`. [`Client`](super::Client) creates such clients by default.
 ///
-/// It is the client's network: a [`StdNetwork`], which the calling thread drives.
+/// It is the client's network: a [`StdNetwork`](crate::adapters::StdNetwork), which the calling thread drives. A producer
+/// also has a thread of its own.
 #[derive(Debug)]
-pub struct Std(pub(super) StdNetwork);
+pub struct Std(pub(super) ThreadedDnsNetwork);
 
 /// Marks an async client, as in `Producer<Tokio>`. [`Client::tokio`](super::Client::tokio) selects such clients.
 ///
@@ -26,16 +28,14 @@ pub struct Tokio(pub(super) TokioNetwork);
 /// A network that keeps the details of its errors.
 pub(super) trait HostNetwork: Network {
     /// Whether the application's calls block, so that a drop may block too.
-    const IS_BLOCKING: bool;
+    const IS_BLOCKING: bool = Self::KIND.is_known_to_block();
 
     fn diagnostics(&self) -> NetworkDiagnostics<'_>;
 }
 
 macro_rules! wrap_network {
-    ($wrapper:ident, $inner:ty, is_blocking: $is_blocking:literal) => {
+    ($wrapper:ident, $inner:ty, $kind:ident) => {
         impl HostNetwork for $wrapper {
-            const IS_BLOCKING: bool = $is_blocking;
-
             fn diagnostics(&self) -> NetworkDiagnostics<'_> {
                 self.0.diagnostics()
             }
@@ -43,6 +43,7 @@ macro_rules! wrap_network {
 
         impl Network for $wrapper {
             const SOCKETS: usize = <$inner>::SOCKETS;
+            const KIND: NetworkKind = NetworkKind::$kind;
 
             fn now(&mut self) -> Time {
                 self.0.now()
@@ -50,6 +51,10 @@ macro_rules! wrap_network {
 
             fn entropy(&mut self) -> [u8; 32] {
                 self.0.entropy()
+            }
+
+            fn prepare_connect(&mut self, config: &Config<'_>) {
+                self.0.prepare_connect(config);
             }
 
             async fn connect(
@@ -101,6 +106,6 @@ macro_rules! wrap_network {
     };
 }
 
-wrap_network!(Std, StdNetwork, is_blocking: true);
+wrap_network!(Std, ThreadedDnsNetwork, BlockingClient);
 #[cfg(feature = "tokio")]
-wrap_network!(Tokio, TokioNetwork, is_blocking: false);
+wrap_network!(Tokio, TokioNetwork, Tokio);

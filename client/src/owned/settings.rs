@@ -7,7 +7,7 @@ use super::error::{ClientError, ErrorFacts};
 use crate::adapters::Tls;
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
-use crate::adapters::{Reach, StdNetwork};
+use crate::adapters::{Reach, StdNetwork, ThreadedDnsNetwork};
 use crate::address::Address;
 use crate::cluster::{ClusterClient, is_legal_topic_name};
 use crate::config::Config;
@@ -111,11 +111,11 @@ impl ClientSettings {
         }
     }
 
-    pub fn std_network(&self) -> Result<StdNetwork, ClientError> {
+    pub fn std_network(&self) -> Result<ThreadedDnsNetwork, ClientError> {
         let network = StdNetwork::new()?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(network)
+        Ok(ThreadedDnsNetwork::new(if self.allows_plaintext_secrets { network.allow_plaintext_secrets() } else { network }))
     }
 
     #[cfg(feature = "tokio")]
@@ -123,21 +123,20 @@ impl ClientSettings {
         let network = TokioNetwork::new()?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(network)
+        Ok(if self.allows_plaintext_secrets { network.allow_plaintext_secrets() } else { network })
     }
 
-    /// Where the network of a client with this configuration may connect.
-    ///
-    /// Fails if a bootstrap server is out of reach, so that an outbox or a lazy client shows the mistake at its start too.
-    pub fn reach(&self, config: &Config<'_>) -> Result<Reach, ClientError> {
-        let reveals_secret = config.sasl.is_some_and(|sasl| sasl.reveals_secret()) && !self.has_tls();
-        let reach = if reveals_secret && !self.allows_plaintext_secrets { Reach::Loopback } else { Reach::Anywhere };
+    /// Fails if the network would refuse to connect to a bootstrap server, so that an outbox or a lazy client shows the mistake at
+    /// its start too.
+    pub fn check_reach(&self, config: &Config<'_>) -> Result<(), ClientError> {
+        let is_protected = self.allows_plaintext_secrets || self.has_tls();
+        let reach = if is_protected { Reach::Anywhere } else { Reach::on_untrusted_link(config) };
         match Address::parse_list(config.bootstrap).flatten().find(|server| !reach.includes_host(server.host)) {
             Some(server) => {
                 let facts = ErrorFacts::of_bootstrap_server(server);
                 Err(ClientError::new(Error::from(NetworkError::PlaintextLogin).into(), facts))
             }
-            None => Ok(reach),
+            None => Ok(()),
         }
     }
 

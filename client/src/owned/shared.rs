@@ -40,8 +40,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// ```
 ///
 /// The handle is cheap to clone. When the last handle is dropped, the producer closes in the background. If the runtime shuts
-/// down before that has finished, the records that are still pending fail with an unknown outcome, and the producer logs an error
-/// with their number. So await `close` at the end.
+/// down before that has finished, the records that are still pending fail with an unknown outcome, and the producer reports their
+/// number: to the logger, or else on standard error. So await `close` at the end.
 ///
 /// A `Client` creates a `SharedProducer<Tokio>`. Without a parameter, the type is a producer on
 /// [a network of your own](super#a-network-of-your-own).
@@ -120,7 +120,7 @@ impl SharedProducer<Tokio> {
     pub(super) fn with_settings(settings: &ClientSettings) -> Result<Self, ClientError> {
         let mut network = settings.tokio_network()?;
         let config = settings.producer_config()?;
-        network.set_reach(settings.reach(&config.client)?);
+        settings.check_reach(&config.client)?;
         let mut state = SharedProducerState::new(&config, settings.memory_len, network.entropy(), network.clock())?;
         state.producer.with_client_mut(|machine| settings.apply_to(machine));
         Ok(Self::spawn(state, network))

@@ -10,6 +10,7 @@ use super::explain::explain;
 use super::non_waiting::NonWaitingNetwork;
 use super::outcome_table::{OutcomeTable, Queued};
 use super::partition_count::PartitionCountLookup;
+use super::producer_drop::report_loss;
 use super::ready_calls::ReadyCalls;
 use super::reply::{Reply, lock};
 use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
@@ -24,7 +25,6 @@ use core::task::{Context, Poll, Waker};
 use kafka_view::records::partition_for_key;
 use std::boxed::Box;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::string::ToString;
 use std::sync::Mutex;
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -285,7 +285,7 @@ impl SharedProducerState {
         self.ready_calls = ReadyCalls::default();
         self.outcomes.fail_pending_records(Invalid::Closed.into(), ErrorFacts::default());
         if let Some(error) = self.outcomes.failures.unreported().filter(|_| !has_close_finished) {
-            error!("a shared producer has ended without `close`: {}", error.to_string().as_str());
+            report_loss(format_args!("a shared producer has ended without `close`: {error}"));
         }
     }
 

@@ -52,7 +52,7 @@ macro_rules! waiting_methods {
                             return self.with($result);
                         }
                     )?
-                    self.with(|client| adapters::block_on(waiting_methods!(@explained client.$name($($argument),*) $($function)?)))
+                    self.with_blocking(|client| adapters::block_on(waiting_methods!(@explained client.$name($($argument),*) $($function)?)))
                 }
             )*
         }
@@ -152,10 +152,7 @@ macro_rules! waiting_methods {
         /// failover as soon as it knows its new brokers.
         #[must_use]
         pub fn last_failure(&self) -> Option<ClientError> {
-            self.with_ref(|client| {
-                let error = crate::cluster::ClusterClient::current_error(client.machine())?;
-                Some(client.explain(error))
-            })
+            self.explain_current_error()
         }
     };
 }

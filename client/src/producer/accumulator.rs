@@ -7,6 +7,7 @@ mod allocation;
 
 pub(super) use allocation::AppendContext;
 
+use super::attendance::Attendance;
 use super::config::ProducerConfig;
 use super::expiry_clock::ProducerExpiryClock;
 use super::outcome::GiveUpReason;
@@ -45,6 +46,7 @@ pub(super) struct RecordAccumulator<'m> {
     pub owner: BatchOwner,
     /// The latest setting that a broker has contradicted, although it accepts the records.
     pub warning: Option<Invalid>,
+    pub attendance: Attendance,
     /// The uptime at which the next step is due.
     next_step_at: u64,
 }
@@ -85,6 +87,7 @@ impl<'m> RecordAccumulator<'m> {
             window: SendWindow::new(config.client.request_timeout_ms),
             owner: BatchOwner::Producer,
             warning: None,
+            attendance: Attendance::Stepping,
             next_step_at: NEVER,
         }
     }
@@ -424,19 +427,20 @@ impl RecordAccumulator<'_> {
 
     /// The uptime at which a batch reaches its delivery timeout.
     fn delivery_deadline(&self, batch: BatchSlot) -> u64 {
-        self.capped_delivery_deadline(self.pool[batch].queued_at(), u32::MAX)
+        self.capped_delivery_deadline(self.pool[batch].timeout_start(), u32::MAX)
     }
 
     /// An uptime by which all batches reach their delivery timeout. With few batches, it is the earliest such uptime.
     pub fn last_delivery_deadline(&self, now: u64) -> u64 {
-        let latest = if self.pool.len() > 2 * CHEAP_SCAN_LEN { Some(now) } else { self.pool.latest_queued_at() };
-        latest.map_or(NEVER, |queued_at| self.capped_delivery_deadline(queued_at, u32::MAX))
+        let latest = if self.pool.len() > 2 * CHEAP_SCAN_LEN { Some(now) } else { self.pool.latest_timeout_start() };
+        latest.map_or(NEVER, |start| self.capped_delivery_deadline(start, u32::MAX))
     }
 
-    /// The end of a delivery timeout that starts at `queued_at` and lasts at most `limit_ms`. Returns `NEVER` if no delivery
-    /// timeout is configured, whatever the limit.
-    pub fn capped_delivery_deadline(&self, queued_at: u64, limit_ms: u32) -> u64 {
-        self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| queued_at + u64::from(timeout_ms.min(limit_ms)))
+    /// The end of a delivery timeout that starts at `start` and lasts at most `limit_ms`. Returns `NEVER` if no delivery
+    /// timeout is configured, whatever the limit, or if the application has been away since before that end.
+    pub fn capped_delivery_deadline(&self, start: u64, limit_ms: u32) -> u64 {
+        let Some(timeout_ms) = self.config.delivery_timeout_ms else { return NEVER };
+        self.attendance.enforceable_deadline(start + u64::from(timeout_ms.min(limit_ms)))
     }
 }
 

@@ -50,6 +50,9 @@ pub struct ProducerConfig<'a> {
     /// The longest time from a batch's first record until its outcome, even if the batch is in flight. `None` keeps records
     /// through any outage. Default: 2 minutes.
     ///
+    /// The application's pauses do not count. A pause is a gap between two calls that do I/O, if it lasts over half a second or
+    /// over a hundredth of this timeout.
+    ///
     /// A batch takes records for a sixteenth of this time, so that young records do not expire with old ones. It stays open longer
     /// for `linger_ms`, for a slow broker, and where the memory is too small for more batches.
     pub delivery_timeout_ms: Option<u32>,

@@ -18,7 +18,7 @@ const _: () = assert!(DESCRIPTION_WORDS * size_of::<u64>() <= HEADER_LEN);
 pub(super) struct OverflowBatch {
     pub encoded: EncodedBatch,
     /// The uptime from which its delivery timeout counts.
-    pub queued_at: u64,
+    pub timeout_start: u64,
     /// Where its memory starts in the overflow.
     pub start: usize,
     /// The length of its memory.
@@ -33,12 +33,12 @@ impl OverflowBatch {
         for (word, bytes) in words.iter_mut().zip(header.chunks_exact(size_of::<u64>())) {
             *word = u64::from_ne_bytes(bytes.try_into().ok()?);
         }
-        let [len, queued_at, base_timestamp, max_timestamp, front_len, count] = words;
+        let [len, timeout_start, base_timestamp, max_timestamp, front_len, count] = words;
         let mut encoded = EncodedBatch::new(base_timestamp as i64);
         encoded.front.max_timestamp = max_timestamp as i64;
         encoded.front.len = front_len.try_into().ok()?;
         encoded.front.count = count.try_into().ok()?;
-        Some(OverflowBatch { encoded, queued_at, start, len: len.try_into().ok()? })
+        Some(OverflowBatch { encoded, timeout_start, start, len: len.try_into().ok()? })
     }
 
     /// The batches of an overflow, oldest first.
@@ -66,7 +66,7 @@ impl OverflowBatch {
         let EncodedBatch { front, base_timestamp, .. } = self.encoded;
         let words: [u64; DESCRIPTION_WORDS] = [
             self.len as u64,
-            self.queued_at,
+            self.timeout_start,
             base_timestamp as u64,
             front.max_timestamp as u64,
             front.len as u64,

@@ -327,19 +327,37 @@ impl<'m> BatchPool<'m> {
     }
 
     /// The latest uptime at which the delivery timeout of any batch has started, including overflow batches.
-    pub fn latest_queued_at(&self) -> Option<u64> {
-        let queued_at = |slot| {
+    pub fn latest_timeout_start(&self) -> Option<u64> {
+        let timeout_start = |slot| {
             self.last_overflow_batch(slot)
-                .map_or(0, |overflow_batch| overflow_batch.queued_at)
-                .max(self[slot].queued_at())
+                .map_or(0, |overflow_batch| overflow_batch.timeout_start)
+                .max(self[slot].timeout_start())
         };
-        self.slots().map(queued_at).max()
+        self.slots().map(timeout_start).max()
     }
 
     pub fn for_each(&mut self, change: &dyn Fn(&mut ProducerBatch)) {
         let mut at = None;
         while let Some(slot) = self.arena.next_region(at) {
             change(&mut self[slot]);
+            at = Some(slot);
+        }
+    }
+
+    /// Takes a pause that ends at `now` out of all delivery timeouts. A batch that was queued during the pause starts at `now`.
+    pub fn postpone_timeouts(&mut self, pause_ms: u64, now: u64) {
+        let postponed = |start: u64| (start + pause_ms).min(now);
+        let mut at = None;
+        while let Some(slot) = self.arena.next_region(at) {
+            let batch = &mut self[slot];
+            batch.postpone_timeout(postponed(batch.timeout_start()));
+            let overflow = self.overflow_mut(slot);
+            let mut start = 0;
+            while let Some(mut overflow_batch) = OverflowBatch::read_description(overflow, start) {
+                overflow_batch.timeout_start = postponed(overflow_batch.timeout_start);
+                overflow_batch.write_description(overflow);
+                start = overflow_batch.range().end;
+            }
             at = Some(slot);
         }
     }
@@ -407,10 +425,10 @@ impl<'m> BatchPool<'m> {
         let Some(overflow_batch) = OverflowBatch::read_description(self.overflow(last), 0) else {
             return self.free(first);
         };
-        let mut batch = ProducerBatch::new(overflow_batch.encoded, overflow_batch.queued_at);
+        let mut batch = ProducerBatch::new(overflow_batch.encoded, overflow_batch.timeout_start);
         batch.set_partition(self[last].partition());
         batch.end_lingering();
-        if self[last].queued_at() > overflow_batch.queued_at {
+        if self[last].timeout_start() > overflow_batch.timeout_start {
             // The delivery timeout has been restarted.
             batch.inherit_timeout_and_flush(&self[last]);
         }
@@ -444,8 +462,8 @@ impl BatchPool<'_> {
     }
 
     /// Describes a new batch at the end of the overflow of `slot`. The batch has no memory until `grow_overflow_batch` is called.
-    pub fn new_overflow_batch(&self, slot: BatchSlot, encoded: EncodedBatch, queued_at: u64) -> OverflowBatch {
-        OverflowBatch { encoded, queued_at, start: self.overflow(slot).len(), len: 0 }
+    pub fn new_overflow_batch(&self, slot: BatchSlot, encoded: EncodedBatch, timeout_start: u64) -> OverflowBatch {
+        OverflowBatch { encoded, timeout_start, start: self.overflow(slot).len(), len: 0 }
     }
 
     /// Grows the last overflow batch, or a new one, to at least `len` bytes.

@@ -33,10 +33,10 @@ pub(super) struct ProducerBatch {
     pub give_up_reason: StdOnly<GiveUpReason>,
     /// Whether the batch has just been queued again, so that a backoff has to come first.
     needs_backoff: bool,
-    /// Whether the delivery timeout has been restarted because the application did not drive the producer.
-    has_restarted_timeout: bool,
-    /// The uptime from which lingering and the delivery timeout count.
-    queued_at: u64,
+    /// The uptime from which the delivery timeout counts. Each pause of the application postpones it.
+    timeout_start: u64,
+    /// How far pauses have postponed `timeout_start`. It saturates.
+    paused_ms: u32,
     /// The time of the first attempt, by the `ProducerExpiryClock`.
     first_sent_at: i64,
     timestamp_type: TimestampType,
@@ -95,8 +95,8 @@ impl ProducerBatch {
             retries: RetryHistory::NEW,
             give_up_reason: StdOnly::NONE,
             needs_backoff: false,
-            has_restarted_timeout: false,
-            queued_at,
+            timeout_start: queued_at,
+            paused_ms: 0,
             first_sent_at: 0,
             timestamp_type: TimestampType::Create,
         }
@@ -106,8 +106,7 @@ impl ProducerBatch {
     /// because the records that remain in `other` may be waiting for memory.
     pub fn inherit_timeout_and_flush(&mut self, other: &ProducerBatch) {
         self.state = ProducerBatchState::Flushed;
-        self.queued_at = other.queued_at;
-        self.has_restarted_timeout = other.has_restarted_timeout;
+        self.inherit_delivery_timeout(other);
     }
 
     /// The partition, unless it depends on metadata that has not arrived.
@@ -144,18 +143,21 @@ impl ProducerBatch {
         self.state = ProducerBatchState::Closed;
     }
 
-    /// The uptime from which lingering and the delivery timeout count.
+    /// The uptime from which lingering counts.
     pub fn queued_at(&self) -> u64 {
-        self.queued_at
+        self.timeout_start.saturating_sub(self.paused_ms.into())
     }
 
-    /// Restarts the delivery timeout, unless it has been restarted before.
-    pub fn restart_timeout_once(&mut self, now: u64) {
-        if !self.has_restarted_timeout {
-            self.has_restarted_timeout = true;
-            self.queued_at = now;
-            self.end_lingering();
-        }
+    /// The uptime from which the delivery timeout counts.
+    pub fn timeout_start(&self) -> u64 {
+        self.timeout_start
+    }
+
+    /// Moves the start of the delivery timeout to a later uptime.
+    pub fn postpone_timeout(&mut self, start: u64) {
+        let delay_ms = start.saturating_sub(self.timeout_start);
+        self.paused_ms = self.paused_ms.saturating_add(delay_ms.try_into().unwrap_or(u32::MAX));
+        self.timeout_start = start;
     }
 
     pub fn require_backoff(&mut self) {
@@ -326,8 +328,8 @@ impl ProducerBatch {
 
     /// Makes the delivery timeout end together with the timeout of an earlier batch.
     pub fn inherit_delivery_timeout(&mut self, earlier: &ProducerBatch) {
-        self.queued_at = earlier.queued_at;
-        self.has_restarted_timeout = earlier.has_restarted_timeout;
+        self.timeout_start = earlier.timeout_start;
+        self.paused_ms = earlier.paused_ms;
     }
 
     /// Marks the batch as stored, because the broker has acknowledged a later one. Its offsets stay unknown.
@@ -396,7 +398,8 @@ impl ProducerBatch {
 
     /// Gives a requeued batch a new delivery timeout, which starts with a backoff.
     pub fn restart_timeout_with_backoff(&mut self, now: u64) {
-        self.queued_at = now;
+        self.timeout_start = now;
+        self.paused_ms = 0;
         self.needs_backoff = true;
     }
 }

@@ -1,6 +1,7 @@
 //! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
 use super::accumulator::{AppendContext, RecordAccumulator};
+use super::attendance::Attendance;
 use super::backlog::{QueueLimit, is_queue_too_long_for_link};
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
@@ -15,22 +16,23 @@ use super::record::Record;
 use super::response::ProduceResponseReader;
 use crate::bytes::CountingWriter;
 use crate::cluster::{Brokers, Cluster};
-use crate::connection::LoginFailure;
+use crate::connection::{ConnectionPhase, LoginFailure};
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
 use crate::platform::IS_HOST;
 use crate::slot::BatchSlot;
-use crate::time::{LATE_CALL_THRESHOLD_MS, Time};
+use crate::time::Time;
 use core::fmt;
 use kafka_view::Str;
 use kafka_view::compression::Codec;
 use kafka_view::records::RecordBatch;
 
 /// A sans-IO producer. Drive it as a [`Machine`], and take each [`delivery`](Self::delivery).
+///
+/// If `advance` is called over a second late, the time since its previous call counts against no delivery timeout.
 pub struct Producer<'m> {
-    /// Whether the application is waiting in a `flush`. If a step comes late during a flush, the network has delayed it and not
-    /// the application, so the delivery timeouts are not restarted.
-    is_flush_waiting: bool,
+    /// Whether the latest step has left work that needs neither a backoff nor lingering to end.
+    has_work_in_progress: bool,
     accumulator: RecordAccumulator<'m>,
     partitioner: Partitioner<'m>,
     dispatcher: ProduceDispatcher<'m>,
@@ -56,7 +58,7 @@ impl<'m> Producer<'m> {
         parts.cluster.brokers.topics.allow_partial_topics();
         let ProducerParts { cluster, partitioner, accumulator, dispatcher, responses } = parts;
         let producer_ids = ProducerIdManager::new(config.idempotent);
-        Ok(Producer { is_flush_waiting: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
+        Ok(Producer { has_work_in_progress: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
     }
 
     /// Accepts a record, with or without a connection.
@@ -83,7 +85,7 @@ impl<'m> Producer<'m> {
         // Usually the record fits into an open batch, and no memory has to be allocated.
         if let Some((batch, limit)) = partitioner.find_open_batch(accumulator, to) {
             let is_too_old =
-                accumulator.is_too_old_to_join(brokers, to.slot, accumulator.pool[batch].queued_at(), &append);
+                accumulator.is_too_old_to_join(brokers, to.slot, accumulator.pool[batch].timeout_start(), &append);
             let is_appended = !is_too_old && try_append_record(&mut accumulator.pool, batch, limit, &info, record);
             if is_appended {
                 return Ok(());
@@ -174,8 +176,8 @@ impl<'m> Producer<'m> {
     /// [`advance`](Machine::advance) until the link is back. The producer then connects without a backoff, and has forgotten any
     /// outage.
     ///
-    /// Queued records stay queued, and their delivery timeouts keep running. A batch in flight is treated as after a broken
-    /// connection: it is sent again if that cannot duplicate it, and otherwise ends as unknown.
+    /// Queued records stay queued. A batch in flight is treated as after a broken connection:
+    /// it is sent again if that cannot duplicate it, and otherwise ends as unknown.
     pub fn disconnect(&mut self) {
         self.cluster.disconnect();
         self.producer_ids.on_disconnected();
@@ -246,14 +248,47 @@ impl<'m> Producer<'m> {
         self.accumulator.pool.check_can_ever_fit(record.content_len()).is_err()
     }
 
-    /// Whether a step should come before the next record: after each full batch, and once per millisecond.
+    /// Whether a step should come before the next record: after each full batch, after background steps, and once per
+    /// millisecond.
     pub(crate) fn is_step_due(&self, now: Time) -> bool {
-        now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now()
+        now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now() || self.accumulator.attendance.is_background()
     }
 
-    /// Sets whether the application is waiting in a `flush`. During a flush, a late step does not restart the delivery timeouts.
-    pub(crate) fn set_flush_waiting(&mut self, is_awaited: bool) {
-        self.is_flush_waiting = is_awaited;
+    /// The length of the pause that a call of the application ends at `now`, or 0 if there was none.
+    pub(crate) fn pause_before_call(&self, now: Time) -> u64 {
+        self.accumulator.attendance.pause_before_call(now.uptime(), self.accumulator.config().delivery_timeout_ms)
+    }
+
+    /// Notes that the application begins to wait in a call. From here on, time counts against the delivery timeouts.
+    pub(crate) fn begin_call(&mut self, now: Time) {
+        self.exclude_pause(self.pause_before_call(now), now.uptime());
+        if self.accumulator.attendance.is_background() {
+            // The background steps have set no timers for the delivery timeouts.
+            self.accumulator.ready.request_full_scan();
+        }
+        self.accumulator.attendance = Attendance::InCall;
+    }
+
+    /// Notes that the application's call has returned or has been canceled.
+    pub(crate) fn end_call(&mut self, now: Time) {
+        self.accumulator.attendance = Attendance::Away { since: now.uptime() };
+    }
+
+    /// The uptime at which the application's latest call that did I/O has ended.
+    #[cfg(feature = "std")]
+    pub(crate) fn attended_until(&self) -> u64 {
+        self.accumulator.attendance.attended_until(self.accumulator.next_step_at())
+    }
+
+    /// Whether steps have run since the application's latest call that did I/O.
+    #[cfg(feature = "std")]
+    pub(crate) fn has_run_in_background(&self) -> bool {
+        self.accumulator.attendance.is_background()
+    }
+
+    /// Whether every record has its outcome, or waits for a backoff or for its lingering to end.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.is_empty() || !self.has_work_in_progress
     }
 
     /// The number of accepted records whose delivery has not been taken.
@@ -291,16 +326,17 @@ impl Producer<'_> {
         Err(Error::Full)
     }
 
-    /// Restarts the delivery timeouts if the application is more than half a timeout late in driving the producer. Each batch's
-    /// timeout is restarted at most once.
-    fn restart_delivery_timeouts(&mut self, now: u64) {
-        let half_timeout = u64::from(self.accumulator.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if !self.is_flush_waiting
-            && now.saturating_sub(self.accumulator.next_step_at()) > half_timeout.max(LATE_CALL_THRESHOLD_MS)
-        {
-            self.accumulator.pool.for_each(&|batch| batch.restart_timeout_once(now));
-            self.accumulator.ready.request_full_scan_by(now);
+    /// Takes a pause that ends at `now` out of the delivery timeouts.
+    fn exclude_pause(&mut self, pause_ms: u64, now: u64) {
+        if pause_ms > 0 {
+            self.accumulator.pool.postpone_timeouts(pause_ms, now);
         }
+    }
+
+    /// Whether a socket is connecting, logging in, closing, or waiting for a response.
+    fn has_busy_connection(&self) -> bool {
+        let mut connections = self.cluster.brokers.sockets.iter().map(|pooled| &pooled.connection);
+        connections.any(|connection| connection.phase() != ConnectionPhase::Closed && !connection.is_idle())
     }
 }
 
@@ -364,7 +400,9 @@ impl<'m> crate::cluster::ClusterClient<'m> for Producer<'m> {
 impl<'m> Machine<'m> for Producer<'m> {
     #[cfg_attr(target_os = "none", inline(always))]
     fn advance(&mut self, now: Time) -> u64 {
-        self.restart_delivery_timeouts(now.uptime());
+        let due_at = self.accumulator.next_step_at();
+        let pause_ms = self.accumulator.attendance.begin_step(now.uptime(), self.cluster.brokers.context.now(), due_at);
+        self.exclude_pause(pause_ms, now.uptime());
         self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
         self.cluster.begin_step(now);
         let brokers = &mut self.cluster.brokers;
@@ -390,6 +428,7 @@ impl<'m> Machine<'m> for Producer<'m> {
         }
         let next_step_at = self.cluster.end_step();
         self.accumulator.set_next_step_at(next_step_at);
+        self.has_work_in_progress = next_step_at <= now.uptime() || self.has_busy_connection();
         next_step_at
     }
 

@@ -185,7 +185,8 @@ impl Properties {
     ///
     /// The errors of [`tls`](Self::tls) and [`StdNetwork::new`].
     pub fn std_network(&self) -> Result<StdNetwork, PropertyError> {
-        Ok(StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
+        let network = StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?);
+        Ok(if self.has_plaintext_login() { network.allow_plaintext_secrets() } else { network })
     }
 
     /// A network for async clients, with TLS if the security protocol uses it.
@@ -195,7 +196,8 @@ impl Properties {
     /// The errors of [`tls`](Self::tls) and [`TokioNetwork::new`].
     #[cfg(feature = "tokio")]
     pub fn tokio_network(&self) -> Result<TokioNetwork, PropertyError> {
-        Ok(TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
+        let network = TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?);
+        Ok(if self.has_plaintext_login() { network.allow_plaintext_secrets() } else { network })
     }
 }
 
@@ -213,6 +215,7 @@ impl Properties {
         let mut config = Config::new(&security.servers);
         let or_never = |pair: PropertyPair<'_>| Ok(pair.parse_optional_time_limit()?.unwrap_or(u32::MAX));
         config.sasl = security.sasl(self.tokens.as_ref().map(|tokens| tokens as _))?;
+        config.allows_plaintext_secrets = security.has_plaintext_login();
         pairs.parse_into(keys::CLIENT_ID, &mut config.client_id, |pair| Ok(pair.value))?;
         pairs.validate_if_set(keys::DNS_LOOKUP, |pair| pair.parse_one_of(&[("use_all_dns_ips", ())]))?;
         pairs.parse_into(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, PropertyPair::parse_positive_u32)?;

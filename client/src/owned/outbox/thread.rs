@@ -41,8 +41,8 @@ impl OutboxThread {
         path: &Path,
         is_blocking: bool,
     ) -> Result<(Self, PendingReply<()>), ClientError> {
-        let network = ThreadedDnsNetwork::new(settings.std_network()?)?;
-        let waker = network.waker();
+        let mut network = settings.std_network()?;
+        let waker = network.make_responsive()?;
         let (commands, inbox) = channel();
         let report = OutboxReport { status: Status::default(), reported_at: Instant::now(), failure: None };
         let report = Arc::new(Mutex::new(report));
@@ -153,7 +153,7 @@ fn open_and_run(
     commands: &Receiver<OutboxCommand>,
 ) -> Result<(Reply<()>, Result<(), ClientError>), ClientError> {
     let config = settings.outbox_config()?;
-    network.set_reach(settings.reach(&config.producer.client)?);
+    settings.check_reach(&config.producer.client)?;
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
     let sink = match &settings.on_refusal {

@@ -38,22 +38,23 @@ struct EmptyPartitionCounts {
 }
 
 impl RecordAccumulator<'_> {
-    /// Whether a record should start a new batch rather than share the delivery deadline of one from `queued_at`.
+    /// Whether a record should start a new batch rather than share the delivery deadline of one whose timeout counts from
+    /// `timeout_start`.
     #[inline]
     pub fn is_too_old_to_join(
         &self,
         brokers: &Brokers<'_>,
         partition: Option<PartitionSlot>,
-        queued_at: u64,
+        timeout_start: u64,
         append: &AppendContext,
     ) -> bool {
         let Some(timeout_ms) = self.config.delivery_timeout_ms.map(u64::from) else { return false };
         let accepted_at = match append.source_batch {
-            Some(source) => self.pool[source].queued_at(),
-            // A batch does not age while the application sleeps, because its timeout restarts afterwards.
-            None => append.now.min(self.next_step_at),
+            Some(source) => self.pool[source].timeout_start(),
+            // A batch does not age while the application pauses, because its timeout is postponed afterwards.
+            None => append.now.min(self.attendance.attended_until(self.next_step_at)),
         };
-        let age_ms = accepted_at.saturating_sub(queued_at).min(timeout_ms);
+        let age_ms = accepted_at.saturating_sub(timeout_start).min(timeout_ms);
         age_ms > timeout_ms / BATCHES_PER_TIMEOUT && self.can_afford_batch_every(age_ms, timeout_ms, brokers, partition)
     }
 
@@ -92,7 +93,7 @@ impl RecordAccumulator<'_> {
         let needs_distributing = partition.is_none() && self.pool[batch].partition().is_none();
         let reserve_limit = if needs_distributing { self.pool.reserved_len(1) } else { usize::MAX };
         let max_len = self.pool.max_batch_len().min(reserve_limit);
-        let is_too_old = self.is_too_old_to_join(brokers, partition, self.pool[batch].queued_at(), append);
+        let is_too_old = self.is_too_old_to_join(brokers, partition, self.pool[batch].timeout_start(), append);
         let len = self.pool[batch].encoded.memory_len_if_record_fits(record, max_len, limit);
         let Some(len) = len.filter(|_| !is_too_old) else {
             self.pool.close(batch);
@@ -226,7 +227,7 @@ impl RecordAccumulator<'_> {
         append: &AppendContext,
     ) -> Option<(OverflowBatch, usize)> {
         let last = self.pool.last_overflow_batch(self.overflow_owner(slot, append)?)?;
-        if self.is_too_old_to_join(brokers, Some(slot), last.queued_at, append) {
+        if self.is_too_old_to_join(brokers, Some(slot), last.timeout_start, append) {
             return None;
         }
         let len =

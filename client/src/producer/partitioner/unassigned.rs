@@ -222,13 +222,19 @@ fn keep_waiting_or_refuse_batch(
 ) {
     let mut is_final = false;
     let mut max_wait_ms = u32::MAX;
+    let has_grace_period = !brokers.topics.has_existed(topic) && !brokers.context.config().create_topics;
+    let mut waiting_since = accumulator.pool[batch].timeout_start();
     if let AssignmentObstacle::Metadata(Some(error)) = obstacle {
         let topic_exists = brokers.topics.partition_count(topic) > 0;
         is_final = topic_exists || !error.is_retriable();
         // A missing topic may be about to be created, but it is more likely a typo than an outage.
         max_wait_ms = brokers.missing_topic_timeout_ms(topic);
+        // The grace period keeps real time, so that a program that pauses learns of a typo too.
+        if has_grace_period && brokers.topics.is_missing(topic) {
+            waiting_since = accumulator.pool[batch].queued_at();
+        }
     }
-    let deadline = accumulator.capped_delivery_deadline(accumulator.pool[batch].queued_at(), max_wait_ms);
+    let deadline = accumulator.capped_delivery_deadline(waiting_since, max_wait_ms);
     if is_final || brokers.context.poll_timer(deadline).is_ready() {
         let (AssignmentObstacle::Temporary(error) | AssignmentObstacle::Metadata(error)) = obstacle;
         let error = error.unwrap_or(brokers.context.last_error_or_timeout());
@@ -238,8 +244,7 @@ fn keep_waiting_or_refuse_batch(
             brokers.topics.name(topic),
             error
         );
-        let had_grace_period = !brokers.topics.has_existed(topic) && !brokers.context.config().create_topics;
-        if error == NO_SUCH_PARTITION && had_grace_period {
+        if error == NO_SUCH_PARTITION && has_grace_period {
             accumulator.pool[batch].give_up_reason = StdOnly::new(|| GiveUpReason::MissingTopic);
         }
         accumulator.pool.give_up(batch, error);

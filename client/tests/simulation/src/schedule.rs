@@ -8,6 +8,7 @@ mod group;
 pub mod hostile;
 mod narrow_link;
 mod outbox;
+mod pauses;
 mod producer;
 mod runner;
 mod setting;

@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{backlog, consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share};
+use super::{backlog, consumer, fleet, group, hostile, narrow_link, outbox, pauses, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -39,6 +39,7 @@ impl Client {
         match self {
             Client::Producer if has_narrow_link => narrow_link::run_producer(world),
             Client::Outbox if has_narrow_link => narrow_link::run_outbox(world),
+            Client::Producer if seed % 7 == 6 => pauses::run(world),
             Client::Producer => producer::run(world),
             Client::Consumer if has_narrow_link => backlog::consumer(world),
             Client::Share if has_narrow_link => backlog::share(world),

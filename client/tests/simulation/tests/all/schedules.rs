@@ -32,6 +32,19 @@ fn producer() {
     run(Client::Producer, &[&outcomes[..], &repeats, &["backpressure", "narrow link", "disconnected"]].concat());
 }
 
+/// Every seventh schedule of the producer has a program that pauses.
+#[test]
+fn pausing_producer() {
+    let mut events = Vec::new();
+    for seed in (6..).step_by(7).take(600 / one_of(10_usize)) {
+        let tally = schedule::run_all(Client::Producer, seed..seed + 1).unwrap_or_else(|failure| panic!("{failure}"));
+        events.extend(tally.into_keys());
+    }
+    for event in ["owned form", "async form", "heap-free form", "pauses in an outage", "busy in an outage"] {
+        assert!(events.contains(&event), "no schedule has the event '{event}'");
+    }
+}
+
 #[test]
 fn partition_consumer() {
     let events = ["record", "commit", "out of range", "truncation noticed", "batch corrupted"];
