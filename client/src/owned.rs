@@ -31,7 +31,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Such a client has the methods and the `Copy` errors of the client that it wraps, which has the same name in
+//! Such a client starts no thread. It has the methods and the `Copy` errors of the client that it wraps, which has the same name in
 //! [`adapters`](crate::adapters). The methods block on a [`Blocking`](crate::adapters::Blocking) network, and are async on a
 //! `TokioNetwork`. `with` and `with_ref` give access to the wrapped client, except in a `Producer<Std>`.
 

@@ -98,6 +98,7 @@ pub trait Network {
 /// thread may share it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NetworkKind {
+    /// A network for devices, or one of the application's own.
     Other,
     /// A `StdNetwork`.
     Blocking,

@@ -216,7 +216,9 @@ impl<N, H> Producer<'_, N, H> {
 }
 
 #[cfg(feature = "std")]
-impl<'a, 'm, N: Network, H: FnMut(&mut Delivery<'_, '_>)> From<&'a mut Producer<'m, N, H>> for ProducerCall<'a, 'm, N, H> {
+impl<'a, 'm, N: Network, H: FnMut(&mut Delivery<'_, '_>)> From<&'a mut Producer<'m, N, H>>
+    for ProducerCall<'a, 'm, N, H>
+{
     fn from(producer: &'a mut Producer<'m, N, H>) -> Self {
         producer.call()
     }

@@ -166,6 +166,10 @@ impl ConnectionTimers {
             self.restart_idle_timer(config.max_idle_ms);
         }
         self.reauthenticate_at = match u64::try_from(lifetime_ms) {
+            // The response has waited through a pause of the application, and the broker would now refuse any other request.
+            Ok(lifetime @ 1..) if self.now > started_at + lifetime.max(2 * MIN_REAUTHENTICATION_INTERVAL_MS) => {
+                self.now
+            }
             Ok(lifetime @ 1..) => {
                 (started_at + lifetime - lifetime / 4).max(self.now + MIN_REAUTHENTICATION_INTERVAL_MS)
             }
@@ -251,6 +255,14 @@ mod tests {
     #[test]
     fn a_login_is_renewed_after_three_quarters_but_not_within_a_second() {
         assert_eq!([8000, 10, 0, -1].map(|ms| logged_in(ms).reauthenticate_at()), [6000, 1000, NEVER, NEVER]);
+    }
+
+    #[test]
+    fn a_login_that_has_expired_during_a_pause_is_renewed_before_any_request() {
+        let mut timers = logged_in(8000);
+        timers.set_now(70_000);
+        timers.on_logged_in(6000, 8000, &Config::new(""));
+        assert!(timers.should_reauthenticate() && !timers.can_send());
     }
 
     #[test]

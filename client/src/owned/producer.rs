@@ -152,7 +152,12 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     }
 
     /// A pipeline's producer does nothing when it is dropped, because the inputs of its queued records are not committed.
-    pub(super) fn for_pipeline(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
+    pub(super) fn for_pipeline(
+        network: N,
+        config: &ProducerConfig<'_>,
+        memory_len: usize,
+        handler: H,
+    ) -> Result<Self, Error> {
         Ok(Self::local(ProducerCell::build(network, config, memory_len, Some(handler))?, |_| ()))
     }
 
@@ -171,7 +176,12 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
 }
 
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCell<N, H> {
-    pub(super) fn build(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: Option<H>) -> Result<Self, Error> {
+    pub(super) fn build(
+        network: N,
+        config: &ProducerConfig<'_>,
+        memory_len: usize,
+        handler: Option<H>,
+    ) -> Result<Self, Error> {
         ProducerCell::try_new(
             OwnedConfigStrings::new(&config.client, None, &[])?,
             |strings| Ok(strings.producer_config(config)),
@@ -200,7 +210,12 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> Producer<Std, H> {
         self.with_blocking(|call| adapters::block_on(partition_count(call, topic)))
     }
 
-    pub(super) fn start(network: Std, config: &ProducerConfig<'_>, settings: &ClientSettings, handler: Option<H>) -> Result<Self, ClientError> {
+    pub(super) fn start(
+        network: Std,
+        config: &ProducerConfig<'_>,
+        settings: &ClientSettings,
+        handler: Option<H>,
+    ) -> Result<Self, ClientError> {
         Ok(Producer { home: ProducerHome::Threaded(ThreadedProducer::start(network, config, settings, handler)?) })
     }
 
@@ -220,9 +235,15 @@ impl<H: FnMut(&mut Delivery<'_, '_>) + Send> Producer<Tokio, H> {
         self.with(|client| box_future(partition_count(client, topic))).await
     }
 
-    pub(super) fn start(network: Tokio, config: &ProducerConfig<'_>, settings: &ClientSettings, handler: Option<H>) -> Result<Self, ClientError> {
+    pub(super) fn start(
+        network: Tokio,
+        config: &ProducerConfig<'_>,
+        settings: &ClientSettings,
+        handler: Option<H>,
+    ) -> Result<Self, ClientError> {
         let cell = ProducerCell::build(network, config, settings.memory_len, handler)?;
-        let mut producer = Self::local(cell, |cell| cell.with_client_mut(|client| finish_with_explanation(&mut client.call())));
+        let mut producer =
+            Self::local(cell, |cell| cell.with_client_mut(|client| finish_with_explanation(&mut client.call())));
         producer.apply_settings(settings);
         Ok(producer)
     }
@@ -257,6 +278,11 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
 
 /// The methods that lend out the wrapped client. A `Producer<Std>` shares that with its thread, so calling them on one does not
 /// compile. Its errors and its `last_failure` have the same details.
+///
+/// ```compile_fail,E0080
+/// let producer = kafka_view_client::Client::new("localhost:9092").lazy().producer().unwrap();
+/// let _ = producer.login_failure();
+/// ```
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     const CAN_LEND: () = assert!(
         !matches!(N::KIND, NetworkKind::BlockingClient),
@@ -288,7 +314,10 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     }
 
     /// Like `with`, for a caller that knows that the producer has no thread.
-    pub(super) fn with_local<'a, T>(&'a mut self, call: impl for<'m> FnOnce(&'a mut adapters::Producer<'m, N, H>) -> T) -> T {
+    pub(super) fn with_local<'a, T>(
+        &'a mut self,
+        call: impl for<'m> FnOnce(&'a mut adapters::Producer<'m, N, H>) -> T,
+    ) -> T {
         match &mut self.home {
             ProducerHome::Local(local) => local.cell.with_client_mut(|client| call(client)),
             #[cfg(feature = "std")]
@@ -297,7 +326,10 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     }
 
     /// Like `with_ref`, for a caller that knows that the producer has no thread.
-    pub(super) fn with_local_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::Producer<'m, N, H>) -> T) -> T {
+    pub(super) fn with_local_ref<'a, T>(
+        &'a self,
+        call: impl for<'m> FnOnce(&'a adapters::Producer<'m, N, H>) -> T,
+    ) -> T {
         match &self.home {
             ProducerHome::Local(local) => local.cell.with_client(|client| call(client)),
             #[cfg(feature = "std")]
@@ -341,7 +373,12 @@ impl<N: HostNetwork, H> Explain for ProducerCall<'_, '_, N, H> {
 }
 
 #[cfg(feature = "std")]
-fn explain(kind: ErrorKind, machine: &crate::producer::Producer<'_>, network: &impl HostNetwork, report: &DeliveryReport) -> ClientError {
+fn explain(
+    kind: ErrorKind,
+    machine: &crate::producer::Producer<'_>,
+    network: &impl HostNetwork,
+    report: &DeliveryReport,
+) -> ClientError {
     let network = network.diagnostics();
     let facts = match kind {
         ErrorKind::Produce(_) => ErrorFacts::of_delivery(kind, report.first_undelivered(), machine, &network),
@@ -365,7 +402,9 @@ async fn disconnect<'a, 'm: 'a, N: HostNetwork + 'a, H: FnMut(&mut Delivery<'_, 
 }
 
 #[cfg(feature = "std")]
-async fn ready<'a, 'm: 'a, N: HostNetwork + 'a, H: 'a>(client: impl Into<ProducerCall<'a, 'm, N, H>>) -> Result<(), ClientError> {
+async fn ready<'a, 'm: 'a, N: HostNetwork + 'a, H: 'a>(
+    client: impl Into<ProducerCall<'a, 'm, N, H>>,
+) -> Result<(), ClientError> {
     let call = client.into();
     check_cluster(call.network, call.machine).await.map_err(|error| call.explain(error))
 }

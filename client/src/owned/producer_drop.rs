@@ -13,7 +13,9 @@ use std::string::ToString;
 const DROP_FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Finishes a producer from a `Client`.
-pub(super) fn finish_with_explanation<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(call: &mut ProducerCall<'_, '_, N, H>) {
+pub(super) fn finish_with_explanation<N: HostNetwork, H: FnMut(&mut Delivery<'_, '_>)>(
+    call: &mut ProducerCall<'_, '_, N, H>,
+) {
     finish(call, |call, error| call.explain(error));
 }
 

@@ -77,7 +77,9 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> ThreadedProducer<H> {
         });
         let has_handler = handler.is_some();
         let for_thread = Arc::clone(&shared);
-        let thread = thread::Builder::new().name("kafka-view-producer".into()).spawn(move || for_thread.run_thread(has_handler))?;
+        let thread = thread::Builder::new()
+            .name("kafka-view-producer".into())
+            .spawn(move || for_thread.run_thread(has_handler))?;
         let finish = |producer: &mut Self| producer.call(finish_with_explanation);
         Ok(ThreadedProducer { shared, handler, thread: Some(thread), finish })
     }

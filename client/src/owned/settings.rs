@@ -115,7 +115,11 @@ impl ClientSettings {
         let network = StdNetwork::new()?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(ThreadedDnsNetwork::new(if self.allows_plaintext_secrets { network.allow_plaintext_secrets() } else { network }))
+        Ok(ThreadedDnsNetwork::new(if self.allows_plaintext_secrets {
+            network.allow_plaintext_secrets()
+        } else {
+            network
+        }))
     }
 
     #[cfg(feature = "tokio")]

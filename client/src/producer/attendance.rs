@@ -20,7 +20,7 @@ pub(super) enum Attendance {
     InCall,
     /// The application's latest call ended at this uptime.
     Away { since: u64 },
-    /// Like `Away`, but steps have run since, as on a producer's thread. No later deadline ends a batch in these steps.
+    /// Like `Away`, but steps have run since, on a producer's thread or to catch up. No later deadline ends a batch in these steps.
     Background { since: u64 },
 }
 

@@ -58,7 +58,15 @@ impl<'m> Producer<'m> {
         parts.cluster.brokers.topics.allow_partial_topics();
         let ProducerParts { cluster, partitioner, accumulator, dispatcher, responses } = parts;
         let producer_ids = ProducerIdManager::new(config.idempotent);
-        Ok(Producer { has_work_in_progress: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
+        Ok(Producer {
+            has_work_in_progress: false,
+            accumulator,
+            partitioner,
+            dispatcher,
+            producer_ids,
+            cluster,
+            responses,
+        })
     }
 
     /// Accepts a record, with or without a connection.
@@ -251,7 +259,9 @@ impl<'m> Producer<'m> {
     /// Whether a step should come before the next record: after each full batch, after background steps, and once per
     /// millisecond.
     pub(crate) fn is_step_due(&self, now: Time) -> bool {
-        now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now() || self.accumulator.attendance.is_background()
+        now.uptime() >= self.accumulator.next_step_at()
+            || now.uptime() != self.cluster.brokers.context.now()
+            || self.accumulator.attendance.is_background()
     }
 
     /// The length of the pause that a call of the application ends at `now`, or 0 if there was none.
@@ -260,7 +270,7 @@ impl<'m> Producer<'m> {
     }
 
     /// Notes that the application begins to wait in a call. From here on, time counts against the delivery timeouts.
-    pub(crate) fn begin_call(&mut self, now: Time) {
+    pub(crate) fn end_pause(&mut self, now: Time) {
         self.exclude_pause(self.pause_before_call(now), now.uptime());
         if self.accumulator.attendance.is_background() {
             // The background steps have set no timers for the delivery timeouts.
@@ -269,8 +279,10 @@ impl<'m> Producer<'m> {
         self.accumulator.attendance = Attendance::InCall;
     }
 
-    /// Notes that the application's call has returned or has been canceled.
+    /// Notes that the application's call has returned or has been canceled. Without an earlier `end_pause`, the call belongs to the
+    /// pause before it.
     pub(crate) fn end_call(&mut self, now: Time) {
+        self.end_pause(now);
         self.accumulator.attendance = Attendance::Away { since: now.uptime() };
     }
 

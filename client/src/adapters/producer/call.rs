@@ -73,7 +73,12 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         Err(self.machine.brokers().context.last_error_or_timeout())
     }
 
-    pub fn send<'r>(&mut self, topic: &'r str, key: Option<&'r [u8]>, value: &'r [u8]) -> impl Future<Output = Result<(), ProduceError>> {
+    pub fn send<'r>(
+        &mut self,
+        topic: &'r str,
+        key: Option<&'r [u8]>,
+        value: &'r [u8],
+    ) -> impl Future<Output = Result<(), ProduceError>> {
         let mut record = Record::new(topic, value);
         record.key = key;
         self.send_with_backpressure(move |machine, now| machine.send_within(MemoryAndLink, &record, now))
@@ -181,7 +186,10 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
     async fn drive_until(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
         let ProducerCall { machine, network, report, handler } = self;
-        machine.begin_call(network.now());
+        // Catching up belongs to the pause, because it may wait for a connection that the pause has killed.
+        if !matches!(condition, ProducerWaitCondition::CaughtUp) {
+            machine.end_pause(network.now());
+        }
         let wait = AttendedWait { machine, network: &mut **network };
         let dequeued = wait.machine.dequeued_batch_count();
         let is_flush = matches!(condition, ProducerWaitCondition::Empty);
@@ -197,7 +205,9 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
             let reports_undelivered = match condition {
                 ProducerWaitCondition::Metadata => false,
                 ProducerWaitCondition::Empty => is_reached,
-                ProducerWaitCondition::Room | ProducerWaitCondition::CaughtUp | ProducerWaitCondition::Deadline => handler.is_none(),
+                ProducerWaitCondition::Room | ProducerWaitCondition::CaughtUp | ProducerWaitCondition::Deadline => {
+                    handler.is_none()
+                }
             };
             if reports_undelivered {
                 if let Some(error) = report.take_undelivered() {
@@ -214,7 +224,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         let hard_limit = move |machine: &producer::Producer<'m>| {
             if is_flush { machine.last_delivery_deadline().min(hard_limit_for_deadline(deadline)) } else { NEVER }
         };
-        let result = drive_with_io_limits(wait.network, wait.machine, deadline, CallPhase::First, hard_limit, check).await;
+        let result =
+            drive_with_io_limits(wait.network, wait.machine, deadline, CallPhase::First, hard_limit, check).await;
         #[cfg(feature = "std")]
         if is_flush {
             report.on_flush_ended(wait.machine);

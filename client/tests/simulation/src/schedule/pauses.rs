@@ -51,15 +51,23 @@ pub fn run(world: &mut World) {
     world.cluster.faults.percent = 0;
     world.cluster.failing_node = None;
     world.network.cut_percent = 0;
+    // A request that a pause interrupts is in doubt, and cannot be repeated without a clock, or after a day.
+    world.network.max_chunk = usize::MAX;
     let mut config = ProducerConfig::new("");
     config.client = setting::config(world);
     config.client.bootstrap = "broker-0";
     config.linger_ms = world.rng.choose(&[0, 5, 5, 2000]);
-    config.delivery_timeout_ms = Some(config.linger_ms + world.rng.choose(&[4000, 120_000]));
-    // Small batches use up the slots of a heap-free producer, so that the later ones go into its overflow.
+    // A flush has to outlast the connections that a pause has killed.
+    config.delivery_timeout_ms =
+        Some(config.linger_ms + 2 * (config.client.connect_timeout_ms + config.client.request_timeout_ms));
     config.batch_size = world.rng.choose(&[100, 16_384]);
     world.has_clock = !world.rng.one_in(5);
-    let script = world.rng.choose(&[pause_on_healthy_cluster, pause_on_healthy_cluster, pause_through_outage, stay_busy_in_outage]);
+    let script = world.rng.choose(&[
+        pause_on_healthy_cluster,
+        pause_on_healthy_cluster,
+        pause_through_outage,
+        stay_busy_in_outage,
+    ]);
 
     let shared = Rc::new(RefCell::new(std::mem::replace(world, World::new(0, 1))));
     form::with_any(&shared, &config, |producer| {
@@ -164,12 +172,18 @@ impl Program<'_> {
         let started_at = self.now();
         let pause_ms = started_at - self.called_at;
         if pause_ms >= ROUND_TRIPS_IN_LONG_PAUSE * self.world.borrow().network.latency_ms {
-            self.accepted.iter_mut().filter(|record| record.due_at <= started_at).for_each(|record| record.long_pauses += 1);
+            self.accepted
+                .iter_mut()
+                .filter(|record| record.due_at <= started_at)
+                .for_each(|record| record.long_pauses += 1);
         }
         self.offer(|producer, record| producer.send(record))?;
         self.called_at = self.now();
         let waited_ms = self.called_at - started_at;
-        assert!(waited_ms <= (pause_ms / 10).min(MAX_CATCH_UP_MS), "send has waited {waited_ms} ms after a pause of {pause_ms} ms");
+        assert!(
+            waited_ms <= (pause_ms / 10).min(MAX_CATCH_UP_MS),
+            "send has waited {waited_ms} ms after a pause of {pause_ms} ms"
+        );
         Ok(())
     }
 
@@ -198,7 +212,10 @@ impl Program<'_> {
 
     fn check_progress(&self) {
         for (id, (record, copies)) in self.accepted.iter().zip(self.count_copies()).enumerate() {
-            assert!(copies > 0 || record.long_pauses < MAX_LONG_PAUSES, "record {id} still waits after {MAX_LONG_PAUSES} long pauses");
+            assert!(
+                copies > 0 || record.long_pauses < MAX_LONG_PAUSES,
+                "record {id} still waits after {MAX_LONG_PAUSES} long pauses"
+            );
         }
     }
 

@@ -12,7 +12,9 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+/// The memory never fills, even if each record has a batch of its own.
 const MEMORY_LEN: usize = 200_000;
+const BATCHES: usize = 64;
 
 pub trait Form {
     fn send(&mut self, record: &Record<'_>) -> Result<(), ProduceError>;
@@ -40,12 +42,12 @@ pub fn with_any(world: &Rc<RefCell<World>>, config: &ProducerConfig<'_>, script:
     match name {
         "owned form" => script(&mut owned::Producer::new(network, config, MEMORY_LEN).unwrap()),
         "async form" => {
-            let mut memory = Memory::<_, 4, 6, 2, 3, 24>::new(vec![0; MEMORY_LEN]);
+            let mut memory = Memory::<_, 4, 6, 2, 3, BATCHES>::new(vec![0; MEMORY_LEN]);
             let producer = adapters::Producer::new(network, config, &mut memory).unwrap();
             script(&mut AsyncForm { producer, world: Rc::clone(world), cancel_at });
         }
         _ => {
-            let mut memory = Memory::<_, 1, 6, 2, 3, 8>::new(vec![0; MEMORY_LEN]);
+            let mut memory = Memory::<_, 1, 6, 2, 3, BATCHES>::new(vec![0; MEMORY_LEN]);
             script(&mut blocking::Producer::new(network, config, &mut memory).unwrap());
         }
     }

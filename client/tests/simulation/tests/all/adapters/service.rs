@@ -16,6 +16,7 @@ mod owned_outbox;
 mod partition_count;
 #[cfg(target_os = "linux")]
 mod plaintext_login;
+mod producer_thread;
 mod properties;
 mod property_templates;
 mod refused_records;

@@ -5,11 +5,13 @@ use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
 use client_simulation::model::Topic;
 use client_simulation::trace::{self, take_client_log};
+use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::owned::{Producer, Std};
-use kafka_view_client::producer::{Flushed, Record};
+use kafka_view_client::producer::{Flushed, ProducerConfig, Record};
 use kafka_view_client::{Client, Sasl};
 use log::Level;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// Its records leave only in a flush. Errors are logged from here on.
@@ -44,7 +46,7 @@ fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer<Std> {
 }
 
 /// Drops the producer that `prepare` returns. Starts over with a new broker if a busy machine has used up the time of the drop.
-fn drop_in_time(prepare: impl Fn(&TcpBroker) -> Producer<Std>) -> TcpBroker {
+fn drop_in_time<N: 'static>(prepare: impl Fn(&TcpBroker) -> Producer<N>) -> TcpBroker {
     let deadline = Deadline::start();
     loop {
         let broker = TcpBroker::start();
@@ -183,4 +185,38 @@ fn a_shared_producer_logs_a_failure_unless_close_returns_it() {
         let log = take_client_log(Level::Error);
         assert_eq!(log.iter().filter(|line| line.contains("(1 refused, 0 unknown)")).count(), usize::from(!is_closed));
     }
+}
+
+#[test]
+fn a_producer_on_a_network_for_hosts_flushes_or_logs_like_that_of_a_client() {
+    trace::enable();
+    let record = Record::new(TOPIC, b"value");
+    let broker = drop_in_time(|broker| {
+        let mut producer =
+            Producer::new(StdNetwork::new().unwrap(), &ProducerConfig::new(&broker.address), 1 << 20).unwrap();
+        producer.try_send(&record).unwrap();
+        producer
+    });
+    assert_eq!(broker.values().len(), 1);
+
+    let mut producer =
+        Producer::new(TokioNetwork::new().unwrap(), &ProducerConfig::new(&broker.address), 1 << 20).unwrap();
+    producer.try_send(&record).unwrap();
+    drop(producer);
+    assert_loss_is_logged(1);
+}
+
+/// It runs itself in a process of its own, in which no other test has installed a logger.
+#[test]
+fn without_a_logger_the_loss_is_reported_on_standard_error() {
+    const IS_CHILD: &str = "KAFKA_VIEW_TEST_DROPS_A_PRODUCER";
+    if std::env::var_os(IS_CHILD).is_some() {
+        let config = ProducerConfig::new("localhost");
+        let mut producer = Producer::new(TokioNetwork::new().unwrap(), &config, 1 << 20).unwrap();
+        return producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    }
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    let output = child.arg("without_a_logger_the_loss_is_reported").env(IS_CHILD, "1").output().unwrap();
+    let expected = "kafka-view: a producer was dropped with queued records, so 1 may not have been stored\n";
+    assert_eq!(String::from_utf8_lossy(&output.stderr), expected);
 }

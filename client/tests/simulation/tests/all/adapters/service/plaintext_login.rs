@@ -3,8 +3,13 @@
 use super::deadline::patient;
 use super::mistakes::{assert_mentions, error_of_all};
 use super::tcp_broker::{HOST, TcpBroker, TestFile, trust};
+use crate::adapters::TOPIC;
 use client_simulation::model::{PASSWORD, TOKEN, USER};
-use kafka_view_client::{Client, ClientError, NetworkError, Properties, Sasl};
+use kafka_view_client::adapters::{Connection, StdNetwork, TokioNetwork};
+use kafka_view_client::owned::Producer;
+use kafka_view_client::producer::{ProduceError, ProducerConfig};
+use kafka_view_client::{Client, ClientError, Config, NetworkError, Properties, Sasl};
+use std::io::{Read, Write};
 use test_certificates::Identity;
 
 /// It is not a loopback address, but Linux connects it to the test's own broker.
@@ -92,4 +97,39 @@ fn the_code_or_the_properties_can_allow_it() {
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username={USER}\nsasl.password={PASSWORD}"
     );
     properties(&servers, &lines).producer().unwrap();
+}
+
+/// The error of the first flush of a producer on a network of the test's own.
+fn flush_error<S: Read + Write + 'static>(network: StdNetwork<S>, config: Config<'_>) -> Option<ProduceError> {
+    let mut producer_config = ProducerConfig::new("");
+    producer_config.client = config;
+    let mut producer = Producer::new(network, &producer_config, 1 << 20).unwrap();
+    producer.send(TOPIC, None, b"value").and_then(|()| producer.flush()).err()
+}
+
+#[tokio::test]
+async fn the_networks_for_hosts_have_the_same_rule_and_the_same_ways_out() {
+    let broker = broker_with_sasl();
+    broker.cluster().advertised_host = Some(BEYOND_LOOPBACK);
+    let mut config = Config::new(&broker.address);
+    config.sasl = Some(PLAIN);
+    let refused = Some(ProduceError::Client(NetworkError::PlaintextLogin.into()));
+    assert_eq!(flush_error(StdNetwork::new().unwrap(), config), refused);
+    assert_eq!(flush_error(StdNetwork::new().unwrap().with_tls(None), config), refused);
+    assert_eq!(flush_error(StdNetwork::new().unwrap().allow_plaintext_secrets(), config), None);
+    assert_eq!(flush_error(StdNetwork::with_streams(|_, tcp| Ok(tcp)).unwrap(), config), None);
+
+    let servers = broker.address.replace(HOST, BEYOND_LOOPBACK);
+    let login = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username={USER}\nsasl.password={PASSWORD}"
+    );
+    let properties = Properties::parse(&format!("bootstrap.servers={servers}\n{login}")).unwrap();
+    assert_eq!(flush_error(properties.std_network().unwrap(), config), None);
+    assert_eq!(flush_error(StdNetwork::new().unwrap(), properties.client().unwrap()), None);
+
+    config.bootstrap = &servers;
+    let mut memory = vec![0; 1 << 16];
+    let error = Connection::connect(TokioNetwork::new().unwrap(), &config, &mut memory).await.err();
+    assert_eq!(error, Some(NetworkError::PlaintextLogin.into()));
+    Connection::connect(TokioNetwork::new().unwrap().allow_plaintext_secrets(), &config, &mut memory).await.unwrap();
 }
