@@ -269,6 +269,22 @@ impl<'m> Producer<'m> {
         self.accumulator.attendance.pause_before_call(now.uptime(), self.accumulator.config().delivery_timeout_ms)
     }
 
+    /// Closes the connections whose login has waited through a pause that ends at `now`, if that would have closed an idle connection.
+    /// A NAT or the broker may have dropped them silently, and no idle timer runs before the login.
+    pub(crate) fn close_interrupted_logins(&mut self, now: Time) {
+        let max_idle_ms = self.accumulator.config().client.max_idle_ms;
+        if self.accumulator.attendance.is_background() || self.pause_before_call(now) <= max_idle_ms.into() {
+            return;
+        }
+        let sockets = &mut self.cluster.brokers.sockets;
+        for socket in sockets.slots() {
+            let connection = &mut sockets[socket].connection;
+            if connection.phase() != ConnectionPhase::Ready {
+                connection.close();
+            }
+        }
+    }
+
     /// Notes that the application begins to wait in a call. From here on, time counts against the delivery timeouts.
     pub(crate) fn end_pause(&mut self, now: Time) {
         self.exclude_pause(self.pause_before_call(now), now.uptime());

@@ -186,9 +186,11 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
     async fn drive_until(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
         let ProducerCall { machine, network, report, handler } = self;
+        let now = network.now();
+        machine.close_interrupted_logins(now);
         // Catching up belongs to the pause, because it may wait for a connection that the pause has killed.
         if !matches!(condition, ProducerWaitCondition::CaughtUp) {
-            machine.end_pause(network.now());
+            machine.end_pause(now);
         }
         let wait = AttendedWait { machine, network: &mut **network };
         let dequeued = wait.machine.dequeued_batch_count();
