@@ -61,6 +61,7 @@ pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
 }
 
 /// Where the wrapped producer is kept.
+#[allow(clippy::large_enum_variant, reason = "a producer is seldom moved, and a box would cost each `send` an indirection")]
 enum ProducerHome<N: 'static, H: 'static> {
     Local(LocalProducer<N, H>),
     /// Only a `Producer<Std>` has a thread.
@@ -319,7 +320,7 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
         call: impl for<'m> FnOnce(&'a mut adapters::Producer<'m, N, H>) -> T,
     ) -> T {
         match &mut self.home {
-            ProducerHome::Local(local) => local.cell.with_client_mut(|client| call(client)),
+            ProducerHome::Local(local) => local.cell.with_client_mut(call),
             #[cfg(feature = "std")]
             ProducerHome::Threaded(_) => unreachable!("only a `Client`'s blocking producer has a thread"),
         }
@@ -331,7 +332,7 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
         call: impl for<'m> FnOnce(&'a adapters::Producer<'m, N, H>) -> T,
     ) -> T {
         match &self.home {
-            ProducerHome::Local(local) => local.cell.with_client(|client| call(client)),
+            ProducerHome::Local(local) => local.cell.with_client(call),
             #[cfg(feature = "std")]
             ProducerHome::Threaded(_) => unreachable!("only a `Client`'s blocking producer has a thread"),
         }
