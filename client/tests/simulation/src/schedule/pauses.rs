@@ -129,7 +129,7 @@ fn stay_busy_in_outage(program: &mut Program<'_>) {
     program.set_brokers(Incident::Stop);
     program.send().unwrap();
     let step_ms = program.delivery_timeout_ms / 400;
-    let (call_ms, gap_ms) = program.choose(&[(0, step_ms), (100 * step_ms, 0)]);
+    let (call_ms, gap_ms) = program.choose(&[(0, step_ms), (700, 0)]);
     let deadline = program.now() + program.delivery_timeout_ms + call_ms + gap_ms;
     while program.run_for(call_ms).is_ok() {
         assert!(program.now() <= deadline, "a busy program does not learn of the outage");
