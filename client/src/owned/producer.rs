@@ -61,7 +61,10 @@ pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
 }
 
 /// Where the wrapped producer is kept.
-#[allow(clippy::large_enum_variant, reason = "a producer is seldom moved, and a box would cost each `send` an indirection")]
+#[allow(
+    clippy::large_enum_variant,
+    reason = "a producer is seldom moved, and a box would cost each `send` an indirection"
+)]
 enum ProducerHome<N: 'static, H: 'static> {
     Local(LocalProducer<N, H>),
     /// Only a `Producer<Std>` has a thread.
