@@ -50,6 +50,9 @@ pub enum Error {
     /// The broker does not answer a share consumer's check of its group's [start offset](Invalid::StartOffset). The member keeps
     /// asking, and does not join.
     StartOffsetUnanswered,
+    /// The application has released many records in a row, so its share consumer
+    /// [pauses between records](crate::share::ShareConfig::release_pause_ms). No call fails with this error.
+    JobsReleased,
 }
 
 impl Error {
@@ -60,6 +63,7 @@ impl Error {
             Error::Network(error) => error.is_retriable(),
             Error::Protocol(ProtocolError::Tls) => false,
             Error::Protocol(_) | Error::TimedOut | Error::Full | Error::StartOffsetUnanswered => true,
+            Error::JobsReleased => true,
             Error::Broker(_, code) => code.is_retriable(),
             _ => false,
         }
@@ -109,6 +113,10 @@ impl fmt::Display for Error {
                 f.write_str("the broker does not answer DescribeConfigs for the share group's start offset; check the broker")?;
                 f.write_str(OR_SKIP_START_OFFSET_CHECK)
             }
+            Error::JobsReleased => f.write_str(
+                "the latest jobs were all released, so the worker waits for `release_pause_ms` (release.pause.ms) between \
+                 records until one is accepted or rejected",
+            ),
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
     }

@@ -9,7 +9,7 @@
 
 // `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `collector` and
 // `heartbeat` work. `start_offset` holds back the first heartbeat. `application` knows what the application waits for, and how
-// long its jobs take. A job is the application's work on one record.
+// long its jobs take and how they end. A job is the application's work on one record.
 mod acks;
 mod acquisition;
 mod application;
@@ -31,6 +31,7 @@ mod next_request;
 mod partition;
 mod partitions;
 mod pieces;
+mod prefetch;
 mod quota;
 mod ranges;
 mod receipt;
@@ -41,6 +42,7 @@ mod session;
 mod sessions;
 mod share_fetch_reader;
 mod slow_response;
+mod slowdown;
 mod start_offset;
 mod state;
 mod window;

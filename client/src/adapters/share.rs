@@ -140,8 +140,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Gives a record back for another delivery, up to the group's limit. See [`acknowledge`](Self::acknowledge).
     ///
-    /// The broker redelivers the record at once, so release a record only if it may be at fault. While all jobs fail, keep the
-    /// record and retry it. Wait with [`run_for`](Self::run_for), and call [`renew`](Self::renew).
+    /// The broker redelivers the record at once. Many releases in a row [slow the consumer down](ShareConfig::release_pause_ms).
     pub fn release(&mut self, receipt: Receipt) -> impl Future<Output = Result<(), Error>> {
         self.acknowledge(receipt, AcknowledgeType::RELEASE)
     }

@@ -26,9 +26,15 @@ pub(crate) trait ClusterClient<'m>: Machine<'m> {
         None
     }
 
+    /// Why the client waits for its application, although the cluster may be healthy.
+    fn application_error(&self) -> Option<Error> {
+        None
+    }
+
     /// The error that the client is retrying.
     fn current_error(&self) -> Option<Error> {
-        self.as_brokers().context.current_error().or_else(|| Some(self.blocked_partition()?.error))
+        let cluster_error = self.as_brokers().context.current_error().or_else(|| Some(self.blocked_partition()?.error));
+        cluster_error.or(self.application_error())
     }
 
     /// Whether the client cannot work without a topic that is in its metadata.

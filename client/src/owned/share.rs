@@ -112,7 +112,7 @@ where
     /// `start` copies what it needs from a record, and returns the job. The job returns how to acknowledge the record. Once
     /// `stop` is ready, this method waits for the running jobs and returns. Canceling it aborts the jobs.
     ///
-    /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
+    /// While all jobs return a release, the consumer [slows down](ShareConfig::release_pause_ms), whatever `limit` is.
     ///
     /// # Errors
     ///
@@ -175,8 +175,7 @@ waiting_methods! {
 
         /// Gives a record back for another delivery, up to the group's limit of deliveries.
         ///
-        /// The broker redelivers the record at once, so release a record only if it may be at fault. While all jobs fail, keep the
-        /// record and retry it. Wait with `run_for`, and call `renew`.
+        /// The broker redelivers the record at once. Many releases in a row [slow the consumer down](ShareConfig::release_pause_ms).
         async fn release(receipt: Receipt) -> Result<(), Error>,
             shortcut |client| client.machine.acknowledge(receipt, AcknowledgeType::RELEASE).is_ok() => |_| Ok(());
 

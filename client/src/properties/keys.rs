@@ -61,6 +61,7 @@ keys! { GENERAL:
     AUTO_OFFSET_STORE    "enable.auto.offset.store";
 
     SKIP_START_CHECK     "skip.start.offset.check";
+    RELEASE_PAUSE        "release.pause.ms";
 }
 
 keys! { SASL:

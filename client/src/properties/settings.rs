@@ -365,6 +365,7 @@ impl Properties {
             })?;
         }
         pairs.parse_into(keys::SKIP_START_CHECK, &mut config.skip_start_offset_check, PropertyPair::parse_bool)?;
+        pairs.parse_into(keys::RELEASE_PAUSE, &mut config.release_pause_ms, PropertyPair::parse_u32)?;
         pairs.parse_into(keys::MAX_RECORDS, &mut config.max_records, PropertyPair::parse_positive_u32)?;
         pairs.parse_into(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::parse_u32)?;
         pairs.parse_into(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::parse_u32)?;

@@ -8,7 +8,6 @@
 //!   rest of the batch in which it reaches the requested number. Under a quota, slower jobs also get large batches whole, if they can
 //!   finish them in time.
 
-use super::concurrent_jobs::ConcurrentJobs;
 use super::config::HOST_RECORD_LIMIT;
 use super::job_time::{JobHistory, JobTimeEstimator, TICK_US};
 use super::window::AcquisitionWindow;
@@ -55,6 +54,8 @@ pub(super) struct AcquisitionBudget {
     pub open_sessions: u32,
     /// The configured limit, which does not apply to whole batches.
     pub max_records: u32,
+    /// A limit that protects the deliveries of records. It rules out whole batches.
+    pub max_jobs: Option<u32>,
     /// The free rows of the range table. In the worst case, each record needs one.
     pub free_range_rows: usize,
     /// The memory for the response.
@@ -151,10 +152,10 @@ impl AcquisitionSizer {
 }
 
 /// The window's limit, or more if that many jobs could start at once. The jobs of all sessions have to finish in time. The
-/// range table and `max_records` also cap the limit, but it is always at least 1.
+/// range table, `max_jobs` and `max_records` also cap the limit, but it is always at least 1.
 fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, budget: &AcquisitionBudget) -> u32 {
     let sessions = budget.open_sessions.max(1);
-    let free_slots = job_time.concurrent_jobs().map_or(1, ConcurrentJobs::free_slots).div_ceil(sessions).max(1);
+    let free_slots = job_time.free_slots_per_session(sessions);
     let mut wanted = window.limit().max(free_slots);
     if history_for_whole_batches(job_time, budget).is_some_and(JobHistory::has_only_instant_jobs) {
         // Skip the first doublings, because each of them would transfer a whole batch.
@@ -167,16 +168,17 @@ fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, 
     } else {
         0
     };
-    let jobs = jobs_in_time.max(free_slots);
+    let jobs = jobs_in_time.max(free_slots).min(budget.max_jobs.unwrap_or(u32::MAX));
     let max_offsets = if job_time.are_jobs_slow() { jobs.saturating_mul(MAX_OFFSETS_PER_SLOW_JOB) } else { u32::MAX };
     let fit_in_time = window.offsets_for_jobs(jobs).min(max_offsets);
     let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
     wanted.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1)
 }
 
-/// The history of the jobs, if they have been measured, and the settings and the range table allow whole batches.
+/// The history of the jobs, if they have been measured, and the settings and the budget allow whole batches.
 fn history_for_whole_batches<'a>(job_time: &'a JobTimeEstimator, budget: &AcquisitionBudget) -> Option<&'a JobHistory> {
-    job_time.history().filter(|_| job_time.is_measured() && budget.free_range_rows > MAX_BATCH_RECORDS)
+    let has_room = budget.max_jobs.is_none() && budget.free_range_rows > MAX_BATCH_RECORDS;
+    job_time.history().filter(|_| job_time.is_measured() && has_room)
 }
 
 /// The memory for one response. The sessions share three quarters of the memory that the store has without growing.
@@ -245,6 +247,7 @@ mod tests {
         horizon_ms: 1000,
         open_sessions: 1,
         max_records: 20,
+        max_jobs: None,
         free_range_rows: 2 * MAX_BATCH_RECORDS,
         buffer_len: 2 << 20,
         max_response_bytes: 50 << 20,

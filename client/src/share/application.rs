@@ -1,7 +1,12 @@
-//! What a share consumer knows about its application: what the application is waiting for, and how fast it works.
+//! What a share consumer knows about its application: what the application is waiting for, how fast it works, and
+//! how its jobs end.
 
 use super::acquisition::AcquisitionSizer;
 use super::job_time::JobTimeEstimator;
+use super::prefetch::PrefetchLimiter;
+use super::receipt::Receipt;
+use super::slowdown::ReleaseSlowdown;
+use kafka_view::share::AcknowledgeType;
 
 /// The application's side of a share consumer. The other parts read it to decide when to acquire and to acknowledge.
 pub(super) struct ApplicationState {
@@ -12,17 +17,50 @@ pub(super) struct ApplicationState {
     is_closing: bool,
     pub job_time: JobTimeEstimator,
     pub acquisition_sizer: AcquisitionSizer,
+    pub slowdown: ReleaseSlowdown,
+    pub prefetch: PrefetchLimiter,
 }
 
 impl ApplicationState {
-    pub fn new(job_time: JobTimeEstimator) -> Self {
+    pub fn new(job_time: JobTimeEstimator, release_pause_ms: u32) -> Self {
         ApplicationState {
             wants_records: false,
             is_flushing: false,
             is_closing: false,
             job_time,
             acquisition_sizer: AcquisitionSizer::NEW,
+            slowdown: ReleaseSlowdown::new(release_pause_ms),
+            prefetch: PrefetchLimiter::NEW,
         }
+    }
+
+    /// Counts a job. `now` is the time of the latest step.
+    pub fn on_job_started(&mut self, now: u64) {
+        self.job_time.on_job_started(now);
+        self.slowdown.on_job_started(now);
+    }
+
+    /// Notes the application's own acknowledgement, whatever its result will be.
+    pub fn on_acknowledged(&mut self, receipt: &Receipt, kind: AcknowledgeType, now: u64) {
+        match kind {
+            AcknowledgeType::ACCEPT => {
+                self.prefetch.on_job_accepted(receipt.delivery_count());
+                self.slowdown.on_job_finished();
+            }
+            AcknowledgeType::REJECT => self.slowdown.on_job_finished(),
+            AcknowledgeType::RELEASE => self.slowdown.on_job_released(receipt, now),
+            _ => {} // a renewal does not end the job
+        }
+    }
+
+    /// The most jobs to acquire from one broker, if the outcomes of earlier jobs call for a limit below `max_records`.
+    pub fn max_jobs_per_session(&self, open_sessions: u32, max_records: u32) -> Option<u32> {
+        if self.slowdown.is_active() {
+            return Some(1);
+        }
+        let share = self.prefetch.max_jobs()?.checked_div(open_sessions)?;
+        // Records whose jobs start at once are not prefetched.
+        (share < max_records).then(|| share.max(self.job_time.free_slots_per_session(open_sessions)))
     }
 
     pub fn wants_records(&self) -> bool {

@@ -328,7 +328,7 @@ fn issue_receipt_and_start_job(
         partition.on_receipt_issued();
         sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
     }
-    app.job_time.on_job_started(brokers.context.now());
+    app.on_job_started(brokers.context.now());
     take_unread_as_receipt(&brokers.topics, sessions, slot, last)
 }
 

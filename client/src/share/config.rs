@@ -28,7 +28,7 @@ pub struct ShareConfig<'a> {
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with few, and adapts to how long your jobs
-    /// take. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
+    /// take, and to the delivery counts. A job is your work on one record. With ShareFetch 1, a broker can exceed the limit by many batches. Default: 64 on
     /// microcontrollers, and [`ADAPTIVE_MAX_RECORDS`](Self::ADAPTIVE_MAX_RECORDS) on hosts. Every other value is a fixed limit.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. While no record is locked, any
@@ -46,6 +46,13 @@ pub struct ShareConfig<'a> {
     /// The size of each socket's receive buffer. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
+    /// The pause between records while all jobs fail, which keeps an outage from using up the deliveries of a whole backlog.
+    ///
+    /// The consumer slows down once you have released eight first deliveries in a row. Until your first accept or reject,
+    /// redeliveries count too. It hands over the records that it has, and then acquires one record after each pause, or one batch
+    /// on Kafka 4.1. An accept or a reject ends that. A longer pause also delays the good jobs behind a run of bad ones, and 0
+    /// turns the slowdown off. Default: 1 s.
+    pub release_pause_ms: u32,
     /// Joins without checking that the group has chosen its start offset, which needs the ACL `DescribeConfigs` for the group.
     /// If the group has not, it can skip jobs without an error. Default: `false`.
     pub skip_start_offset_check: bool,
@@ -71,6 +78,7 @@ impl<'a> ShareConfig<'a> {
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
             window_len: DEFAULT_WINDOW_LEN,
+            release_pause_ms: 1000,
             skip_start_offset_check: false,
         }
     }

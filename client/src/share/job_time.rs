@@ -103,6 +103,11 @@ impl JobTimeEstimator {
         self.concurrent.get()
     }
 
+    /// How many jobs could start at once, divided among the sessions. It is at least 1.
+    pub fn free_slots_per_session(&self, sessions: u32) -> u32 {
+        self.concurrent_jobs().map_or(1, ConcurrentJobs::free_slots).div_ceil(sessions.max(1)).max(1)
+    }
+
     /// Whether the consumer keeps running during jobs.
     pub fn are_jobs_concurrent(&self) -> bool {
         self.concurrent_jobs().is_some()

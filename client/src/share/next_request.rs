@@ -120,6 +120,7 @@ impl NextRequestRules<'_, '_> {
             && !self.should_wait_for_other_session(brokers)
             && self.has_free_range_rows()
             && brokers.context.poll_timer(self.sessions.flow(self.socket).pacer.next_fetch_at()).is_ready()
+            && brokers.context.poll_timer(self.app.slowdown.next_fetch_at()).is_ready()
     }
 
     /// If another broker is waiting for the socket, the session acquires no more records while it has locked ones. The socket
@@ -128,8 +129,12 @@ impl NextRequestRules<'_, '_> {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
     }
 
-    /// The sessions take turns if the jobs for even one record from each session would outlast a lock.
+    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. During a slowdown, only
+    /// those with a backlog take turns, so that the long polls of idle brokers do not add to the pause.
     fn should_wait_for_other_session(&self, brokers: &Brokers<'_>) -> bool {
+        if self.app.slowdown.is_active() && self.sessions.expects_records_from_backlog(brokers) {
+            return true;
+        }
         self.app.job_time.would_outlast_lock(self.sessions.open_session_count(), self.sessions.lock_ms())
             && self.sessions.expects_response(brokers, ShareRequestKind::Acquire)
     }

@@ -63,6 +63,10 @@ impl Receipt {
         self.delivery_count
     }
 
+    pub(super) fn is_redelivered(&self) -> bool {
+        self.delivery_count > 1
+    }
+
     pub(super) fn slot(&self) -> PartitionSlot {
         self.slot
     }

@@ -15,6 +15,7 @@ use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
 use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
+use crate::error::Error;
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
@@ -80,6 +81,11 @@ impl ShareRequestSender<'_, '_> {
         let idle_wait_ms = if kind == ShareRequestKind::Acquire { self.idle_wait_ms() } else { None };
         if idle_wait_ms.is_some() {
             kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
+        }
+        if !self.sessions.sockets[self.socket].has_sent_request() {
+            // Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived
+            // members would all leave their prefetched records in the same partition, and see its delivery counts too late.
+            selection.rotate(self.brokers.context.random() as usize);
         }
         let sent_request = match kind {
             ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
@@ -158,6 +164,9 @@ impl ShareRequestSender<'_, '_> {
 
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
+        if self.app.slowdown.is_active() {
+            warn_if!(self.brokers.admit_broker_warning(self.socket, Error::JobsReleased), "{}", Error::JobsReleased);
+        }
         // A broker sends a whole batch, which may be too large for a link that keeps breaking. Each failed attempt uses up a
         // delivery of the acquired records, so acquire only one.
         if self.sessions.link_sizer.is_breaking_repeatedly() {
@@ -169,11 +178,13 @@ impl ShareRequestSender<'_, '_> {
         let round_trip_ms = self.brokers.sockets[self.socket].connection.round_trip_ms();
         let batch_len = store.latest_batch_len();
         let is_paced = self.sessions.flow(self.socket).pacer.max_bytes().is_some();
+        let max_records = self.sessions.config().strict_record_limit();
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
             horizon_ms: self.sessions.horizon_ms(self.socket),
             open_sessions,
-            max_records: self.sessions.config().strict_record_limit(),
+            max_records,
+            max_jobs: self.app.max_jobs_per_session(open_sessions, max_records),
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),

@@ -473,6 +473,15 @@ impl ShareSessions<'_> {
             .any(|socket| self.sockets[socket].request_kind() == Some(kind) && !brokers.is_stalled(socket))
     }
 
+    /// Whether a session is acquiring records from a broker that has filled its previous response, and has not stalled.
+    pub fn expects_records_from_backlog(&self, brokers: &Brokers<'_>) -> bool {
+        self.sockets.slots().any(|socket| {
+            self.sockets[socket].request_kind() == Some(ShareRequestKind::Acquire)
+                && self.flow(socket).window.was_full()
+                && !brokers.is_stalled(socket)
+        })
+    }
+
     /// Whether the connection of the partition's session has stalled.
     pub fn is_stalled(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
         IS_HOST && self.partitions[slot].socket().is_some_and(|socket| brokers.is_stalled(socket))
@@ -620,7 +629,7 @@ mod tests {
             (2, false, 950, LockState::LeftToExpire),
         ] {
             with_record(version, |sessions, slot| {
-                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
+                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY, 0);
                 app.job_time.on_job_started(0);
                 app.set_wants_records(wants_records);
                 sessions.renew_or_give_up_locks(&mut Context::at(now), &app, slot);
@@ -651,7 +660,7 @@ mod tests {
             [([Ok(()), Err(LOCK_EXPIRED)], LockState::RenewalDue), ([Err(LOCK_EXPIRED), Ok(())], LockState::Held)]
         {
             with_record(2, |sessions, slot| {
-                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
+                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY, 0);
                 app.set_wants_records(true);
                 app.job_time.set_concurrency(Some(4), 400);
                 app.job_time.on_job_started(400);

@@ -94,7 +94,7 @@ impl<'m> ShareConsumer<'m> {
             is_next_job_delayed: false,
             is_abandoned: false,
             topics_revision: None,
-            app: ApplicationState::new(job_time),
+            app: ApplicationState::new(job_time, config.release_pause_ms),
             member: Membership::new(&mut cluster.brokers.context),
             cluster,
             sessions,
@@ -112,10 +112,15 @@ impl<'m> ShareConsumer<'m> {
         self.sessions.fetcher.set_decompressor(decompressor);
     }
 
-    /// The latest error of any kind, such as an outage that the consumer is waiting out.
+    /// The latest error of any kind, such as an outage that the consumer is waiting out. It is [`Error::JobsReleased`] while
+    /// the consumer pauses after releases.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
-        self.cluster.last_error()
+        self.slowdown_error().or(self.cluster.last_error())
+    }
+
+    fn slowdown_error(&self) -> Option<Error> {
+        self.app.slowdown.error(self.cluster.brokers.context.now())
     }
 
     /// The broker's reason for a failed login, its mechanisms, or a hint at what the broker expects.
@@ -292,7 +297,8 @@ impl ShareConsumer<'_> {
     /// fetch, or within 200 ms if no fetch is in flight.
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
-    /// replaces one for the same offset that is still queued, and only the later one gets a result.
+    /// replaces one for the same offset that is still queued, and only the later one gets a result. Many releases in a row
+    /// [slow the consumer down](ShareConfig::release_pause_ms).
     ///
     /// # Errors
     ///
@@ -303,7 +309,9 @@ impl ShareConsumer<'_> {
         if !(AcknowledgeType::ACCEPT.0..=AcknowledgeType::RENEW.0).contains(&kind.0) {
             return Err(Invalid::AcknowledgeType.into());
         }
-        self.collector.acknowledge(&mut self.sessions, receipt, kind)
+        self.collector.acknowledge(&mut self.sessions, receipt, kind)?;
+        self.app.on_acknowledged(&receipt, kind, self.cluster.brokers.context.now());
+        Ok(())
     }
 
     /// Removes and returns the next result of an acknowledgement. A session waits until all of its results have been taken.
@@ -462,6 +470,10 @@ impl<'m> crate::cluster::ClusterClient<'m> for ShareConsumer<'m> {
 
     fn broker_message(&self) -> Option<kafka_view::Str<'_>> {
         self.error_message()
+    }
+
+    fn application_error(&self) -> Option<Error> {
+        self.slowdown_error()
     }
 
     fn blocked_partition(&self) -> Option<crate::cluster::BlockedPartition<'_>> {

@@ -20,7 +20,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// `stop` is ready, this method waits for the running jobs and returns. Then [`close`](Self::close) the consumer, which also
     /// reports failed acknowledgements. Canceling this method aborts the jobs.
     ///
-    /// While all jobs fail, retry inside the job instead of releasing its record, because each release uses a delivery.
+    /// While all jobs return a release, the consumer [slows down](crate::share::ShareConfig::release_pause_ms), whatever `limit` is.
     ///
     /// # Errors
     ///

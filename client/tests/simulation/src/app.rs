@@ -7,6 +7,7 @@ mod outbox;
 mod producer;
 mod run;
 mod share;
+mod workshop;
 
 pub use consumer::ConsumerApp;
 pub use fleet::Fleet;
@@ -15,3 +16,4 @@ pub use outbox::{Fate, OutboxApp, Site};
 pub use producer::{ProducerApp, Sent};
 pub use run::{App, Size};
 pub use share::ShareApp;
+pub use workshop::{Attempt, DELIVERY_LIMIT, Form, Shift, Workshop};

@@ -12,5 +12,6 @@ mod producer;
 mod runner;
 mod setting;
 mod share;
+mod workshop;
 
 pub use runner::{Client, Failure, run_all};

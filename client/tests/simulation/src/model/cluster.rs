@@ -60,6 +60,8 @@ pub struct Cluster {
     pub(crate) has_share_consumers: bool,
     /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
     pub reads_negative_as_unlimited: bool,
+    /// Whether each ShareFetch starts at the next partition of its session, as in Kafka. Otherwise, it starts at the lowest one.
+    pub rotates_share_partitions: bool,
     /// Every request, with its node and the time at which it was read.
     pub requests: Vec<(ApiKey, i32, u64)>,
     /// The topics that the latest Metadata request has named, unless it named none.
@@ -152,6 +154,7 @@ impl Cluster {
             fetch_quota: None,
             has_share_consumers: false,
             reads_negative_as_unlimited: false,
+            rotates_share_partitions: false,
             requests: Vec::new(),
             described: Vec::new(),
             changes: 0,

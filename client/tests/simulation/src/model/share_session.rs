@@ -7,7 +7,7 @@ use super::request::{Reply, Request, code, each, require};
 use kafka_view::messages::share_acknowledge::{self, ShareAcknowledgeRequestView, ShareAcknowledgeResponse};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::{ErrorCode, Uuid};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// As long as Kafka's messages for a failed acknowledgement.
 const ERROR_MESSAGE: &str = "This acknowledgement failed, because its member does not hold all of these records now.";
@@ -17,7 +17,8 @@ pub struct ShareSession {
     connection: usize,
     member: String,
     next_epoch: i32,
-    partitions: BTreeSet<usize>,
+    /// In the order in which they were added.
+    partitions: Vec<usize>,
 }
 
 /// By partition. Acknowledgements take effect at once, and their results wait for the long poll.
@@ -84,7 +85,14 @@ impl Cluster {
         if let Some(session) = self.session(request.node, member) {
             let mut wanted = self.share_sessions[session].partitions.clone();
             if let Fault::Unrequested(at) = request.fault {
-                wanted.insert(at);
+                wanted.retain(|other| *other != at);
+                wanted.push(at);
+            }
+            if self.rotates_share_partitions {
+                let count = view.share_session_epoch as usize % wanted.len().max(1);
+                wanted.rotate_left(count);
+            } else {
+                wanted.sort_unstable();
             }
             let is_unlimited = view.max_records < 0 && self.reads_negative_as_unlimited;
             let mut room = Room {
@@ -148,8 +156,7 @@ impl Cluster {
     }
 
     /// `DelayedShareFetch` reads the partitions whose fetch offset has moved separately, and acquires their records last.
-    /// Unlike Kafka, the model does not rotate the partitions, so it cannot show whether they get fair turns.
-    fn read_passes(&mut self, wanted: &BTreeSet<usize>) -> [Vec<usize>; 2] {
+    fn read_passes(&mut self, wanted: &[usize]) -> [Vec<usize>; 2] {
         let mut unmoved = Vec::new();
         let mut moved = Vec::new();
         for &at in wanted {
@@ -184,7 +191,7 @@ impl Cluster {
                 connection,
                 member: member.into(),
                 next_epoch: 0,
-                partitions: BTreeSet::new(),
+                partitions: Vec::new(),
             });
         }
         let session = self.continue_session(node, member, epoch)?;
@@ -194,7 +201,9 @@ impl Cluster {
             view.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
         {
             let at = self.find_by_id(topic.topic_id, partition.partition_index)?;
-            self.share_sessions[session].partitions.insert(at);
+            if !self.share_sessions[session].partitions.contains(&at) {
+                self.share_sessions[session].partitions.push(at);
+            }
             if !partition.acknowledgement_batches.is_empty() {
                 assert_ne!(epoch, INITIAL_EPOCH, "the first request of a session must not acknowledge");
                 let result = self.acknowledge(request, member, at, partition.acknowledgement_batches, false);
@@ -204,7 +213,7 @@ impl Cluster {
         for topic in view.forgotten_topics_data {
             for index in topic.partitions {
                 let at = self.find_by_id(topic.topic_id, index)?;
-                self.share_sessions[session].partitions.remove(&at);
+                self.share_sessions[session].partitions.retain(|other| *other != at);
             }
         }
         trace!(

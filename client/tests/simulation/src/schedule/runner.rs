@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{backlog, consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share};
+use super::{backlog, consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share, workshop};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -44,6 +44,7 @@ impl Client {
             Client::Share if has_narrow_link => backlog::share(world),
             Client::Group if has_narrow_link => backlog::group(world),
             Client::Consumer => consumer::run(world),
+            Client::Share if seed % 7 == 3 => workshop::run(world),
             Client::Share if world.rng.one_in(8) => fleet::run(world),
             Client::Share => share::run(world),
             Client::Group => group::run(world),

@@ -17,6 +17,7 @@ mod service;
 mod slow_worker;
 mod trailing_bytes;
 mod wire;
+mod workers;
 
 use client_simulation::model::{Cluster, Connection, Served, Topic};
 

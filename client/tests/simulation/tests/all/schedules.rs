@@ -61,6 +61,9 @@ fn share_consumer() {
             "batch corrupted",
             "job",
             "archived",
+            "short-lived workers",
+            "all jobs fail",
+            "bad jobs",
         ],
     );
 }

@@ -102,3 +102,25 @@ async fn serve_names_a_job_that_has_panicked() {
     assert!(format!("{error:?}").contains("out of ink"), "{error:?}");
     assert_eq!(worker.recv().await.unwrap().delivery_count, 2);
 }
+
+#[test]
+fn last_failure_explains_the_pause_after_releases_until_a_reject() {
+    let broker = TcpBroker::start();
+    let mut producer = broker.client().producer().unwrap();
+    producer.send(TOPIC, None, b"job").unwrap();
+    producer.flush().unwrap();
+    let properties = Properties::new().with("bootstrap.servers", &broker.address).with("release.pause.ms", "3600000");
+    let mut worker = Client::from_properties(properties).unwrap().share_consumer("workers", &[TOPIC]).unwrap();
+    let mut receipts = Vec::new();
+    for _ in 0..8 {
+        assert!(worker.last_failure().is_none());
+        let receipt = worker.recv().unwrap().receipt;
+        worker.release(receipt).unwrap();
+        receipts.push(receipt);
+    }
+    assert!(worker.recv_timeout(Duration::from_millis(1500)).unwrap().is_none());
+    let message = worker.last_failure().unwrap().to_string();
+    assert!(message.contains("released") && message.contains("release_pause_ms"), "{message}");
+    worker.reject(receipts[0]).unwrap();
+    assert!(worker.last_failure().is_none());
+}

@@ -1,0 +1,78 @@
+//! Limits prefetching while the delivery counts suggest that members close or crash with unread records.
+//!
+//! Each close costs the prefetched records a delivery, and a member cannot know when its application will close. It assumes that
+//! the application runs about as many jobs again as it has run so far. After second deliveries, it prefetches at most that many
+//! records, and an eighth as many for each further delivery. The next member can then work off what this one leaves behind, and
+//! a member that lives on soon outgrows the limit.
+//!
+//! Only a redelivered job that succeeds is evidence. The delivery count of a bad job rises without any prefetching.
+
+/// The evidence is kept for the delivery counts from 2 to 5, which is Kafka's default limit. Higher counts are treated like 5.
+const REDELIVERY_LEVELS: usize = 4;
+/// Each level divides the limit by this number.
+const DIVISOR_PER_LEVEL: u32 = 8;
+/// One redelivered job is evidence for this many further jobs, because the next fetches may read other partitions.
+const EVIDENCE_PER_JOB: u8 = 16;
+
+/// Derives a limit for prefetching from the jobs that the application has accepted.
+pub(super) struct PrefetchLimiter {
+    accepted_jobs: u32,
+    /// For each level, how many jobs with a lower delivery count it takes to lift its limit.
+    evidence: [u8; REDELIVERY_LEVELS],
+}
+
+impl PrefetchLimiter {
+    pub const NEW: Self = PrefetchLimiter { accepted_jobs: 0, evidence: [0; REDELIVERY_LEVELS] };
+
+    pub fn on_job_accepted(&mut self, delivery_count: i16) {
+        self.accepted_jobs = self.accepted_jobs.saturating_add(1);
+        for (evidence, level) in self.evidence.iter_mut().zip(2..=i16::MAX) {
+            *evidence = if delivery_count >= level {
+                evidence.saturating_add(EVIDENCE_PER_JOB)
+            } else {
+                evidence.saturating_sub(1)
+            };
+        }
+    }
+
+    /// The most jobs to acquire from all brokers together, if there is a limit. It can be 0.
+    pub fn max_jobs(&self) -> Option<u32> {
+        let mut max_jobs = None;
+        let mut level_limit = self.accepted_jobs;
+        for evidence in self.evidence {
+            if evidence > 0 {
+                max_jobs = Some(level_limit);
+            }
+            level_limit /= DIVISOR_PER_LEVEL;
+        }
+        max_jobs
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn limit_after(runs: &[(u32, i16)]) -> Option<u32> {
+        let mut limiter = PrefetchLimiter::NEW;
+        for &(jobs, delivery_count) in runs {
+            (0..jobs).for_each(|_| limiter.on_job_accepted(delivery_count));
+        }
+        limiter.max_jobs()
+    }
+
+    #[test]
+    fn the_limit_falls_with_the_delivery_count() {
+        let limits = [1, 2, 3, 4, 5, 10].map(|delivery_count| limit_after(&[(1024, delivery_count)]));
+        assert_eq!(limits, [None, Some(1024), Some(128), Some(16), Some(2), Some(2)]);
+    }
+
+    #[test]
+    fn lower_delivery_counts_lift_a_limit_sooner_after_one_job_than_after_many() {
+        assert_eq!(limit_after(&[(1, 3), (15, 1)]), Some(2));
+        assert_eq!(limit_after(&[(1, 3), (16, 1)]), None);
+        assert_eq!(limit_after(&[(1, 5), (16, 2)]), Some(17));
+        assert_eq!(limit_after(&[(2000, 2), (254, 1)]), Some(2254));
+        assert_eq!(limit_after(&[(2000, 2), (255, 1)]), None);
+    }
+}

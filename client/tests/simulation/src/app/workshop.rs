@@ -1,0 +1,297 @@
+//! Share workers as the manual writes them, which run one after another on the adapters. They may close after a few jobs, and
+//! their jobs may fail.
+
+use crate::world::World;
+use crate::writer::{self, Writer};
+use kafka_view::compression::Codec;
+use kafka_view_client::adapters::{self, Blocking, Network, block_on};
+use kafka_view_client::share::{AcknowledgeType, Acquired, Memory, ShareConfig};
+use kafka_view_client::{Address, Error, NetworkError, Time, blocking};
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::future::poll_fn;
+use std::ops::Range;
+use std::task::Poll;
+use std::time::Duration;
+
+/// Kafka's default.
+pub const DELIVERY_LIMIT: i16 = 5;
+/// How often a worker without a record checks whether its shift is over.
+const TURN: Duration = Duration::from_millis(700);
+const JOB_LEN: usize = 100;
+const HEAP_LEN: usize = 4 << 20;
+const SOCKETS: usize = 4;
+const RECORD_BUFFER_LEN: usize = 32 << 10;
+/// A call of the client that is still waiting at this time is stuck.
+const END_OF_TIME_MS: u64 = 3_600_000;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Form {
+    Blocking,
+    Async,
+    HeapFree,
+}
+
+impl Form {
+    pub const ALL: [Form; 3] = [Form::Blocking, Form::Async, Form::HeapFree];
+}
+
+/// When a worker closes, unless the group has finished all records earlier.
+#[derive(Clone, Copy, Debug)]
+pub enum Shift {
+    Jobs(usize),
+    Until(u64),
+}
+
+/// One attempt at a job.
+#[derive(Clone, Copy, Debug)]
+pub struct Attempt {
+    pub id: usize,
+    pub delivery_count: i16,
+    pub started_at: u64,
+    pub has_succeeded: bool,
+}
+
+pub struct Workshop<'w> {
+    pub world: RefCell<&'w mut World>,
+    pub job_ms: u64,
+    /// All jobs fail during this time.
+    pub outage: Range<u64>,
+    /// These jobs always fail.
+    pub bad_jobs: BTreeSet<usize>,
+    pub attempts: RefCell<Vec<Attempt>>,
+    /// How often a worker has reported that it waits because of its releases.
+    pub slowdown_reports: Cell<usize>,
+    writer: Writer,
+}
+
+impl<'w> Workshop<'w> {
+    /// Makes the cluster archive records and rotate partitions, as Kafka does.
+    pub fn new(world: &'w mut World) -> Self {
+        world.cluster.rotates_share_partitions = true;
+        for partition in &mut world.cluster.partitions {
+            partition.share.delivery_limit = DELIVERY_LIMIT;
+        }
+        Workshop {
+            world: RefCell::new(world),
+            job_ms: 0,
+            outage: 0..0,
+            bad_jobs: BTreeSet::new(),
+            attempts: RefCell::default(),
+            slowdown_reports: Cell::new(0),
+            writer: Writer::new(Codec::None),
+        }
+    }
+
+    /// Writes batches of jobs to the partitions in turn. The IDs of the jobs count up from 0.
+    pub fn add_jobs(&mut self, batches: usize, jobs_per_batch: usize) {
+        let world = self.world.get_mut();
+        for batch in 0..batches {
+            self.writer.write_sized(world, batch % world.cluster.partitions.len(), jobs_per_batch, JOB_LEN);
+        }
+    }
+
+    pub fn now(&self) -> u64 {
+        self.world.borrow().now()
+    }
+
+    /// Whether the group has accepted or archived every record.
+    pub fn is_finished(&self) -> bool {
+        self.world.borrow().cluster.partitions.iter().all(|it| it.share.start() == it.log.end())
+    }
+
+    /// The good jobs that have not succeeded.
+    pub fn undone_jobs(&self) -> BTreeSet<usize> {
+        let mut undone = BTreeSet::from_iter((0..self.writer.records.len()).filter(|id| !self.bad_jobs.contains(id)));
+        for attempt in self.attempts.borrow().iter().filter(|attempt| attempt.has_succeeded) {
+            undone.remove(&attempt.id);
+        }
+        undone
+    }
+
+    /// The bytes of the batches in all ShareFetch responses.
+    pub fn downloaded(&self) -> usize {
+        self.world.borrow().cluster.partitions.iter().map(|it| it.share.transferred).sum()
+    }
+
+    /// The network of the next worker.
+    pub fn network(&self) -> impl Network + Blocking {
+        self.world.borrow_mut().network.forget_sockets();
+        WorkerNetwork { world: &self.world, blocked: Vec::new() }
+    }
+
+    /// Runs a job, and returns what `Err(_) => RELEASE` would.
+    pub fn run_job(&self, job: &Acquired<'_>) -> AcknowledgeType {
+        let id = writer::id_in(job.value.unwrap());
+        let started_at = self.now();
+        let has_succeeded = !self.outage.contains(&started_at) && !self.bad_jobs.contains(&id);
+        let attempt = Attempt { id, delivery_count: job.delivery_count, started_at, has_succeeded };
+        event!(if has_succeeded { "job" } else { "job failed" }, "p{} {attempt:?}", job.partition);
+        self.attempts.borrow_mut().push(attempt);
+        if self.job_ms > 0 {
+            self.world.borrow_mut().sleep(self.job_ms);
+        }
+        if has_succeeded { AcknowledgeType::ACCEPT } else { AcknowledgeType::RELEASE }
+    }
+
+    /// Runs a new worker until it closes.
+    pub fn run_worker(&self, form: Form, config: &ShareConfig<'_>, shift: Shift) {
+        event!("worker started", "{form:?}, {shift:?}");
+        let earlier_attempts = self.attempts.borrow().len();
+        let is_over = || {
+            self.is_finished()
+                || match shift {
+                    Shift::Jobs(jobs) => self.attempts.borrow().len() - earlier_attempts == jobs,
+                    Shift::Until(time) => self.now() >= time,
+                }
+        };
+        match form {
+            Form::Blocking => {
+                let mut memory = Memory::on_heap(HEAP_LEN);
+                self.run_blocking(blocking::ShareConsumer::new(self.network(), config, &mut memory).unwrap(), is_over);
+            }
+            Form::Async => {
+                let mut memory = Memory::on_heap(HEAP_LEN);
+                let worker = adapters::ShareConsumer::new(self.network(), config, &mut memory).unwrap();
+                block_on(self.run_async(worker, is_over));
+            }
+            Form::HeapFree => {
+                let bytes = vec![0; config.memory_len(SOCKETS, RECORD_BUFFER_LEN)];
+                let mut memory = Memory::<_, SOCKETS, 6, 2, 3>::new(bytes);
+                self.run_blocking(blocking::ShareConsumer::new(self.network(), config, &mut memory).unwrap(), is_over);
+            }
+        }
+    }
+
+    fn run_blocking(
+        &self,
+        mut worker: blocking::ShareConsumer<'_, impl Network + Blocking>,
+        is_over: impl Fn() -> bool,
+    ) {
+        while !is_over() {
+            match worker.recv_timeout(TURN).unwrap().map(|job| (job.receipt, self.run_job(&job))) {
+                Some((receipt, kind)) => worker.acknowledge(receipt, kind).unwrap(),
+                None => self.note_wait(worker.machine().last_error()),
+            }
+        }
+        let closing_at = self.now();
+        worker.close().unwrap();
+        self.check_closing_time(closing_at);
+    }
+
+    async fn run_async(&self, mut worker: adapters::ShareConsumer<'_, impl Network>, is_over: impl Fn() -> bool) {
+        while !is_over() {
+            match worker.recv_timeout(TURN).await.unwrap().map(|job| (job.receipt, self.run_job(&job))) {
+                Some((receipt, kind)) => worker.acknowledge(receipt, kind).await.unwrap(),
+                None => self.note_wait(worker.machine().last_error()),
+            }
+        }
+        let closing_at = self.now();
+        worker.close().await.unwrap();
+        self.check_closing_time(closing_at);
+    }
+
+    fn note_wait(&self, last_error: Option<Error>) {
+        if last_error == Some(Error::JobsReleased) {
+            let has_failed = self.attempts.borrow().last().is_some_and(|attempt| !attempt.has_succeeded);
+            assert!(has_failed, "the worker reports a slowdown after a success");
+            self.slowdown_reports.set(self.slowdown_reports.get() + 1);
+        }
+    }
+
+    /// Closing may wait for a long poll and a few responses, but not for a pause.
+    fn check_closing_time(&self, closing_at: u64) {
+        let elapsed_ms = self.now() - closing_at;
+        assert!(elapsed_ms < 600 + 8 * self.world.borrow().network.latency_ms, "closing took {elapsed_ms} ms");
+    }
+}
+
+/// Its `wait` moves the simulated clock.
+struct WorkerNetwork<'a, 'w> {
+    world: &'a RefCell<&'w mut World>,
+    /// The reads and writes that have returned 0 since the last wait.
+    blocked: Vec<BlockedIo>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum BlockedIo {
+    Read(usize),
+    Write(usize),
+}
+
+impl WorkerNetwork<'_, '_> {
+    fn note_result(&mut self, io: BlockedIo, result: Result<usize, NetworkError>) -> Result<usize, NetworkError> {
+        if result == Ok(0) && !self.blocked.contains(&io) {
+            self.blocked.push(io);
+        }
+        result
+    }
+}
+
+impl Blocking for WorkerNetwork<'_, '_> {}
+
+impl Network for WorkerNetwork<'_, '_> {
+    const SOCKETS: usize = u16::MAX as usize;
+
+    fn now(&mut self) -> Time {
+        let mut world = self.world.borrow_mut();
+        world.count_call();
+        world.time()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        self.world.borrow_mut().entropy()
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
+        let world = &mut **self.world.borrow_mut();
+        world.network.connect(&world.cluster, socket, address)
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
+        let world = &mut **self.world.borrow_mut();
+        let result = world.network.write(&mut world.cluster, socket, pieces.iter().copied());
+        self.note_result(BlockedIo::Write(socket), result)
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        let world = &mut **self.world.borrow_mut();
+        let result = world.network.read(world.cluster.now, socket, buffer);
+        self.note_result(BlockedIo::Read(socket), result)
+    }
+
+    fn close(&mut self, socket: usize) {
+        let world = &mut **self.world.borrow_mut();
+        world.network.close(world.cluster.now, socket);
+    }
+
+    async fn wait(&mut self, deadline_ms: u64) {
+        // The jobs of `serve` run before any time passes.
+        yield_now().await;
+        let world = &mut **self.world.borrow_mut();
+        let deadline = deadline_ms.saturating_sub(world.uptime_offset);
+        loop {
+            let next = world.network.serve(&mut world.cluster);
+            let now = world.now();
+            assert!(now < END_OF_TIME_MS, "a worker never ends");
+            let is_ready = |io: &BlockedIo| match *io {
+                BlockedIo::Read(socket) => world.network.is_readable(now, socket),
+                BlockedIo::Write(socket) => world.network.is_writable(now, socket),
+            };
+            if now >= deadline || self.blocked.iter().any(is_ready) {
+                break;
+            }
+            world.tick(next.min(deadline).min(END_OF_TIME_MS));
+        }
+        self.blocked.clear();
+    }
+}
+
+async fn yield_now() {
+    let mut poll = Poll::Pending;
+    poll_fn(|context| {
+        context.waker().wake_by_ref();
+        std::mem::replace(&mut poll, Poll::Ready(()))
+    })
+    .await;
+}

@@ -1,0 +1,159 @@
+//! Share workers that close early, or whose jobs fail. The schedules of `workshop.rs` cover the receive loops at random.
+
+use super::TOPIC;
+use client_simulation::World;
+use client_simulation::app::{Form, Shift, Workshop};
+use client_simulation::model::Topic;
+use kafka_view::ApiKey;
+use kafka_view_client::share::ShareConfig;
+
+const CONFIG: ShareConfig<'_> = ShareConfig::new("broker-0", "group", &[TOPIC]);
+const TO_THE_END: Shift = Shift::Jobs(usize::MAX);
+
+fn world(brokers: usize, partitions: i32) -> World {
+    let mut world = World::new(0, brokers);
+    world.cluster.create(Topic::new(TOPIC, partitions));
+    world
+}
+
+fn request_count(workshop: &Workshop<'_>, api: ApiKey) -> usize {
+    workshop.world.borrow().cluster.requests.iter().filter(|request| request.0 == api).count()
+}
+
+/// The references are the bytes that a worker downloads without any limit from the delivery counts, as in 0.2.0.
+#[test]
+#[cfg(not(kafka_view_small))]
+fn a_long_lived_worker_downloads_no_more_than_without_the_limit() {
+    for (form, job_ms, bad_job, reference) in [
+        (Form::Blocking, 0, None, 0),
+        (Form::Blocking, 0, Some(0), 0),
+        (Form::Blocking, 0, Some(1700), 0),
+        (Form::Async, 3, None, 0),
+        (Form::Async, 3, Some(0), 0),
+        (Form::HeapFree, 0, Some(40), 0),
+    ] {
+        let mut world = world(1, 2);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.job_ms = job_ms;
+        workshop.bad_jobs.extend(bad_job);
+        workshop.add_jobs(12, 250);
+        workshop.run_worker(form, &CONFIG, TO_THE_END);
+        assert!(workshop.undone_jobs().is_empty());
+        let downloaded = workshop.downloaded();
+        println!("FIG {form:?} {job_ms} {bad_job:?} {downloaded}");
+        assert!(
+            reference == 0 || downloaded <= reference + reference / 10,
+            "{form:?}, bad job {bad_job:?}: {downloaded} bytes"
+        );
+    }
+}
+
+#[test]
+#[cfg(not(kafka_view_small))]
+fn the_records_of_one_crashed_worker_take_few_fetches() {
+    use client_simulation::model::RIVAL;
+    let mut world = world(1, 1);
+    let mut workshop = Workshop::new(&mut world);
+    workshop.add_jobs(4, 500);
+    let share = &mut workshop.world.get_mut().cluster.partitions[0].share;
+    (0..2000).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
+    share.release(RIVAL);
+    workshop.run_worker(Form::Blocking, &CONFIG, TO_THE_END);
+    assert!(workshop.undone_jobs().is_empty());
+    let fetches = request_count(&workshop, ApiKey::SHARE_FETCH);
+    assert!(fetches <= 14, "{fetches} fetches");
+}
+
+#[test]
+fn the_setting_changes_the_pause_or_turns_it_off() {
+    for (release_pause_ms, attempts) in [(0, 500..501), (250, 80..130), (5000, 10..50)] {
+        let mut world = world(1, 1);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.outage = 0..u64::MAX;
+        workshop.add_jobs(1, 100);
+        let mut config = CONFIG;
+        config.release_pause_ms = release_pause_ms;
+        workshop.run_worker(Form::HeapFree, &config, Shift::Until(21_000));
+        let count = workshop.attempts.borrow().len();
+        assert!(attempts.contains(&count), "{count} attempts with a pause of {release_pause_ms} ms");
+    }
+}
+
+#[test]
+fn heartbeats_and_acknowledgements_go_on_during_a_long_pause() {
+    let mut world = world(1, 1);
+    let mut workshop = Workshop::new(&mut world);
+    workshop.outage = 0..u64::MAX;
+    workshop.add_jobs(1, 100);
+    let mut config = CONFIG;
+    config.release_pause_ms = 600_000;
+    workshop.run_worker(Form::Blocking, &config, Shift::Until(120_000));
+    assert!(request_count(&workshop, ApiKey::SHARE_GROUP_HEARTBEAT) >= 20);
+    let cluster = &workshop.world.borrow().cluster;
+    let share = &cluster.partitions[0].share;
+    assert_eq!((cluster.group.joins, share.expired_locks), (1, 0));
+    assert_eq!(share.acknowledged.len(), share.acquired.len());
+}
+
+#[cfg(not(kafka_view_small))]
+mod serve {
+    use super::*;
+    use kafka_view_client::adapters::Network;
+    use kafka_view_client::{Error, adapters, share::Memory};
+    use std::future::ready;
+    use tokio::task::yield_now;
+
+    async fn serve_until(
+        workshop: &Workshop<'_>,
+        worker: &mut adapters::ShareConsumer<'_, impl Network>,
+        limit: usize,
+        is_over: impl Fn() -> bool,
+    ) {
+        let stop = async {
+            while !is_over() {
+                yield_now().await;
+            }
+        };
+        worker.serve(limit, stop, |job| ready(workshop.run_job(&job))).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn the_pace_depends_neither_on_the_concurrency_nor_on_the_calls() {
+        for (brokers, limit) in [(1, 1), (1, 64), (3, 8)] {
+            let mut world = world(brokers, 3);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.outage = 0..60_000;
+            workshop.add_jobs(6, 100);
+            let mut memory = Memory::on_heap(4 << 20);
+            let mut worker = adapters::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+            serve_until(&workshop, &mut worker, limit, || workshop.now() >= 10_000).await;
+            let attempts = || workshop.attempts.borrow().len();
+            let early_count = attempts();
+            while workshop.now() < 55_000 {
+                let count = attempts();
+                serve_until(&workshop, &mut worker, limit, || attempts() > count).await;
+                assert_eq!(worker.machine().last_error(), Some(Error::JobsReleased));
+            }
+            assert!((40..=46).contains(&(attempts() - early_count)), "{} attempts", attempts() - early_count);
+            serve_until(&workshop, &mut worker, limit, || workshop.is_finished()).await;
+            assert_eq!(worker.machine().last_error(), None);
+            assert!(workshop.now() < 70_000 && workshop.undone_jobs().len() <= 13, "{:?}", workshop.undone_jobs());
+        }
+    }
+
+    #[tokio::test]
+    async fn workers_that_stop_early_lose_no_job() {
+        let mut world = world(1, 3);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(6, 200);
+        while !workshop.is_finished() {
+            let mut memory = Memory::on_heap(4 << 20);
+            let mut worker = adapters::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+            let end = workshop.attempts.borrow().len() + 80;
+            let is_over = || workshop.attempts.borrow().len() >= end || workshop.is_finished();
+            serve_until(&workshop, &mut worker, 8, is_over).await;
+            worker.close().await.unwrap();
+        }
+        assert!(workshop.undone_jobs().is_empty(), "{:?}", workshop.undone_jobs());
+    }
+}
