@@ -85,7 +85,8 @@ impl ShareRequestSender<'_, '_> {
         if !self.sessions.sockets[self.socket].has_sent_request() {
             // Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived
             // members would all leave their prefetched records in the same partition, and see its delivery counts too late.
-            selection.rotate(self.brokers.context.random() as usize);
+            let member_id_sum = self.member_id.as_bytes().iter().copied().map(usize::from).fold(0, usize::wrapping_add);
+            selection.rotate(member_id_sum);
         }
         let sent_request = match kind {
             ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
