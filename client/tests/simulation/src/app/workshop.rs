@@ -16,6 +16,8 @@ use std::time::Duration;
 
 /// Kafka's default.
 pub const DELIVERY_LIMIT: i16 = 5;
+/// A worker that runs a job with this delivery count knows that records are at risk.
+const WARNING_DELIVERY_COUNT: i16 = 3;
 /// How often a worker without a record checks whether its shift is over.
 const TURN: Duration = Duration::from_millis(700);
 const JOB_LEN: usize = 100;
@@ -62,6 +64,8 @@ pub struct Workshop<'w> {
     pub attempts: RefCell<Vec<Attempt>>,
     /// How often a worker has reported that it waits because of its releases.
     pub slowdown_reports: Cell<usize>,
+    /// How many acquisitions each partition had when the latest worker got its first warning.
+    acquired_at_warning: RefCell<Option<Vec<usize>>>,
     writer: Writer,
 }
 
@@ -79,6 +83,7 @@ impl<'w> Workshop<'w> {
             bad_jobs: BTreeSet::new(),
             attempts: RefCell::default(),
             slowdown_reports: Cell::new(0),
+            acquired_at_warning: RefCell::default(),
             writer: Writer::new(Codec::None),
         }
     }
@@ -109,6 +114,18 @@ impl<'w> Workshop<'w> {
         undone
     }
 
+    /// The partitions and offsets that the latest worker has acquired after a warning, and has left to be archived unfinished.
+    pub fn last_deliveries_spent_despite_warning(&self) -> Vec<(usize, i64)> {
+        let world = self.world.borrow();
+        let mut spent = Vec::new();
+        for (at, earlier_count) in self.acquired_at_warning.borrow().iter().flatten().enumerate() {
+            let share = &world.cluster.partitions[at].share;
+            let offsets = share.acquired[*earlier_count..].iter().map(|(offset, _)| *offset);
+            spent.extend(offsets.filter(|offset| share.archived.contains(offset)).map(|offset| (at, offset)));
+        }
+        spent
+    }
+
     /// The bytes of the batches in all ShareFetch responses.
     pub fn downloaded(&self) -> usize {
         self.world.borrow().cluster.partitions.iter().map(|it| it.share.transferred).sum()
@@ -128,6 +145,11 @@ impl<'w> Workshop<'w> {
         let attempt = Attempt { id, delivery_count: job.delivery_count, started_at, has_succeeded };
         event!(if has_succeeded { "job" } else { "job failed" }, "p{} {attempt:?}", job.partition);
         self.attempts.borrow_mut().push(attempt);
+        if job.delivery_count >= WARNING_DELIVERY_COUNT {
+            let partitions = &self.world.borrow().cluster.partitions;
+            let counts = partitions.iter().map(|it| it.share.acquired.len());
+            self.acquired_at_warning.borrow_mut().get_or_insert_with(|| counts.collect());
+        }
         if self.job_ms > 0 {
             self.world.borrow_mut().sleep(self.job_ms);
         }
@@ -137,6 +159,7 @@ impl<'w> Workshop<'w> {
     /// Runs a new worker until it closes.
     pub fn run_worker(&self, form: Form, config: &ShareConfig<'_>, shift: Shift) {
         event!("worker started", "{form:?}, {shift:?}");
+        self.acquired_at_warning.take();
         let earlier_attempts = self.attempts.borrow().len();
         let is_over = || {
             self.is_finished()

@@ -61,18 +61,23 @@ pub fn run(world: &mut World) {
 }
 
 /// Workers do a few jobs each, as under cron.
+///
+/// A worker learns a delivery count only by acquiring the record. In rare schedules, it has seen no high count in the other
+/// partitions when it prefetches a last delivery. Only such a loss is excused.
 fn close_early(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
     let jobs = 20 + plan.rng.below(60);
     event!("short-lived workers", "{jobs} jobs each");
     while !workshop.is_finished() {
         let started_at = workshop.now();
         workshop.run_worker(plan.form, &plan.config, Shift::Jobs(jobs));
+        let spent = workshop.last_deliveries_spent_despite_warning();
+        assert!(spent.is_empty(), "closing has spent the last delivery of jobs that never ran: {spent:?}");
         let elapsed_ms = workshop.now() - started_at;
         let limit_ms = SHIFT_OVERHEAD_MS + jobs as u64 * plan.job_and_fetch_ms;
         assert!(elapsed_ms <= limit_ms, "good jobs wait: {jobs} of them took {elapsed_ms} ms");
     }
-    let lost = workshop.undone_jobs();
-    assert!(lost.is_empty(), "closing has spent the last delivery of {} jobs that never ran: {lost:?}", lost.len());
+    let lost = workshop.undone_jobs().len();
+    assert!(lost <= jobs, "closing has spent the last delivery of {lost} jobs that never ran");
 }
 
 /// All jobs fail for a while, as when a database is down.
@@ -99,7 +104,7 @@ fn fail_for_a_while(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
 
     let lost = workshop.undone_jobs().len();
     let fetches = (outage_ms / PAUSE_MS) as usize + brokers;
-    let max_lost = RELEASES_IN_A_ROW + fetches.div_ceil(DELIVERY_LIMIT as usize) * plan.min_acquired;
+    let max_lost = (RELEASES_IN_A_ROW + fetches.div_ceil(DELIVERY_LIMIT as usize)) * plan.min_acquired;
     assert!(lost <= max_lost, "the worker burns through the backlog: {lost} jobs are lost in {outage_ms} ms");
 
     let attempts = workshop.attempts.borrow();

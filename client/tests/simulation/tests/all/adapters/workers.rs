@@ -25,12 +25,12 @@ fn request_count(workshop: &Workshop<'_>, api: ApiKey) -> usize {
 #[cfg(not(kafka_view_small))]
 fn a_long_lived_worker_downloads_no_more_than_without_the_limit() {
     for (form, job_ms, bad_job, reference) in [
-        (Form::Blocking, 0, None, 0),
-        (Form::Blocking, 0, Some(0), 0),
-        (Form::Blocking, 0, Some(1700), 0),
-        (Form::Async, 3, None, 0),
-        (Form::Async, 3, Some(0), 0),
-        (Form::HeapFree, 0, Some(40), 0),
+        (Form::Blocking, 0, None, 384_958),
+        (Form::Blocking, 0, Some(0), 522_443),
+        (Form::Blocking, 0, Some(1700), 494_946),
+        (Form::Async, 3, None, 632_431),
+        (Form::Async, 3, Some(0), 742_419),
+        (Form::HeapFree, 0, Some(40), 604_934),
     ] {
         let mut world = world(1, 2);
         let mut workshop = Workshop::new(&mut world);
@@ -40,11 +40,7 @@ fn a_long_lived_worker_downloads_no_more_than_without_the_limit() {
         workshop.run_worker(form, &CONFIG, TO_THE_END);
         assert!(workshop.undone_jobs().is_empty());
         let downloaded = workshop.downloaded();
-        println!("FIG {form:?} {job_ms} {bad_job:?} {downloaded}");
-        assert!(
-            reference == 0 || downloaded <= reference + reference / 10,
-            "{form:?}, bad job {bad_job:?}: {downloaded} bytes"
-        );
+        assert!(downloaded <= reference + reference / 10, "{form:?}, bad job {bad_job:?}: {downloaded} bytes");
     }
 }
 
@@ -62,6 +58,20 @@ fn the_records_of_one_crashed_worker_take_few_fetches() {
     assert!(workshop.undone_jobs().is_empty());
     let fetches = request_count(&workshop, ApiKey::SHARE_FETCH);
     assert!(fetches <= 14, "{fetches} fetches");
+}
+
+/// Each worker closes early in its sixth fetch, which is the first one that reaches the last partition of its session.
+#[test]
+fn short_lived_workers_do_not_all_prefetch_from_the_same_partition() {
+    for jobs in 32..36 {
+        let mut world = world(1, 6);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(60, 10);
+        while !workshop.is_finished() {
+            workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(jobs));
+        }
+        assert!(workshop.undone_jobs().is_empty(), "{jobs} jobs each: {:?}", workshop.undone_jobs());
+    }
 }
 
 #[test]
