@@ -53,11 +53,8 @@ impl ApplicationState {
         }
     }
 
-    /// The most jobs to acquire from one broker, if the outcomes of earlier jobs call for a limit below `max_records`.
-    pub fn max_jobs_per_session(&self, open_sessions: u32, max_records: u32) -> Option<u32> {
-        if self.slowdown.is_active() {
-            return Some(1);
-        }
+    /// The most jobs to acquire from one broker, if the delivery counts call for a limit below `max_records`.
+    pub fn prefetch_limit_per_session(&self, open_sessions: u32, max_records: u32) -> Option<u32> {
         let share = self.prefetch.max_jobs()?.checked_div(open_sessions)?;
         // Records whose jobs start at once are not prefetched.
         (share < max_records).then(|| share.max(self.job_time.free_slots_per_session(open_sessions)))

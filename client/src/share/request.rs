@@ -180,16 +180,24 @@ impl ShareRequestSender<'_, '_> {
         let batch_len = store.latest_batch_len();
         let is_paced = self.sessions.flow(self.socket).pacer.max_bytes().is_some();
         let max_records = self.sessions.config().strict_record_limit();
+        let is_paced_with_large_batches = is_paced && batch_len > LARGE_BATCH_LEN;
+        let max_jobs = if self.app.slowdown.is_active() {
+            Some(1)
+        } else if is_paced_with_large_batches {
+            None // the quota explains the redeliveries, and each further fetch would download a batch again
+        } else {
+            self.app.prefetch_limit_per_session(open_sessions, max_records)
+        };
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
             horizon_ms: self.sessions.horizon_ms(self.socket),
             open_sessions,
             max_records,
-            max_jobs: self.app.max_jobs_per_session(open_sessions, max_records),
+            max_jobs,
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
-            is_paced_with_large_batches: is_paced && batch_len > LARGE_BATCH_LEN,
+            is_paced_with_large_batches,
         };
         let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
         let flow = self.sessions.flow_mut(self.socket);

@@ -2,7 +2,7 @@
 
 use super::{requests, world};
 use client_simulation::app::Fleet;
-use client_simulation::model::{Fault, FetchQuota, Profile, Topic};
+use client_simulation::model::{Fault, FetchQuota, Profile, RIVAL, Topic};
 use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::ApiKey;
@@ -305,6 +305,24 @@ fn a_throttle_that_drops_one_job_of_a_trickle_does_not_slow_a_later_burst() {
             (0..20).for_each(|_| writer.write_sized(fleet.world, 0, 10, 1000));
             let elapsed_ms = run_jobs(fleet, 200);
             assert!(elapsed_ms < 2000, "records of {record_len} bytes: {elapsed_ms} ms");
+        });
+    }
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "only a host acquires whole batches")]
+fn redeliveries_keep_a_worker_from_whole_batches_unless_it_is_paced() {
+    for (fault, is_whole) in [(Fault::Throttle(100), true), (Fault::None, false)] {
+        with_workers(1, |fleet, writer| {
+            fleet.world.cluster.faults.script(ApiKey::SHARE_FETCH, [fault]);
+            fleet.run_for(5000);
+            writer.write_sized(fleet.world, 0, 100, 1000);
+            let share = &mut fleet.world.cluster.partitions[0].share;
+            (0..100).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
+            share.release(RIVAL);
+            run_jobs(fleet, 40);
+            let acquired = fleet.world.cluster.partitions[0].share.acquired.len();
+            assert_eq!(acquired == 100, is_whole, "{acquired} records");
         });
     }
 }
