@@ -80,17 +80,6 @@ impl PartitionSelection {
         self.slots.get(..self.len).unwrap_or_default()
     }
 
-    /// Moves the first `count` partitions to the end. The count wraps around.
-    pub fn rotate(&mut self, count: usize) {
-        let slots = self.slots.get_mut(..self.len).unwrap_or_default();
-        // `rotate_left` can panic, and takes more flash.
-        let count = count.checked_rem(slots.len()).unwrap_or(0);
-        let Some((front, back)) = slots.split_at_mut_checked(count) else { return };
-        front.reverse();
-        back.reverse();
-        slots.reverse();
-    }
-
     /// Whether any partition was left out for lack of room, and has to wait for another request.
     pub fn is_partial(&self) -> bool {
         self.is_partial

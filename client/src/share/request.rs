@@ -82,12 +82,6 @@ impl ShareRequestSender<'_, '_> {
         if idle_wait_ms.is_some() {
             kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
         }
-        if !self.sessions.sockets[self.socket].has_sent_request() {
-            // Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived
-            // members would all leave their prefetched records in the same partition, and see its delivery counts too late.
-            let member_id_sum = self.member_id.as_bytes().iter().copied().map(usize::from).fold(0, usize::wrapping_add);
-            selection.rotate(member_id_sum);
-        }
         let sent_request = match kind {
             ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
                 self.send_share_fetch(&selection, idle_wait_ms)
@@ -102,11 +96,25 @@ impl ShareRequestSender<'_, '_> {
 
     /// The partitions that a request has to name, as far as they fit into it.
     fn select_partitions(&self, kind: ShareRequestKind) -> PartitionSelection {
-        let candidates = self.sessions.partitions.active_slots();
+        let partitions = &self.sessions.partitions;
+        let first = self.first_candidate_index();
+        let candidates = partitions.active_slots().skip(first).chain(partitions.active_slots().take(first));
         let budget = self.sessions.fetcher.topics_byte_budget();
         PartitionSelection::from_candidates(&self.brokers.topics, candidates, budget, &|slot| {
             self.partition_request_len(kind, slot)
         })
+    }
+
+    /// Where a request starts among the active partitions. For a new session, that differs from member to member.
+    ///
+    /// Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived members
+    /// would all leave their prefetched records in the same partition, and see its delivery counts too late.
+    fn first_candidate_index(&self) -> usize {
+        if self.sessions.sockets[self.socket].has_sent_request() {
+            return 0;
+        }
+        let member_id_sum = self.member_id.as_bytes().iter().copied().map(usize::from).fold(0, usize::wrapping_add);
+        member_id_sum.checked_rem(self.sessions.partitions.active_slots().count()).unwrap_or(0)
     }
 
     /// The bytes to reserve for a partition in a request, or 0 if the request does not name the partition.

@@ -8,6 +8,7 @@ use kafka_view::ApiKey;
 use kafka_view_client::share::ShareConfig;
 
 const CONFIG: ShareConfig<'_> = ShareConfig::new("broker-0", "group", &[TOPIC]);
+#[cfg(not(kafka_view_small))]
 const TO_THE_END: Shift = Shift::Jobs(usize::MAX);
 
 fn world(brokers: usize, partitions: i32) -> World {
