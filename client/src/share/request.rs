@@ -15,6 +15,7 @@ use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
 use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
+use crate::error::Error;
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
@@ -95,11 +96,25 @@ impl ShareRequestSender<'_, '_> {
 
     /// The partitions that a request has to name, as far as they fit into it.
     fn select_partitions(&self, kind: ShareRequestKind) -> PartitionSelection {
-        let candidates = self.sessions.partitions.active_slots();
+        let partitions = &self.sessions.partitions;
+        let first = self.first_candidate_index();
+        let candidates = partitions.active_slots().skip(first).chain(partitions.active_slots().take(first));
         let budget = self.sessions.fetcher.topics_byte_budget();
         PartitionSelection::from_candidates(&self.brokers.topics, candidates, budget, &|slot| {
             self.partition_request_len(kind, slot)
         })
+    }
+
+    /// Where a request starts among the active partitions. For a new session, that differs from member to member.
+    ///
+    /// Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived members
+    /// would all leave their prefetched records in the same partition, and see its delivery counts too late.
+    fn first_candidate_index(&self) -> usize {
+        if self.sessions.sockets[self.socket].has_sent_request() {
+            return 0;
+        }
+        let member_id_sum = self.member_id.as_bytes().iter().copied().map(usize::from).fold(0, usize::wrapping_add);
+        member_id_sum.checked_rem(self.sessions.partitions.active_slots().count()).unwrap_or(0)
     }
 
     /// The bytes to reserve for a partition in a request, or 0 if the request does not name the partition.
@@ -158,6 +173,9 @@ impl ShareRequestSender<'_, '_> {
 
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
+        if self.app.slowdown.is_active() {
+            warn_if!(self.brokers.admit_broker_warning(self.socket, Error::JobsReleased), "{}", Error::JobsReleased);
+        }
         // A broker sends a whole batch, which may be too large for a link that keeps breaking. Each failed attempt uses up a
         // delivery of the acquired records, so acquire only one.
         if self.sessions.link_sizer.is_breaking_repeatedly() {
@@ -169,15 +187,25 @@ impl ShareRequestSender<'_, '_> {
         let round_trip_ms = self.brokers.sockets[self.socket].connection.round_trip_ms();
         let batch_len = store.latest_batch_len();
         let is_paced = self.sessions.flow(self.socket).pacer.max_bytes().is_some();
+        let max_records = self.sessions.config().strict_record_limit();
+        let is_paced_with_large_batches = is_paced && batch_len > LARGE_BATCH_LEN;
+        let max_jobs = if self.app.slowdown.is_active() {
+            Some(1)
+        } else if is_paced_with_large_batches {
+            None // the quota explains the redeliveries, and each further fetch would download a batch again
+        } else {
+            self.app.prefetch_limit_per_session(open_sessions, max_records)
+        };
         let budget = AcquisitionBudget {
             lock_ms: self.sessions.lock_ms(),
             horizon_ms: self.sessions.horizon_ms(self.socket),
             open_sessions,
-            max_records: self.sessions.config().strict_record_limit(),
+            max_records,
+            max_jobs,
             free_range_rows: self.sessions.free_range_rows(self.socket).len(),
             buffer_len: response_memory_len(store, open_sessions, round_trip_ms),
             max_response_bytes: self.sessions.max_response_bytes(self.socket),
-            is_paced_with_large_batches: is_paced && batch_len > LARGE_BATCH_LEN,
+            is_paced_with_large_batches,
         };
         let shape = self.sessions.sockets[self.socket].latest_shape.get().copied();
         let flow = self.sessions.flow_mut(self.socket);

@@ -13,5 +13,6 @@ mod producer;
 mod runner;
 mod setting;
 mod share;
+mod workshop;
 
 pub use runner::{Client, Failure, run_all};
