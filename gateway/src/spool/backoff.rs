@@ -1,7 +1,7 @@
 //! How long a topic pauses after a failed attempt to forward.
 
 use super::problem::ForwardingProblem;
-use crate::upstream::Upstream;
+use crate::upstream::{Misconfiguration, Upstream};
 use kafka_view_client::Error;
 use kafka_view_client::outbox::Obstacle;
 use std::collections::VecDeque;
@@ -56,6 +56,8 @@ pub enum Fault {
     NeedsOperator(Obstacle),
     /// The records are held until an operator corrects how the gateway connects.
     Misconfigured,
+    /// The cluster seems to need a login. A proxy whose brokers are down can look the same, and heals by itself.
+    MissingLogin,
     /// The cluster refuses the login or lacks the topic, and discovery sees that too.
     KnownToDiscovery,
 }
@@ -71,7 +73,8 @@ impl Fault {
             ForwardingProblem::Obstacle(Obstacle::Outage(Error::Network(_) | Error::TimedOut)) => Fault::Connection,
             ForwardingProblem::Obstacle(Obstacle::Outage(error)) => Fault::Transient(*error),
             ForwardingProblem::Obstacle(obstacle) => Fault::NeedsOperator(*obstacle),
-            ForwardingProblem::Misconfigured(_) => Fault::Misconfigured,
+            ForwardingProblem::Misconfigured(Misconfiguration::Connection(_)) => Fault::Misconfigured,
+            ForwardingProblem::Misconfigured(Misconfiguration::MissingLogin) => Fault::MissingLogin,
             ForwardingProblem::OtherCluster(_) => Fault::NeedsOperator(Obstacle::OtherCluster),
         }
     }
@@ -80,7 +83,7 @@ impl Fault {
         match self {
             Fault::Connection | Fault::Outage => MAX_RECONNECT_PAUSE,
             Fault::UnreachableLeader if age < LEADER_GRACE_PERIOD => MAX_RECONNECT_PAUSE,
-            Fault::UnreachableLeader | Fault::Transient(_) => MAX_TRANSIENT_PAUSE,
+            Fault::UnreachableLeader | Fault::Transient(_) | Fault::MissingLogin => MAX_TRANSIENT_PAUSE,
             Fault::NeedsOperator(_) | Fault::Misconfigured | Fault::KnownToDiscovery => MAX_OPERATOR_PAUSE,
         }
     }
@@ -165,6 +168,7 @@ mod tests {
             (NO_REPLICAS, 30_000),
             (HELD, 300_000),
             (Fault::Misconfigured, 300_000),
+            (Fault::MissingLogin, 30_000),
         ] {
             let mut backoff = ForwardingBackoff::default();
             assert_eq!(fail_for(&mut backoff, fault, 3000).await, limit_ms);

@@ -84,7 +84,7 @@ pub enum Misconfiguration {
     /// The message of an [`Error`] that needs an operator.
     #[error("{0}")]
     Connection(String),
-    #[error("the cluster answers only clients that log in: add [upstream.login]")]
+    #[error("the cluster hangs up after ApiVersions, as it does if it needs a login: add [upstream.login]")]
     MissingLogin,
 }
 
