@@ -4,6 +4,7 @@ use super::deadline::{until, wait_until};
 use super::tcp_broker::{TcpBroker, TestFile};
 use crate::adapters::TOPIC;
 use client_simulation::model::HOUR;
+use kafka_view::compression::{Codec, append_decompressed};
 use kafka_view::records::RecordHeader;
 use kafka_view_client::adapters::refused::RefusedRecordsFile;
 use kafka_view_client::adapters::{FileStorage, block_on};
@@ -197,4 +198,47 @@ fn the_file_can_be_renamed_sent_and_put_back_between_two_refusals() {
     fs::rename(&renamed.0, file.refused_path()).unwrap();
     refuse("d");
     assert_eq!(values(&file.refused_path()), [b"d"]);
+}
+
+/// Release 0.2.0 wrote this file, after Kafka 4.4 had refused five records as too old. Never change it.
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "it needs the default sizes of a host")]
+fn the_file_of_an_earlier_release_is_continued_and_can_be_sent() {
+    const OLD: i64 = 1_700_000_000_000;
+    let packed = include_bytes!("../../cases/outbox/02cb8774/refused.zst");
+    let mut image = Vec::new();
+    append_decompressed(Codec::Zstd, packed, SIZE as usize, &mut image).unwrap();
+    let broker = TcpBroker::start();
+    let file = TestFile::new("golden.outbox");
+    fs::write(file.refused_path(), &image).unwrap();
+
+    let record = |partition, age, key: Option<&[u8]>, value: Option<&[u8]>, headers: &[&str]| SetAside {
+        partition,
+        timestamp: OLD + age,
+        key: key.map(Vec::from),
+        value: value.map(Vec::from),
+        header_keys: headers.iter().chain(&["kafka-view-refusal"]).map(ToString::to_string).collect(),
+    };
+    let large = vec![b'x'; 900_000];
+    let mut expected =
+        vec![record(None, 0, None, Some(b"plain"), &[]), record(Some(2), 1, Some(b"k"), None, &["unit", "empty"])];
+    expected.extend((2..5).map(|age| record(Some(1), age, None, Some(&large), &[])));
+    let read_by_time = || {
+        let mut records = read_set_aside(&file.refused_path());
+        records.sort_by_key(|record| record.timestamp);
+        records
+    };
+    assert!(read_by_time() == expected);
+
+    let client = broker.client().outbox_size(SIZE);
+    let outbox = client.outbox(&file.0).unwrap();
+    let timestamp = fast_clock(&broker);
+    outbox.send_record(&Record::new(TOPIC, b"new").timestamp(timestamp)).unwrap();
+    assert_eq!(refused_count(&outbox.flush().unwrap_err()), 1);
+    expected.push(record(None, timestamp - OLD, None, Some(b"new"), &[]));
+    assert!(read_by_time() == expected);
+
+    let renamed = TestFile::with_content("golden.moved", &image);
+    client.outbox(&renamed.0).unwrap().flush().unwrap();
+    assert!(broker.values().iter().map(String::len).eq([0, 5, 900_000, 900_000, 900_000]));
 }
