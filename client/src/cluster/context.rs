@@ -226,8 +226,7 @@ impl<'m> Context<'m> {
         }
     }
 
-    /// The last error, unless the client has recovered from it.
-    #[cfg(feature = "std")]
+    /// The last error, unless the client has recovered from it. Only clients with `std` track that, so it is `None` in others.
     pub fn current_error(&self) -> Option<Error> {
         self.failure.get().and(self.last_error)
     }

@@ -31,6 +31,10 @@ const REQUESTS_LIMITED_AFTER_OVERFLOW: u8 = 64;
 const OVERDUE_FACTOR: u32 = 4;
 /// The most offsets to acquire for one slow job. Gaps can end anywhere, and each further offset is then a job.
 const MAX_OFFSETS_PER_SLOW_JOB: u32 = 64;
+/// A request exceeds `max_jobs` by one offset for this many gaps in a row, so that a long run of gaps takes few round trips.
+const GAPS_PER_EXTRA_OFFSET: u32 = 8;
+/// The most offsets by which a request exceeds `max_jobs`. They are all jobs if the run of gaps has just ended.
+const MAX_EXTRA_OFFSETS: u32 = 63;
 
 /// Chooses the limits of each ShareFetch that acquires records.
 pub(super) struct AcquisitionSizer {
@@ -168,11 +172,13 @@ fn strict_record_limit(window: &AcquisitionWindow, job_time: &JobTimeEstimator, 
     } else {
         0
     };
-    let jobs = jobs_in_time.max(free_slots).min(budget.max_jobs.unwrap_or(u32::MAX));
+    let jobs = jobs_in_time.max(free_slots);
     let max_offsets = if job_time.are_jobs_slow() { jobs.saturating_mul(MAX_OFFSETS_PER_SLOW_JOB) } else { u32::MAX };
     let fit_in_time = window.offsets_for_jobs(jobs).min(max_offsets);
     let fit_in_table = saturating_i32(budget.free_range_rows).unsigned_abs();
-    wanted.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1)
+    let extra_offsets = (window.gap_run() / GAPS_PER_EXTRA_OFFSET).min(MAX_EXTRA_OFFSETS);
+    let safe_offsets = budget.max_jobs.unwrap_or(u32::MAX).saturating_add(extra_offsets);
+    wanted.min(fit_in_time).min(fit_in_table).min(safe_offsets).min(budget.max_records).max(1)
 }
 
 /// The history of the jobs, if they have been measured, and the settings and the budget allow whole batches.
@@ -315,6 +321,17 @@ mod tests {
         assert_eq!(records_after(1 << 16, 1), Some(16));
         assert_eq!(records_after(128, 100), Some(1280));
         assert_eq!(records_after(128, 1000), Some(500));
+    }
+
+    #[test]
+    fn only_a_long_run_of_gaps_raises_the_limit_above_max_jobs() {
+        let budget = AcquisitionBudget { max_records: 500, max_jobs: Some(1), ..BUDGET };
+        for (offsets, gaps, limit) in [(7, 7, 1), (80, 80, 11), (80, 79, 1), (5000, 5000, 64)] {
+            let mut window = AcquisitionWindow::NEW;
+            window.on_response(offsets, 0, budget.horizon_ms, 0);
+            window.on_gap(gaps);
+            assert_eq!(strict_record_limit(&window, &JobTimeEstimator::WITHOUT_HISTORY, &budget), limit);
+        }
     }
 
     #[test]

@@ -35,20 +35,20 @@ impl ApplicationState {
     }
 
     /// Counts a job. `now` is the time of the latest step.
-    pub fn on_job_started(&mut self, now: u64) {
+    pub fn on_job_started(&mut self, receipt: &Receipt, now: u64) {
         self.job_time.on_job_started(now);
+        self.prefetch.on_job_started(receipt);
         self.slowdown.on_job_started(now);
     }
 
     /// Notes the application's own acknowledgement, whatever its result will be.
     pub fn on_acknowledged(&mut self, receipt: &Receipt, kind: AcknowledgeType, now: u64) {
         match kind {
-            AcknowledgeType::ACCEPT => {
-                self.prefetch.on_job_accepted(receipt.delivery_count());
-                self.slowdown.on_job_finished();
+            AcknowledgeType::ACCEPT | AcknowledgeType::REJECT => self.slowdown.on_job_finished(),
+            AcknowledgeType::RELEASE => {
+                self.prefetch.on_job_released(receipt);
+                self.slowdown.on_job_released(receipt, now);
             }
-            AcknowledgeType::REJECT => self.slowdown.on_job_finished(),
-            AcknowledgeType::RELEASE => self.slowdown.on_job_released(receipt, now),
             _ => {} // a renewal does not end the job
         }
     }

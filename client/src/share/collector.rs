@@ -328,8 +328,9 @@ fn issue_receipt_and_start_job(
         partition.on_receipt_issued();
         sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
     }
-    app.on_job_started(brokers.context.now());
-    take_unread_as_receipt(&brokers.topics, sessions, slot, last)
+    let receipt = take_unread_as_receipt(&brokers.topics, sessions, slot, last)?;
+    app.on_job_started(&receipt, brokers.context.now());
+    Some(receipt)
 }
 
 /// Removes the offsets of a partition's first unread range, up to and including `last`, and returns their receipt.

@@ -5,7 +5,11 @@
 //! records, and an eighth as many for each further delivery. The next member can then work off what this one leaves behind, and
 //! a member that lives on soon outgrows the limit.
 //!
-//! Only a redelivered job that succeeds is evidence. The delivery count of a bad job rises without any prefetching.
+//! A redelivered job is evidence from its start, because an application may acknowledge all its jobs just before it closes. A
+//! release withdraws the evidence, because the delivery count of a bad job rises without any prefetching.
+
+use super::receipt::Receipt;
+use crate::slot::PartitionSlot;
 
 /// The evidence is kept for the delivery counts from 2 to 5, which is Kafka's default limit. Higher counts are treated like 5.
 const REDELIVERY_LEVELS: usize = 4;
@@ -14,18 +18,33 @@ const DIVISOR_PER_LEVEL: u32 = 8;
 /// One redelivered job is evidence for this many further jobs, because the next fetches may read other partitions.
 const EVIDENCE_PER_JOB: u8 = 16;
 
-/// Derives a limit for prefetching from the jobs that the application has accepted.
+/// Derives a limit for prefetching from the jobs that the application has started.
 pub(super) struct PrefetchLimiter {
-    accepted_jobs: u32,
+    started_jobs: u32,
+    /// The partition and offset of the latest release. That job is no evidence when it comes back, however it ends.
+    released_job: Option<(PartitionSlot, i64)>,
     /// For each level, how many jobs with a lower delivery count it takes to lift its limit.
     evidence: [u8; REDELIVERY_LEVELS],
 }
 
 impl PrefetchLimiter {
-    pub const NEW: Self = PrefetchLimiter { accepted_jobs: 0, evidence: [0; REDELIVERY_LEVELS] };
+    pub const NEW: Self = PrefetchLimiter { started_jobs: 0, released_job: None, evidence: [0; REDELIVERY_LEVELS] };
 
-    pub fn on_job_accepted(&mut self, delivery_count: i16) {
-        self.accepted_jobs = self.accepted_jobs.saturating_add(1);
+    pub fn on_job_started(&mut self, receipt: &Receipt) {
+        self.count_job(self.unexplained_delivery_count(receipt));
+    }
+
+    pub fn on_job_released(&mut self, receipt: &Receipt) {
+        self.withdraw_evidence(self.unexplained_delivery_count(receipt));
+        self.released_job = Some(job_of(receipt));
+    }
+
+    fn unexplained_delivery_count(&self, receipt: &Receipt) -> i16 {
+        if self.released_job == Some(job_of(receipt)) { 1 } else { receipt.delivery_count() }
+    }
+
+    fn count_job(&mut self, delivery_count: i16) {
+        self.started_jobs = self.started_jobs.saturating_add(1);
         for (evidence, level) in self.evidence.iter_mut().zip(2..=i16::MAX) {
             *evidence = if delivery_count >= level {
                 evidence.saturating_add(EVIDENCE_PER_JOB)
@@ -35,10 +54,16 @@ impl PrefetchLimiter {
         }
     }
 
+    fn withdraw_evidence(&mut self, delivery_count: i16) {
+        for (evidence, _) in self.evidence.iter_mut().zip(2..=delivery_count) {
+            *evidence = evidence.saturating_sub(EVIDENCE_PER_JOB);
+        }
+    }
+
     /// The most jobs to acquire from all brokers together, if there is a limit. It can be 0.
     pub fn max_jobs(&self) -> Option<u32> {
         let mut max_jobs = None;
-        let mut level_limit = self.accepted_jobs;
+        let mut level_limit = self.started_jobs;
         for evidence in self.evidence {
             if evidence > 0 {
                 max_jobs = Some(level_limit);
@@ -49,6 +74,10 @@ impl PrefetchLimiter {
     }
 }
 
+fn job_of(receipt: &Receipt) -> (PartitionSlot, i64) {
+    (receipt.slot(), *receipt.offsets().start())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -56,7 +85,7 @@ mod tests {
     fn limit_after(runs: &[(u32, i16)]) -> Option<u32> {
         let mut limiter = PrefetchLimiter::NEW;
         for &(jobs, delivery_count) in runs {
-            (0..jobs).for_each(|_| limiter.on_job_accepted(delivery_count));
+            (0..jobs).for_each(|_| limiter.count_job(delivery_count));
         }
         limiter.max_jobs()
     }
@@ -65,6 +94,16 @@ mod tests {
     fn the_limit_falls_with_the_delivery_count() {
         let limits = [1, 2, 3, 4, 5, 10].map(|delivery_count| limit_after(&[(1024, delivery_count)]));
         assert_eq!(limits, [None, Some(1024), Some(128), Some(16), Some(2), Some(2)]);
+    }
+
+    #[test]
+    fn a_release_withdraws_only_the_evidence_of_its_own_job() {
+        let mut limiter = PrefetchLimiter::NEW;
+        limiter.count_job(2);
+        limiter.count_job(4);
+        assert_eq!(limiter.max_jobs(), Some(0));
+        limiter.withdraw_evidence(4);
+        assert_eq!(limiter.max_jobs(), Some(2));
     }
 
     #[test]

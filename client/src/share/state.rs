@@ -113,10 +113,11 @@ impl<'m> ShareConsumer<'m> {
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out. It is [`Error::JobsReleased`] while
-    /// the consumer pauses after releases.
+    /// the consumer pauses after releases, unless the cluster is failing too. Without `std`, it takes up to two pauses to show
+    /// such a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
-        self.slowdown_error().or(self.cluster.last_error())
+        self.cluster.brokers.context.current_error().or(self.slowdown_error()).or(self.cluster.last_error())
     }
 
     fn slowdown_error(&self) -> Option<Error> {

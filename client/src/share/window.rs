@@ -22,6 +22,8 @@ pub(super) struct AcquisitionWindow {
     offset_count: u32,
     /// How many of those offsets had no record.
     gap_count: u32,
+    /// How many gaps in a row came before the latest response.
+    earlier_gap_run: u32,
     /// How long the latest measured fetch took.
     fetch_ms: u32,
     /// Whether the latest response has reached the limit.
@@ -29,7 +31,8 @@ pub(super) struct AcquisitionWindow {
 }
 
 impl AcquisitionWindow {
-    pub const NEW: Self = AcquisitionWindow { limit: 1, offset_count: 0, gap_count: 0, fetch_ms: 0, was_full: false };
+    pub const NEW: Self =
+        AcquisitionWindow { limit: 1, offset_count: 0, gap_count: 0, earlier_gap_run: 0, fetch_ms: 0, was_full: false };
 
     pub fn limit(&self) -> u32 {
         self.limit
@@ -55,8 +58,15 @@ impl AcquisitionWindow {
         jobs.saturating_mul(self.offset_count).checked_div(record_count).unwrap_or(u32::MAX)
     }
 
+    /// How many offsets the responses have covered since the latest one with a record.
+    pub fn gap_run(&self) -> u32 {
+        let has_record = self.offset_count > self.gap_count;
+        if has_record { 0 } else { self.earlier_gap_run.saturating_add(self.offset_count) }
+    }
+
     /// Notes the limit that the next request uses.
     pub fn on_request(&mut self, limit: u32) {
+        self.earlier_gap_run = self.gap_run();
         self.limit = limit;
         self.offset_count = 0;
         self.gap_count = 0;
