@@ -16,4 +16,4 @@ pub use outbox::{Fate, OutboxApp, Site};
 pub use producer::{ProducerApp, Sent};
 pub use run::{App, Size};
 pub use share::ShareApp;
-pub use workshop::{Attempt, DELIVERY_LIMIT, Form, Shift, Workshop};
+pub use workshop::{Attempt, DELIVERY_LIMIT, Form, Habit, Shift, Workshop};

@@ -5,10 +5,10 @@ use crate::world::World;
 use crate::writer::{self, Writer};
 use kafka_view::compression::Codec;
 use kafka_view_client::adapters::{self, Blocking, Network, block_on};
-use kafka_view_client::share::{AcknowledgeType, Acquired, Memory, ShareConfig};
+use kafka_view_client::share::{AcknowledgeType, Acquired, Memory, Receipt, ShareConfig};
 use kafka_view_client::{Address, Error, NetworkError, Time, blocking};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::ops::Range;
 use std::task::Poll;
@@ -38,6 +38,20 @@ impl Form {
     pub const ALL: [Form; 3] = [Form::Blocking, Form::Async, Form::HeapFree];
 }
 
+/// How a worker acknowledges the jobs that succeed.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Habit {
+    AcceptEach,
+    /// It accepts them together, when its shift is over or it runs out of records, as after one database transaction.
+    AcceptAtEnd,
+    /// It finds them invalid.
+    RejectEach,
+}
+
+impl Habit {
+    pub const ALL: [Habit; 3] = [Habit::AcceptEach, Habit::AcceptAtEnd, Habit::RejectEach];
+}
+
 /// When a worker closes, unless the group has finished all records earlier.
 #[derive(Clone, Copy, Debug)]
 pub enum Shift {
@@ -57,6 +71,9 @@ pub struct Attempt {
 pub struct Workshop<'w> {
     pub world: RefCell<&'w mut World>,
     pub job_ms: u64,
+    pub habit: Habit,
+    /// Whether a job that fails on its last delivery is rejected.
+    pub rejects_last_failure: bool,
     /// All jobs fail during this time.
     pub outage: Range<u64>,
     /// These jobs always fail.
@@ -64,8 +81,8 @@ pub struct Workshop<'w> {
     pub attempts: RefCell<Vec<Attempt>>,
     /// How often a worker has reported that it waits because of its releases.
     pub slowdown_reports: Cell<usize>,
-    /// How many acquisitions each partition had when the latest worker got its first warning.
-    acquired_at_warning: RefCell<Option<Vec<usize>>>,
+    /// How many acquisitions a partition had when the latest worker first ran one of its jobs, or got its first warning.
+    blind_acquisitions: RefCell<BTreeMap<usize, usize>>,
     writer: Writer,
 }
 
@@ -79,11 +96,13 @@ impl<'w> Workshop<'w> {
         Workshop {
             world: RefCell::new(world),
             job_ms: 0,
+            habit: Habit::AcceptEach,
+            rejects_last_failure: false,
             outage: 0..0,
             bad_jobs: BTreeSet::new(),
             attempts: RefCell::default(),
             slowdown_reports: Cell::new(0),
-            acquired_at_warning: RefCell::default(),
+            blind_acquisitions: RefCell::default(),
             writer: Writer::new(Codec::None),
         }
     }
@@ -114,13 +133,13 @@ impl<'w> Workshop<'w> {
         undone
     }
 
-    /// The partitions and offsets that the latest worker has acquired after a warning, and has left to be archived unfinished.
-    pub fn last_deliveries_spent_despite_warning(&self) -> Vec<(usize, i64)> {
+    /// The partitions and offsets that the latest worker has left to be archived unfinished, unless it acquired them blind.
+    pub fn last_deliveries_spent_knowingly(&self) -> Vec<(usize, i64)> {
         let world = self.world.borrow();
         let mut spent = Vec::new();
-        for (at, earlier_count) in self.acquired_at_warning.borrow().iter().flatten().enumerate() {
+        for (&at, &blind_count) in self.blind_acquisitions.borrow().iter() {
             let share = &world.cluster.partitions[at].share;
-            let offsets = share.acquired[*earlier_count..].iter().map(|(offset, _)| *offset);
+            let offsets = share.acquired[blind_count..].iter().map(|(offset, _)| *offset);
             spent.extend(offsets.filter(|offset| share.archived.contains(offset)).map(|offset| (at, offset)));
         }
         spent
@@ -145,21 +164,38 @@ impl<'w> Workshop<'w> {
         let attempt = Attempt { id, delivery_count: job.delivery_count, started_at, has_succeeded };
         event!(if has_succeeded { "job" } else { "job failed" }, "p{} {attempt:?}", job.partition);
         self.attempts.borrow_mut().push(attempt);
-        if job.delivery_count >= WARNING_DELIVERY_COUNT {
-            let partitions = &self.world.borrow().cluster.partitions;
-            let counts = partitions.iter().map(|it| it.share.acquired.len());
-            self.acquired_at_warning.borrow_mut().get_or_insert_with(|| counts.collect());
-        }
+        self.note_delivery_count(job);
         if self.job_ms > 0 {
             self.world.borrow_mut().sleep(self.job_ms);
         }
-        if has_succeeded { AcknowledgeType::ACCEPT } else { AcknowledgeType::RELEASE }
+        match has_succeeded {
+            true if self.habit == Habit::RejectEach => AcknowledgeType::REJECT,
+            true => AcknowledgeType::ACCEPT,
+            false if self.rejects_last_failure && job.delivery_count == DELIVERY_LIMIT => AcknowledgeType::REJECT,
+            false => AcknowledgeType::RELEASE,
+        }
+    }
+
+    /// A job shows the delivery counts of its partition. A high count is a warning for all partitions.
+    fn note_delivery_count(&self, job: &Acquired<'_>) {
+        let cluster = &self.world.borrow().cluster;
+        let job_partition = cluster.find(job.topic, job.partition).unwrap();
+        for (at, partition) in cluster.partitions.iter().enumerate() {
+            if at == job_partition || job.delivery_count >= WARNING_DELIVERY_COUNT {
+                self.blind_acquisitions.borrow_mut().entry(at).or_insert(partition.share.acquired.len());
+            }
+        }
+    }
+
+    /// Whether the worker acknowledges the jobs that it holds, after a turn with or without a job.
+    fn should_acknowledge(&self, has_job: bool, is_over: bool) -> bool {
+        self.habit != Habit::AcceptAtEnd || !has_job || is_over
     }
 
     /// Runs a new worker until it closes.
     pub fn run_worker(&self, form: Form, config: &ShareConfig<'_>, shift: Shift) {
         event!("worker started", "{form:?}, {shift:?}");
-        self.acquired_at_warning.take();
+        self.blind_acquisitions.take();
         let earlier_attempts = self.attempts.borrow().len();
         let is_over = || {
             self.is_finished()
@@ -191,10 +227,17 @@ impl<'w> Workshop<'w> {
         mut worker: blocking::ShareConsumer<'_, impl Network + Blocking>,
         is_over: impl Fn() -> bool,
     ) {
+        let mut held: Vec<(Receipt, AcknowledgeType)> = Vec::new();
         while !is_over() {
-            match worker.recv_timeout(TURN).unwrap().map(|job| (job.receipt, self.run_job(&job))) {
-                Some((receipt, kind)) => worker.acknowledge(receipt, kind).unwrap(),
+            let outcome = worker.recv_timeout(TURN).unwrap().map(|job| (job.receipt, self.run_job(&job)));
+            match outcome {
+                Some(outcome) => held.push(outcome),
                 None => self.note_wait(worker.machine().last_error()),
+            }
+            if self.should_acknowledge(outcome.is_some(), is_over()) {
+                for (receipt, kind) in held.drain(..) {
+                    worker.acknowledge(receipt, kind).unwrap();
+                }
             }
         }
         let closing_at = self.now();
@@ -203,10 +246,17 @@ impl<'w> Workshop<'w> {
     }
 
     async fn run_async(&self, mut worker: adapters::ShareConsumer<'_, impl Network>, is_over: impl Fn() -> bool) {
+        let mut held: Vec<(Receipt, AcknowledgeType)> = Vec::new();
         while !is_over() {
-            match worker.recv_timeout(TURN).await.unwrap().map(|job| (job.receipt, self.run_job(&job))) {
-                Some((receipt, kind)) => worker.acknowledge(receipt, kind).await.unwrap(),
+            let outcome = worker.recv_timeout(TURN).await.unwrap().map(|job| (job.receipt, self.run_job(&job)));
+            match outcome {
+                Some(outcome) => held.push(outcome),
                 None => self.note_wait(worker.machine().last_error()),
+            }
+            if self.should_acknowledge(outcome.is_some(), is_over()) {
+                for (receipt, kind) in held.drain(..) {
+                    worker.acknowledge(receipt, kind).await.unwrap();
+                }
             }
         }
         let closing_at = self.now();

@@ -2,7 +2,7 @@
 //! run, nor burns through a backlog, and no good job waits long.
 
 use super::setting::TOPICS;
-use crate::app::{DELIVERY_LIMIT, Form, Shift, Workshop};
+use crate::app::{DELIVERY_LIMIT, Form, Habit, Shift, Workshop};
 use crate::choose::Choose;
 use crate::model::Profile;
 use crate::world::World;
@@ -62,22 +62,26 @@ pub fn run(world: &mut World) {
 
 /// Workers do a few jobs each, as under cron.
 ///
-/// A worker learns a delivery count only by acquiring the record. In rare schedules, it has seen no high count in the other
-/// partitions when it prefetches a last delivery. Only such a loss is excused.
+/// No job may be lost, unless a worker has acquired its last delivery *blind*: before it ran any job of that partition, or any
+/// with a high delivery count. A ShareFetch shows a count only by acquiring the record, and the broker chooses the partition.
+/// To rule that loss out, a new worker would have to download a batch from each partition before it prefetches.
 fn close_early(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
     let jobs = 20 + plan.rng.below(60);
-    event!("short-lived workers", "{jobs} jobs each");
+    workshop.habit = plan.rng.choose(&Habit::ALL);
+    event!("short-lived workers", "{jobs} jobs each, {:?}", workshop.habit);
     while !workshop.is_finished() {
         let started_at = workshop.now();
         workshop.run_worker(plan.form, &plan.config, Shift::Jobs(jobs));
-        let spent = workshop.last_deliveries_spent_despite_warning();
+        let spent = workshop.last_deliveries_spent_knowingly();
         assert!(spent.is_empty(), "closing has spent the last delivery of jobs that never ran: {spent:?}");
         let elapsed_ms = workshop.now() - started_at;
         let limit_ms = SHIFT_OVERHEAD_MS + jobs as u64 * plan.job_and_fetch_ms;
         assert!(elapsed_ms <= limit_ms, "good jobs wait: {jobs} of them took {elapsed_ms} ms");
     }
+    // The first fetch asks for one record. So a worker that gets just one, from the only partition, never prefetches blind.
+    let can_prefetch_blind = plan.min_acquired > 1 || workshop.world.borrow().cluster.partitions.len() > 1;
     let lost = workshop.undone_jobs().len();
-    assert!(lost <= jobs, "closing has spent the last delivery of {lost} jobs that never ran");
+    assert!(lost == 0 || can_prefetch_blind, "closing has spent the last delivery of {lost} jobs that never ran");
 }
 
 /// All jobs fail for a while, as when a database is down.

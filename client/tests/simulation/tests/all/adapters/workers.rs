@@ -2,10 +2,12 @@
 
 use super::TOPIC;
 use client_simulation::World;
-use client_simulation::app::{Form, Shift, Workshop};
+use client_simulation::app::{Form, Habit, Shift, Workshop};
 use client_simulation::model::Topic;
 use kafka_view::ApiKey;
-use kafka_view_client::share::ShareConfig;
+use kafka_view_client::share::{Memory, ShareConfig};
+use kafka_view_client::{Error, blocking};
+use std::time::Duration;
 
 const CONFIG: ShareConfig<'_> = ShareConfig::new("broker-0", "group", &[TOPIC]);
 #[cfg(not(kafka_view_small))]
@@ -33,15 +35,18 @@ fn a_long_lived_worker_downloads_no_more_than_without_the_limit() {
         (Form::Async, 3, Some(0), 742_419),
         (Form::HeapFree, 0, Some(40), 604_934),
     ] {
-        let mut world = world(1, 2);
-        let mut workshop = Workshop::new(&mut world);
-        workshop.job_ms = job_ms;
-        workshop.bad_jobs.extend(bad_job);
-        workshop.add_jobs(12, 250);
-        workshop.run_worker(form, &CONFIG, TO_THE_END);
-        assert!(workshop.undone_jobs().is_empty());
-        let downloaded = workshop.downloaded();
-        assert!(downloaded <= reference + reference / 10, "{form:?}, bad job {bad_job:?}: {downloaded} bytes");
+        for rejects_last_failure in [false, true] {
+            let mut world = world(1, 2);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.job_ms = job_ms;
+            workshop.bad_jobs.extend(bad_job);
+            workshop.rejects_last_failure = rejects_last_failure;
+            workshop.add_jobs(12, 250);
+            workshop.run_worker(form, &CONFIG, TO_THE_END);
+            assert!(workshop.undone_jobs().is_empty());
+            let downloaded = workshop.downloaded();
+            assert!(downloaded <= reference + reference / 10, "{form:?}, bad job {bad_job:?}: {downloaded} bytes");
+        }
     }
 }
 
@@ -59,6 +64,42 @@ fn the_records_of_one_crashed_worker_take_few_fetches() {
     assert!(workshop.undone_jobs().is_empty());
     let fetches = request_count(&workshop, ApiKey::SHARE_FETCH);
     assert!(fetches <= 14, "{fetches} fetches");
+}
+
+#[test]
+fn short_lived_workers_lose_no_job_however_they_acknowledge() {
+    for habit in Habit::ALL {
+        for form in Form::ALL {
+            let mut world = world(1, 1);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.habit = habit;
+            workshop.add_jobs(4, 250);
+            while !workshop.is_finished() {
+                workshop.run_worker(form, &CONFIG, Shift::Jobs(50));
+            }
+            assert_eq!(workshop.undone_jobs().len(), 0, "{habit:?}, {form:?}");
+        }
+    }
+}
+
+#[test]
+fn an_outage_of_the_cluster_does_not_hide_behind_the_slowdown() {
+    let mut world = world(1, 1);
+    let mut workshop = Workshop::new(&mut world);
+    workshop.add_jobs(1, 100);
+    let mut config = CONFIG;
+    config.release_pause_ms = 600_000;
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut worker = blocking::ShareConsumer::new(workshop.network(), &config, &mut memory).unwrap();
+    while let Some(receipt) = worker.recv_timeout(Duration::from_secs(10)).unwrap().map(|job| job.receipt) {
+        worker.release(receipt).unwrap();
+    }
+    for is_up in [true, false, true] {
+        workshop.world.borrow_mut().cluster.nodes[0].is_up = is_up;
+        assert!(worker.recv_timeout(Duration::from_secs(100)).unwrap().is_none());
+        let error = worker.machine().last_error().unwrap();
+        assert_eq!(error == Error::JobsReleased, is_up, "{error:?}");
+    }
 }
 
 /// Each worker closes early in its sixth fetch, which is the first one that reaches the last partition of its session.
@@ -109,8 +150,9 @@ fn heartbeats_and_acknowledgements_go_on_during_a_long_pause() {
 #[cfg(not(kafka_view_small))]
 mod serve {
     use super::*;
-    use kafka_view_client::adapters::Network;
-    use kafka_view_client::{Error, adapters, share::Memory};
+    use client_simulation::writer::Writer;
+    use kafka_view::compression::Codec;
+    use kafka_view_client::adapters::{self, Network};
     use std::future::ready;
     use tokio::task::yield_now;
 
@@ -149,6 +191,30 @@ mod serve {
             serve_until(&workshop, &mut worker, limit, || workshop.is_finished()).await;
             assert_eq!(worker.machine().last_error(), None);
             assert!(workshop.now() < 70_000 && workshop.undone_jobs().len() <= 13, "{:?}", workshop.undone_jobs());
+        }
+    }
+
+    #[tokio::test]
+    async fn gaps_neither_lift_the_pace_nor_stall_the_worker() {
+        for (gaps, max_attempts) in [(1, 11), (7, 11), (3000, 11 + 63)] {
+            let mut world = world(1, 1);
+            let mut workshop = Workshop::new(&mut world);
+            workshop.outage = 0..u64::MAX;
+            workshop.add_jobs(1, 8);
+            let mut memory = Memory::on_heap(4 << 20);
+            let mut worker = adapters::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+            serve_until(&workshop, &mut worker, 64, || workshop.is_finished()).await;
+            let mut writer = Writer::new(Codec::None);
+            writer.write_compacted(&mut workshop.world.borrow_mut(), 0, gaps + 1);
+            writer.write_sized(&mut workshop.world.borrow_mut(), 0, 200, 100);
+            workshop.attempts.take();
+            let earlier_fetches = request_count(&workshop, ApiKey::SHARE_FETCH);
+            let end = workshop.now() + 10_000;
+            serve_until(&workshop, &mut worker, 64, || workshop.now() >= end).await;
+            let attempts = workshop.attempts.borrow().len();
+            let fetches = request_count(&workshop, ApiKey::SHARE_FETCH) - earlier_fetches;
+            assert!((8..=max_attempts).contains(&attempts), "{attempts} attempts after {gaps} gaps");
+            assert!(fetches <= 120, "{fetches} fetches for {gaps} gaps");
         }
     }
 
