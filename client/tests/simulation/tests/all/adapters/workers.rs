@@ -4,7 +4,9 @@ use super::TOPIC;
 use client_simulation::World;
 use client_simulation::app::{Form, Habit, Shift, Workshop};
 use client_simulation::model::Topic;
+use client_simulation::writer::Writer;
 use kafka_view::ApiKey;
+use kafka_view::compression::Codec;
 use kafka_view_client::share::{Memory, ShareConfig};
 use kafka_view_client::{Error, blocking};
 use std::time::Duration;
@@ -35,18 +37,15 @@ fn a_long_lived_worker_downloads_no_more_than_without_the_limit() {
         (Form::Async, 3, Some(0), 742_419),
         (Form::HeapFree, 0, Some(40), 604_934),
     ] {
-        for rejects_last_failure in [false, true] {
-            let mut world = world(1, 2);
-            let mut workshop = Workshop::new(&mut world);
-            workshop.job_ms = job_ms;
-            workshop.bad_jobs.extend(bad_job);
-            workshop.rejects_last_failure = rejects_last_failure;
-            workshop.add_jobs(12, 250);
-            workshop.run_worker(form, &CONFIG, TO_THE_END);
-            assert!(workshop.undone_jobs().is_empty());
-            let downloaded = workshop.downloaded();
-            assert!(downloaded <= reference + reference / 10, "{form:?}, bad job {bad_job:?}: {downloaded} bytes");
-        }
+        let mut world = world(1, 2);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.job_ms = job_ms;
+        workshop.bad_jobs.extend(bad_job);
+        workshop.add_jobs(12, 250);
+        workshop.run_worker(form, &CONFIG, TO_THE_END);
+        assert!(workshop.undone_jobs().is_empty());
+        let downloaded = workshop.downloaded();
+        assert!(downloaded <= reference + reference / 10, "{form:?}, bad job {bad_job:?}: {downloaded} bytes");
     }
 }
 
@@ -64,6 +63,34 @@ fn the_records_of_one_crashed_worker_take_few_fetches() {
     assert!(workshop.undone_jobs().is_empty());
     let fetches = request_count(&workshop, ApiKey::SHARE_FETCH);
     assert!(fetches <= 14, "{fetches} fetches");
+}
+
+/// No other jobs outweigh the delivery counts of these bad ones before the burst starts.
+#[test]
+fn bad_jobs_in_an_idle_topic_do_not_limit_the_next_burst() {
+    let download_after = |bad_jobs, rejects_last_failure| {
+        let mut world = world(1, 1);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.bad_jobs.extend(0..bad_jobs);
+        workshop.rejects_last_failure = rejects_last_failure;
+        let mut writer = Writer::new(Codec::None);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+        for job_count in [3, 250] {
+            writer.write_sized(&mut workshop.world.borrow_mut(), 0, job_count, 100);
+            while let Some(job) = worker.recv_timeout(Duration::from_secs(3)).unwrap() {
+                let (receipt, kind) = (job.receipt, workshop.run_job(&job));
+                worker.acknowledge(receipt, kind).unwrap();
+            }
+        }
+        assert!(workshop.is_finished());
+        workshop.downloaded()
+    };
+    let reference = download_after(0, false);
+    for (bad_jobs, rejects_last_failure) in [(1, false), (1, true), (2, false)] {
+        let downloaded = download_after(bad_jobs, rejects_last_failure);
+        assert!(downloaded <= reference + reference / 10, "{bad_jobs} bad jobs: {downloaded} bytes, not {reference}");
+    }
 }
 
 #[test]
@@ -150,8 +177,6 @@ fn heartbeats_and_acknowledgements_go_on_during_a_long_pause() {
 #[cfg(not(kafka_view_small))]
 mod serve {
     use super::*;
-    use client_simulation::writer::Writer;
-    use kafka_view::compression::Codec;
     use kafka_view_client::adapters::{self, Network};
     use std::future::ready;
     use tokio::task::yield_now;
