@@ -31,6 +31,11 @@ const ACK_RANGE_LEN: usize = 19;
 /// The bytes for a partition and its error message in a ShareAcknowledge response, which is read as a whole.
 const ACK_RESULT_LEN: usize = 160;
 
+/// Kafka 4.1 joins small batches until they have `batch_size` records, and from then on redelivers them only together. A member that
+/// has slowed down would thus use up the deliveries of a whole acquisition at once. A lower limit would lengthen the responses,
+/// which have a range for each such group.
+const MAX_BATCH_SIZE_IN_VERSION_1: u32 = 8;
+
 /// The smallest request buffer, not counting the client ID and the group. It holds one partition with a full queue of
 /// acknowledgements, because a queue cannot be split across requests.
 pub(super) const MIN_REQUEST_LEN: usize =
@@ -107,7 +112,7 @@ impl ShareRequestSender<'_, '_> {
 
     /// Where a request starts among the active partitions. For a new session, that differs from member to member.
     ///
-    /// Kafka reads a session's partitions in turn, in the order in which they were added. With a fixed order, short-lived members
+    /// Kafka normally starts a new session with the partition that was added first. With a fixed order, short-lived members
     /// would all leave their prefetched records in the same partition, and see its delivery counts too late.
     fn first_candidate_index(&self) -> usize {
         if self.sessions.sockets[self.socket].has_sent_request() {
@@ -306,7 +311,9 @@ impl ShareRequestSender<'_, '_> {
         );
 
         // Kafka 4.1 has only version 1, which always acquires whole batches.
-        let mode = if sender.version >= 2 { limits.mode } else { ShareAcquireMode::BATCH_OPTIMIZED };
+        let has_modes = sender.version >= 2;
+        let mode = if has_modes { limits.mode } else { ShareAcquireMode::BATCH_OPTIMIZED };
+        let batch_size = if has_modes { limits.records } else { limits.records.min(MAX_BATCH_SIZE_IN_VERSION_1) };
         let config = self.sessions.config();
         let request = ShareFetchRequest {
             group_id: Some(config.group.into()),
@@ -316,7 +323,7 @@ impl ShareRequestSender<'_, '_> {
             min_bytes: 1,
             max_bytes: saturating_i32(limits.bytes),
             max_records: if is_idle_poll { NO_RECORDS } else { saturating_i32(limits.records) },
-            batch_size: saturating_i32(limits.records),
+            batch_size: saturating_i32(batch_size),
             share_acquire_mode: mode.0,
             topics: topics.into(),
             forgotten_topics_data: forgotten_topics.into(),

@@ -222,3 +222,24 @@ fn a_member_joins_only_a_group_that_has_chosen_its_start_offset() {
     let error = client.grace_period(Duration::from_secs(3)).share_consumer("undecided", &[topic]).unwrap_err();
     assert_eq!(error.reason(), Some(Error::Invalid(Invalid::StartOffset)), "{error}");
 }
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn an_outage_costs_only_a_few_of_the_prefetched_jobs() {
+    let topic = create_with_group("outage");
+    let mut producer = producer(tcp(), config(Plain), |_| ());
+    for _ in 0..400 {
+        producer.send_record(&Record::new(topic, b"job").partition(0)).unwrap();
+        producer.flush().unwrap();
+    }
+    let mut member = join::<4>(Plain, topic, 1 << 16);
+    let mut jobs_by_delivery = [0; 6];
+    while jobs_by_delivery[5] == 0 {
+        let receipt = member.recv_timeout(Duration::from_secs(120)).unwrap().unwrap().receipt;
+        jobs_by_delivery[receipt.delivery_count() as usize] += 1;
+        // The first jobs succeed, so that the member prefetches all it may.
+        if jobs_by_delivery[1] < 200 { member.accept(receipt) } else { member.release(receipt) }.unwrap();
+    }
+    // Kafka may alternate between two groups of eight.
+    assert!(jobs_by_delivery[4] <= 16, "{jobs_by_delivery:?}");
+}
