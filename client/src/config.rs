@@ -59,7 +59,7 @@ pub struct Config<'a> {
     /// Default: 0, which allows no growth. A [`Client`](crate::Client) sets 128 MiB, unless you call its
     /// [`memory`](crate::Client::memory).
     pub memory_limit: usize,
-    /// Whether the settings come from properties that choose `SASL_PLAINTEXT`.
+    /// It is set by `SASL_PLAINTEXT` in the properties, and by `Client::allow_plaintext_secrets`.
     #[cfg(feature = "std")]
     pub(crate) allows_plaintext_secrets: bool,
 }

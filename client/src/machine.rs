@@ -24,6 +24,10 @@ pub trait Machine<'m> {
 
     /// One of the client's sockets, counted from 0, or `None` after the last.
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>>;
+
+    /// Announces that the caller waits for the network, at most until the uptime `deadline_ms`.
+    #[doc(hidden)]
+    fn on_wait(&mut self, _deadline_ms: u64) {}
 }
 
 /// What a client wants done with a socket. The client keeps returning the action until the caller reports its result, or calls
@@ -72,7 +76,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         match self.connection.phase() {
             ConnectionPhase::Connecting => Some(Action::Connect(self.address)),
             ConnectionPhase::Closing => Some(Action::Close),
-            _ => self.connection.is_writing().then_some(Action::Write),
+            _ => self.connection.wants_to_write().then_some(Action::Write),
         }
     }
 
@@ -119,6 +123,12 @@ impl<'a, 'm> Socket<'a, 'm> {
     /// Reports that the first `len` bytes of the output were written.
     pub fn written(&mut self, len: usize) {
         self.connection.written(len);
+    }
+
+    /// Says whether the network is known to have taken only the bytes that were reported as [written](Self::written). That is
+    /// not known during a write, or after one that has failed or was canceled.
+    pub(crate) fn set_written_len_exact(&mut self, is_exact: bool) {
+        self.connection.set_written_len_exact(is_exact);
     }
 
     /// Extends the idle time of a socket with TCP keepalive, counted from a write at the uptime `now`.

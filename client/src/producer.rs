@@ -39,6 +39,8 @@ mod window;
 pub(crate) use backlog::QueueLimit;
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;
+#[cfg(feature = "std")]
+pub(crate) use delivery::StoredBatchCopy;
 pub(crate) use encoded_batch::ProducerFields;
 pub use flushed::Flushed;
 pub use memory::Memory;

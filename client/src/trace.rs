@@ -13,10 +13,29 @@
 //!
 //! Never pass credentials or the contents of records. Pass text from a broker as a `Str` with `{:?}`, which escapes it.
 
+#[cfg(feature = "std")]
+pub(crate) mod deferred;
+
+/// Like `log::log!`. On a producer's thread, the record is [deferred].
+#[cfg(all(feature = "log", feature = "std"))]
+macro_rules! write_log {
+    ($level:expr, $($message:tt)+) => {
+        if $level <= ::log::STATIC_MAX_LEVEL && $level <= ::log::max_level() {
+            let origin = &$crate::trace::deferred::Origin { module: module_path!(), file: file!(), line: line!() };
+            $crate::trace::deferred::write_or_defer($level, origin, format_args!($($message)+));
+        }
+    };
+}
+
+#[cfg(all(feature = "log", not(feature = "std")))]
+macro_rules! write_log {
+    ($($statement:tt)+) => { ::log::log!($($statement)+) };
+}
+
 macro_rules! emit {
-    ($level:ident, $format:literal $(, $argument:expr)* $(,)?) => {{
+    ($level:ident, $log_level:ident, $format:literal $(, $argument:expr)* $(,)?) => {{
         #[cfg(feature = "log")]
-        ::log::$level!($format $(, $argument)*);
+        write_log!(::log::Level::$log_level, $format $(, $argument)*);
         #[cfg(feature = "defmt")]
         ::defmt::$level!($format $(, $argument)*);
         #[cfg(not(any(feature = "log", feature = "defmt")))]
@@ -28,11 +47,11 @@ macro_rules! emit {
 
 #[cfg(feature = "std")]
 macro_rules! error {
-    ($($statement:tt)+) => { emit!(error, $($statement)+) };
+    ($($statement:tt)+) => { emit!(error, Error, $($statement)+) };
 }
 
 macro_rules! warn {
-    ($($statement:tt)+) => { emit!(warn, $($statement)+) };
+    ($($statement:tt)+) => { emit!(warn, Warn, $($statement)+) };
 }
 
 /// Logs an error that may repeat: as a warning if `$should_warn`, and otherwise at the level `debug`.
@@ -45,15 +64,15 @@ macro_rules! warn_if {
 }
 
 macro_rules! info {
-    ($($statement:tt)+) => { emit!(info, $($statement)+) };
+    ($($statement:tt)+) => { emit!(info, Info, $($statement)+) };
 }
 
 macro_rules! debug {
-    ($($statement:tt)+) => { emit!(debug, $($statement)+) };
+    ($($statement:tt)+) => { emit!(debug, Debug, $($statement)+) };
 }
 
 macro_rules! trace {
-    ($($statement:tt)+) => { emit!(trace, $($statement)+) };
+    ($($statement:tt)+) => { emit!(trace, Trace, $($statement)+) };
 }
 
 /// Whether log statements exist. Use it to skip work that only logging needs.

@@ -89,7 +89,9 @@ pub(super) async fn drive_with_io_limits<'m, M: Machine<'m>, T>(
                 return None;
             }
         } else if !is_busy {
-            network.wait(step.next_step_at.min(deadline_ms)).await;
+            let wait_until = step.next_step_at.min(deadline_ms);
+            machine.on_wait(wait_until);
+            network.wait(wait_until).await;
         }
     }
 }
@@ -198,6 +200,7 @@ async fn run_io_step<'m, M: Machine<'m>>(
                 // If the network can resume a write, the write is paused at the cutoff, and the next call continues it.
                 let pauses_at_cutoff = network.can_resume_writes() && cutoff.at < fails_at;
                 let write_until = if pauses_at_cutoff { cutoff.at } else { fails_at };
+                socket.set_written_len_exact(false);
                 let mut slices = [&[][..]; MAX_WRITE_SLICES];
                 let result =
                     network.write(index, collect_write_slices(socket.output(), &mut slices), write_until).await;
@@ -209,6 +212,7 @@ async fn run_io_step<'m, M: Machine<'m>>(
                 let is_past_cutoff = ended_at >= cutoff.at;
                 has_overrun |= is_past_cutoff && ended_at.saturating_sub(started_at) >= MIN_IO_TIME_PER_CALL_MS;
                 let is_paused = pauses_at_cutoff && is_past_cutoff && result == Err(NetworkError::TimedOut);
+                socket.set_written_len_exact(is_paused || result.is_ok());
                 if !is_paused {
                     has_progressed |= report_io_result(&mut socket, result, Socket::written);
                 }

@@ -253,7 +253,7 @@ impl HostNetworkCore {
         if matches!(class, NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
             let text = std::format!("{error}");
             let level = if self.admit_warning(&text) { log::Level::Warn } else { log::Level::Debug };
-            log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
+            write_log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
         }
         self.peer_errors.retain(|earlier| earlier.peer != peer);
         if self.peer_errors.len() == MAX_PEER_ERRORS {
@@ -266,8 +266,7 @@ impl HostNetworkCore {
 
     /// Keeps the following connects on loopback if their login would reveal a password or token.
     pub fn limit_reach(&mut self, config: &Config<'_>) {
-        let is_protected = self.is_link_trusted || self.has_tls();
-        self.reach = if is_protected { Reach::Anywhere } else { Reach::on_untrusted_link(config) };
+        self.reach = Reach::of(config, self.is_link_trusted || self.has_tls());
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {

@@ -17,10 +17,11 @@ pub(crate) enum Reach {
 }
 
 impl Reach {
-    /// Where a client with these settings may connect, if its link is neither encrypted nor trusted.
-    pub fn on_untrusted_link(config: &Config<'_>) -> Self {
+    /// Where a client with these settings may connect, given whether its link is encrypted or trusted.
+    pub fn of(config: &Config<'_>, is_link_protected: bool) -> Self {
         let reveals_secret = config.sasl.is_some_and(|sasl| sasl.reveals_secret());
-        if reveals_secret && !config.allows_plaintext_secrets { Reach::Loopback } else { Reach::Anywhere }
+        let may_reveal_secret = is_link_protected || config.allows_plaintext_secrets;
+        if reveals_secret && !may_reveal_secret { Reach::Loopback } else { Reach::Anywhere }
     }
 
     /// Keeps the addresses that are within reach. Fails if that removes all of them.

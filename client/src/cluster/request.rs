@@ -179,6 +179,11 @@ impl SentRequest {
         is_latest && sockets[self.socket].connection.is_writing()
     }
 
+    /// Whether the request is lost, and the broker cannot have executed it, because its last byte never reached the network.
+    pub fn was_cut_short(self, sockets: &SocketPool<'_>) -> bool {
+        sockets[self.socket].connection.was_cut_short(self.id)
+    }
+
     /// Calls `read` whenever part of the response has arrived. The request ends when `read` returns a result.
     ///
     /// # Errors

@@ -57,6 +57,11 @@ impl InFlightRequests {
         (id.wrapping_sub(self.first_id) as u32) < self.next_id().wrapping_sub(self.first_id) as u32
     }
 
+    /// Whether a request was the last one before the latest `clear`.
+    pub fn was_last_before_clear(&self, id: i32) -> bool {
+        id.wrapping_add(1) == self.first_id
+    }
+
     pub fn oldest_id(&self) -> i32 {
         self.oldest_id
     }

@@ -32,9 +32,23 @@ pub(super) struct RequestPipeline<'m> {
     error: Option<Error>,
     is_error_taken: bool,
     outgoing: OutgoingRequest<'m>,
+    write_progress: WriteProgress,
+    /// Whether the connection last closed before the network had the last byte of its latest request.
+    was_closed_mid_request: bool,
     in_flight: InFlightRequests,
     pub incoming: IncomingResponses<'m>,
     pub timers: ConnectionTimers,
+}
+
+/// What is known about the bytes of the latest request that have not been reported as written.
+#[derive(Clone, Copy, PartialEq)]
+enum WriteProgress {
+    /// The network may have taken them. With a sans-IO caller, this is always possible.
+    Uncertain,
+    /// The network has not taken them.
+    Exact,
+    /// Like `Exact`, and they stay unwritten. The connection closes once the earlier requests have their responses.
+    Abandoned,
 }
 
 /// The state of a connection. Phases are compared with `>`: a later variant is further along in opening.
@@ -85,6 +99,8 @@ impl<'m> RequestPipeline<'m> {
             error: None,
             is_error_taken: false,
             outgoing: OutgoingRequest::new(&mut []),
+            write_progress: WriteProgress::Uncertain,
+            was_closed_mid_request: false,
             in_flight: InFlightRequests::EMPTY,
             incoming: IncomingResponses::new(&mut []),
             timers: ConnectionTimers::NEW,
@@ -151,6 +167,8 @@ impl<'m> RequestPipeline<'m> {
         if self.is_open() {
             self.phase = ConnectionPhase::Closing;
             self.needs_immediate_step = true;
+            self.was_closed_mid_request = self.is_writing() && self.write_progress != WriteProgress::Uncertain;
+            self.write_progress = WriteProgress::Uncertain;
             self.in_flight.clear();
             self.outgoing.clear();
         }
@@ -299,6 +317,24 @@ impl<'m> RequestPipeline<'m> {
         !self.outgoing.is_fully_written()
     }
 
+    pub fn wants_to_write(&self) -> bool {
+        self.is_writing() && self.write_progress != WriteProgress::Abandoned
+    }
+
+    pub fn set_written_len_exact(&mut self, is_exact: bool) {
+        self.write_progress = if is_exact { WriteProgress::Exact } else { WriteProgress::Uncertain };
+    }
+
+    pub fn abandon_write(&mut self) {
+        if self.is_writing() && self.write_progress == WriteProgress::Exact {
+            self.write_progress = WriteProgress::Abandoned;
+        }
+    }
+
+    pub fn was_cut_short(&self, id: i32) -> bool {
+        self.was_closed_mid_request && self.in_flight.was_last_before_clear(id)
+    }
+
     pub fn is_writing_records(&self) -> bool {
         self.outgoing.has_unwritten_records()
     }
@@ -438,7 +474,9 @@ impl<'m> RequestPipeline<'m> {
         if have_bytes_moved || self.incoming.is_waiting_for_reader() {
             self.restart_timeout();
         }
-        if !self.is_idle() {
+        if self.write_progress == WriteProgress::Abandoned && self.in_flight.len() == 1 {
+            self.close();
+        } else if !self.is_idle() {
             self.timers.extend_timeout_if_called_late();
             if self.timers.has_timed_out() {
                 self.fail(Error::TimedOut);

@@ -236,6 +236,16 @@ impl<'m> Connection<'m> {
         self.pipeline.is_writing()
     }
 
+    /// Gives up a request that is known to be half written. The connection closes once the earlier ones have their responses.
+    pub(crate) fn abandon_write(&mut self) {
+        self.pipeline.abandon_write();
+    }
+
+    /// Whether the connection is known to have closed before the network had the last byte of a request.
+    pub(crate) fn was_cut_short(&self, id: i32) -> bool {
+        self.pipeline.was_cut_short(id)
+    }
+
     /// The connection's round-trip time. It is 0 before the first response, and on a microcontroller.
     pub(crate) fn round_trip_ms(&self) -> u32 {
         self.pipeline.timers.round_trip.get().map_or(0, RoundTripEstimator::ms)
@@ -371,6 +381,14 @@ impl Connection<'_> {
 
     pub(crate) fn output<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
         self.pipeline.output(payload)
+    }
+
+    pub(crate) fn wants_to_write(&self) -> bool {
+        self.pipeline.wants_to_write()
+    }
+
+    pub(crate) fn set_written_len_exact(&mut self, is_exact: bool) {
+        self.pipeline.set_written_len_exact(is_exact);
     }
 
     pub(crate) fn written(&mut self, len: usize) {

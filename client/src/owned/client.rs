@@ -126,9 +126,8 @@ impl Client {
             let facts = ErrorFacts { source: Some(Arc::new(error)), unknown_keys, ..ErrorFacts::default() };
             ClientError::new(ErrorKind::Properties, facts)
         })?;
-        let allows_plaintext_secrets = properties.has_plaintext_login();
         let base = BaseSettings::Properties(properties.into());
-        let settings = ClientSettings { tls, allows_plaintext_secrets, ..ClientSettings::new(base) };
+        let settings = ClientSettings { tls, ..ClientSettings::new(base) };
         Ok(Client { settings, network: PhantomData })
     }
 
@@ -166,9 +165,8 @@ impl<N> Client<N> {
     ///
     /// Otherwise, such a client accepts only `localhost` and loopback addresses as bootstrap servers, and connects to no broker
     /// beyond loopback. The error is [`NetworkError::PlaintextLogin`](crate::NetworkError::PlaintextLogin).
-    pub fn allow_plaintext_secrets(mut self) -> Self {
-        self.settings.allows_plaintext_secrets = true;
-        self
+    pub fn allow_plaintext_secrets(self) -> Self {
+        self.configure(|config| config.allows_plaintext_secrets = true)
     }
 
     /// Sets the name that appears in the brokers' logs and quotas. Default: `kafka-view`.

@@ -43,10 +43,12 @@ use kafka_view::records::RecordBatch;
 ///
 /// `send` only queues a record, and `flush` tells you whether the records are stored.
 ///
-/// A `Producer<Std>` has a thread, which keeps sending while your program does something else. The handler runs, and errors are
-/// returned, only inside your calls. The other producers send only during their calls: after a pause, `send` first works off the
-/// waiting records. A pause counts against no delivery timeout. On tokio, a [`SharedProducer`](super::SharedProducer) sends in the
-/// background.
+/// A `Client`'s blocking producer has a thread, which keeps sending while your program does something else. The handler runs, and
+/// errors are returned, only inside your calls. So if there is a handler, a failed batch holds up its partition until your next call.
+/// If your token source or logger panics on the thread, your next call resumes the panic.
+///
+/// The other producers, including a pipeline's, send only during their calls: after a pause, `send` first works off the waiting
+/// records. A pause counts against no delivery timeout. On tokio, a [`SharedProducer`](super::SharedProducer) sends in the background.
 ///
 /// Dropping a producer on `Std` or a `StdNetwork` flushes for up to 5 seconds, unless the thread is panicking, or a flush has just
 /// failed or timed out. Other producers cannot wait in a drop, so **call `flush` before you drop them**. On this crate's networks for
@@ -67,7 +69,7 @@ pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
 )]
 enum ProducerHome<N: 'static, H: 'static> {
     Local(LocalProducer<N, H>),
-    /// Only a `Producer<Std>` has a thread.
+    /// It is a `Producer<Std>`, and not a pipeline's.
     #[cfg(feature = "std")]
     Threaded(ThreadedProducer<H>),
 }
@@ -131,8 +133,8 @@ waiting_methods! {
         /// Sends and receives for a time. It ends early with the errors of `flush`.
         async fn run_for(duration: Duration) -> Result<(), ProduceError>;
 
-        /// Closes all connections without waiting for responses, so flush first. The next records connect again. The thread of a
-        /// `Producer<Std>` rests until the next call that may wait, so `try_send` causes no I/O.
+        /// Closes all connections without waiting for responses, so flush first. The next records connect again. If the producer has
+        /// a thread, that rests until the next call that may wait, so `try_send` causes no I/O.
         async fn disconnect() = disconnect;
 
         /// Checks that the cluster answers, that the login works, and that a broker is reachable. See
@@ -257,6 +259,9 @@ impl<H: FnMut(&mut Delivery<'_, '_>) + Send> Producer<Tokio, H> {
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     /// Queues a record without any I/O. It fails with [`Error::Full`] instead of waiting for memory.
     ///
+    /// If the producer has a thread, this first runs the handler for the batches that the thread has finished. So do not hold a
+    /// lock or a `RefCell` borrow that the handler needs.
+    ///
     /// See [`adapters::Producer::try_send`] for details and errors.
     pub fn try_send(&mut self, record: &Record<'_>) -> Result<(), Error> {
         match &mut self.home {
@@ -269,10 +274,16 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     /// The latest error, such as an outage that the client is waiting out.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
+        self.with_machine(|machine| machine.last_error())
+    }
+
+    /// Runs `look` with the sans-IO producer, for example to read its `error_message` or `login_failure`. If the producer has a
+    /// thread, `look` runs under its lock, and so must not call the producer.
+    pub fn with_machine<T>(&self, look: impl FnOnce(&crate::producer::Producer<'_>) -> T) -> T {
         match &self.home {
-            ProducerHome::Local(local) => local.cell.with_client(|client| client.machine.last_error()),
+            ProducerHome::Local(local) => local.cell.with_client(|client| look(&client.machine)),
             #[cfg(feature = "std")]
-            ProducerHome::Threaded(threaded) => threaded.inspect(|client| client.machine.last_error()),
+            ProducerHome::Threaded(threaded) => threaded.inspect(|client| look(&client.machine)),
         }
     }
 
@@ -280,8 +291,8 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     fn allow_blocking(&mut self) {}
 }
 
-/// The methods that lend out the wrapped client. A `Producer<Std>` shares that with its thread, so calling them on one does not
-/// compile. Its errors and its `last_failure` have the same details.
+/// The methods that lend out the wrapped client. A `Producer<Std>` may share that with a thread, so calling them on one does not
+/// compile. Use [`with_machine`](Self::with_machine) or `last_failure` instead.
 ///
 /// ```compile_fail,E0080
 /// let producer = kafka_view_client::Client::new("localhost:9092").lazy().producer().unwrap();
@@ -290,7 +301,7 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     const CAN_LEND: () = assert!(
         !matches!(N::KIND, NetworkKind::BlockingClient),
-        "a `Producer<Std>` shares its state with a thread, and cannot lend it out; call `last_failure` for the details of an error"
+        "a `Producer<Std>` may share its state with a thread, and cannot lend it out; call `with_machine` or `last_failure`"
     );
 
     /// Runs `call` with mutable access to the wrapped client.

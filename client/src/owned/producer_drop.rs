@@ -3,7 +3,7 @@
 use super::explain::Explain;
 use super::runtime::HostNetwork;
 use crate::adapters::{Network, ProducerCall, block_on};
-use crate::producer::{Delivery, ProduceError};
+use crate::producer::{Delivery, Flushed, ProduceError};
 use core::fmt::{Arguments, Display};
 use core::time::Duration;
 use std::io::Write;
@@ -35,7 +35,13 @@ fn finish<N: Network, H: FnMut(&mut Delivery<'_, '_>), E: Display>(
         call.report.drain_deliveries(call.machine, call.handler);
     }
     if may_block && !call.machine.is_empty() && !call.report.is_unchanged_since_flush(call.machine) {
-        flush_error = block_on(call.flush_timeout(DROP_FLUSH_TIMEOUT)).err();
+        // An error from before the drop must not end the last attempt. It only explains why records remain.
+        let earlier_error = call.machine.take_error().map(ProduceError::Client);
+        flush_error = match block_on(call.flush_timeout(DROP_FLUSH_TIMEOUT)) {
+            Ok(Flushed::All) => None,
+            Ok(Flushed::TimedOut) => earlier_error,
+            Err(error) => Some(error),
+        };
     }
     for error in flush_error.into_iter().chain(call.report.take_undelivered()) {
         report_loss(format_args!("a producer was dropped with an error: {}", describe(call, error)));

@@ -14,7 +14,7 @@ use crate::time::Time;
 /// Marks a blocking client, as in `Producer<Std>`. [`Client`](super::Client) creates such clients by default.
 ///
 /// It is the client's network: a [`StdNetwork`](crate::adapters::StdNetwork), which the calling thread drives. A producer
-/// also has a thread of its own.
+/// also has a thread of its own, except in a pipeline.
 #[derive(Debug)]
 pub struct Std(pub(super) ThreadedDnsNetwork);
 

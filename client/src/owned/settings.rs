@@ -49,7 +49,6 @@ pub(super) struct ClientSettings {
     pub sasl: Option<Result<Arc<OwnedSasl>, Invalid>>,
     #[cfg(feature = "rustls")]
     pub tls: Option<Tls>,
-    pub allows_plaintext_secrets: bool,
     pub offset_group: Option<String>,
     pub memory_len: usize,
     pub memory_limit: usize,
@@ -91,7 +90,6 @@ impl ClientSettings {
             sasl: None,
             #[cfg(feature = "rustls")]
             tls: None,
-            allows_plaintext_secrets: false,
             offset_group: None,
             memory_len: DEFAULT_MEMORY_LEN,
             memory_limit: DEFAULT_MEMORY_LIMIT,
@@ -115,11 +113,7 @@ impl ClientSettings {
         let network = StdNetwork::new()?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(ThreadedDnsNetwork::new(if self.allows_plaintext_secrets {
-            network.allow_plaintext_secrets()
-        } else {
-            network
-        }))
+        Ok(ThreadedDnsNetwork::new(network))
     }
 
     #[cfg(feature = "tokio")]
@@ -127,14 +121,13 @@ impl ClientSettings {
         let network = TokioNetwork::new()?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(if self.allows_plaintext_secrets { network.allow_plaintext_secrets() } else { network })
+        Ok(network)
     }
 
     /// Fails if the network would refuse to connect to a bootstrap server, so that an outbox or a lazy client shows the mistake at
     /// its start too.
     pub fn check_reach(&self, config: &Config<'_>) -> Result<(), ClientError> {
-        let is_protected = self.allows_plaintext_secrets || self.has_tls();
-        let reach = if is_protected { Reach::Anywhere } else { Reach::on_untrusted_link(config) };
+        let reach = Reach::of(config, self.has_tls());
         match Address::parse_list(config.bootstrap).flatten().find(|server| !reach.includes_host(server.host)) {
             Some(server) => {
                 let facts = ErrorFacts::of_bootstrap_server(server);

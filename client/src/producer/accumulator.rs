@@ -394,7 +394,10 @@ impl RecordAccumulator<'_> {
                     _ => AttemptFailure::Broken,
                 };
                 self.window.on_loss(snapshot, failure, now);
-                sequencer.on_lost(pool, batch, cause, failure);
+                // An outbox has already recorded the attempt in its storage.
+                let was_cut_short = self.owner == BatchOwner::Producer
+                    && pool[batch].sent_request().is_some_and(|it| it.was_cut_short(&brokers.sockets));
+                sequencer.on_lost(pool, batch, cause, failure, !was_cut_short);
             }
             next = pool.next_in_queue(batch);
         }
@@ -414,6 +417,9 @@ impl RecordAccumulator<'_> {
         // A request that is still being written would read the batch's memory after it is freed.
         if let Some(request) = request.filter(|request| request.is_being_written(&brokers.sockets)) {
             brokers.sockets[request.socket()].connection.fail(cause);
+            if request.was_cut_short(&brokers.sockets) {
+                self.pool[head].on_attempt_refused();
+            }
         }
         warn_if!(
             brokers.admit_topic_warning(partition.topic, cause),

@@ -18,6 +18,9 @@ pub(super) enum Attendance {
     Stepping,
     /// The application is waiting in a call of an adapter.
     InCall,
+    /// Like `InCall`, while the adapter waits for the network. If the wait ends long after the uptime `until`, the program was
+    /// frozen, which is a pause too. A blocked connect or write is not such a wait.
+    Waiting { until: u64 },
     /// The application's latest call ended at this uptime.
     Away { since: u64 },
     /// Like `Away`, but steps have run since, on a producer's thread or to catch up. No later deadline ends a batch in these steps.
@@ -31,10 +34,24 @@ impl Attendance {
             Self::Stepping if now.saturating_sub(due_at) > LATE_CALL_THRESHOLD_MS => {
                 return now.saturating_sub(last_step_at);
             }
+            Self::Waiting { .. } => return self.end_wait(now, last_step_at),
             Self::Away { since } => *self = Self::Background { since },
             Self::Stepping | Self::InCall | Self::Background { .. } => {}
         }
         0
+    }
+
+    pub fn begin_wait(&mut self, until: u64) {
+        if let Self::InCall = self {
+            *self = Self::Waiting { until };
+        }
+    }
+
+    /// Ends the wait for the network, if there is one. Returns its length if it was a pause, or 0.
+    pub fn end_wait(&mut self, now: u64, last_step_at: u64) -> u64 {
+        let Self::Waiting { until } = *self else { return 0 };
+        *self = Self::InCall;
+        if now.saturating_sub(until) > LATE_CALL_THRESHOLD_MS { now.saturating_sub(last_step_at) } else { 0 }
     }
 
     /// The length of the pause that a call at `now` ends, or 0.
@@ -49,7 +66,7 @@ impl Attendance {
     pub fn attended_until(self, due_at: u64) -> u64 {
         match self {
             Self::Stepping => due_at,
-            Self::InCall => NEVER,
+            Self::InCall | Self::Waiting { .. } => NEVER,
             Self::Away { since } | Self::Background { since } => since,
         }
     }
@@ -58,7 +75,9 @@ impl Attendance {
     pub fn enforceable_deadline(self, deadline: u64) -> u64 {
         match self {
             Self::Background { since } if deadline > since => NEVER,
-            Self::Stepping | Self::InCall | Self::Away { .. } | Self::Background { .. } => deadline,
+            Self::Stepping | Self::InCall | Self::Waiting { .. } | Self::Away { .. } | Self::Background { .. } => {
+                deadline
+            }
         }
     }
 

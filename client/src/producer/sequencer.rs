@@ -424,11 +424,22 @@ impl PartitionSequencer {
         true
     }
 
-    /// Requeues a batch whose response was lost.
-    pub fn on_lost(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, cause: Error, failure: AttemptFailure) {
+    /// Requeues a batch whose request was lost. It is in doubt if the request `may_have_arrived`.
+    pub fn on_lost(
+        &mut self,
+        pool: &mut BatchPool<'_>,
+        slot: BatchSlot,
+        cause: Error,
+        failure: AttemptFailure,
+        may_have_arrived: bool,
+    ) {
         let is_head = self.head(pool) == Some(slot);
         let batch = &mut pool[slot];
-        batch.on_attempt_in_doubt();
+        if may_have_arrived {
+            batch.on_attempt_in_doubt();
+        } else {
+            batch.on_attempt_refused();
+        }
         batch.retries.record(failure);
         self.confirming_request = None;
         if is_head {
@@ -618,7 +629,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            sequencer.on_lost(pool, first, Error::TimedOut, AttemptFailure::TimedOut);
+            sequencer.on_lost(pool, first, Error::TimedOut, AttemptFailure::TimedOut, true);
             assert_eq!(
                 [NOW, NOW + 86_400_000].map(|now| PartitionSequencer::is_safe_to_send(pool, first, &clock(now))),
                 [true, false]
@@ -638,7 +649,7 @@ mod tests {
                 sequencer.on_stored(pool, first, 0, 0);
                 send(&mut sequencer, pool);
                 send(&mut sequencer, pool);
-                sequencer.on_lost(pool, third, Error::TimedOut, AttemptFailure::TimedOut);
+                sequencer.on_lost(pool, third, Error::TimedOut, AttemptFailure::TimedOut, true);
                 refuse(&mut sequencer, pool, second, code);
                 send(&mut sequencer, pool);
                 assert_eq!(pool[third].is_in_doubt(), stays_in_doubt);

@@ -269,9 +269,9 @@ impl<'m> Producer<'m> {
         self.accumulator.attendance.pause_before_call(now.uptime(), self.accumulator.config().delivery_timeout_ms)
     }
 
-    /// Closes the connections whose login has waited through a pause that ends at `now`, if that would have closed an idle connection.
-    /// A NAT or the broker may have dropped them silently, and no idle timer runs before the login.
-    pub(crate) fn close_interrupted_logins(&mut self, now: Time) {
+    /// Gives up the logins and half-written requests that have waited through a pause that ends at `now`, if the pause would have
+    /// closed an idle connection. A NAT or the broker may have dropped their connections silently, and no idle timer runs for them.
+    pub(crate) fn close_interrupted_connections(&mut self, now: Time) {
         let max_idle_ms = self.accumulator.config().client.max_idle_ms;
         if self.accumulator.attendance.is_background() || self.pause_before_call(now) <= max_idle_ms.into() {
             return;
@@ -279,8 +279,51 @@ impl<'m> Producer<'m> {
         let sockets = &mut self.cluster.brokers.sockets;
         for socket in sockets.slots() {
             let connection = &mut sockets[socket].connection;
-            if connection.phase() != ConnectionPhase::Ready {
+            if connection.phase() == ConnectionPhase::Ready {
+                connection.abandon_write();
+            } else {
                 connection.close();
+            }
+        }
+    }
+
+    /// Fails the connections that are logging in, after the token source has panicked. They connect again after a backoff.
+    #[cfg(feature = "std")]
+    pub(crate) fn fail_logins(&mut self) {
+        let sockets = &mut self.cluster.brokers.sockets;
+        for socket in sockets.slots() {
+            let connection = &mut sockets[socket].connection;
+            if connection.phase() != ConnectionPhase::Ready {
+                connection.fail(crate::error::NetworkError::Other.into());
+            }
+        }
+    }
+
+    /// Discards the error that waits for the application, if the client has recovered, or if no record is left to send.
+    #[cfg(feature = "std")]
+    pub(crate) fn discard_ended_error(&mut self) {
+        let context = &mut self.cluster.brokers.context;
+        if !context.has_unreported_error() {
+            return;
+        }
+        if context.current_error().is_none() || self.accumulator.pool.batches().all(|batch| batch.outcome().is_some()) {
+            context.take_error();
+        }
+    }
+
+    /// Passes each partition's deliveries to `take`, up to its first failure.
+    #[cfg(feature = "std")]
+    pub(crate) fn take_stored_deliveries(&mut self, mut take: impl FnMut(&Delivery<'_, 'm>)) {
+        let brokers = &self.cluster.brokers;
+        let RecordAccumulator { pool, sequencers, ready, .. } = &mut self.accumulator;
+        for slot in brokers.topics.partition_slots() {
+            let queue = &mut sequencers[slot].queue;
+            while queue.first().is_some_and(|first| pool[first].is_front_stored()) {
+                let topic = brokers.topics.name(brokers.topics[slot].topic);
+                if let Some(delivery) = Delivery::new(pool, queue, topic, &brokers.context) {
+                    take(&delivery);
+                }
+                ready.mark_changed(slot);
             }
         }
     }
@@ -298,6 +341,8 @@ impl<'m> Producer<'m> {
     /// Notes that the application's call has returned or has been canceled. Without an earlier `end_pause`, the call belongs to the
     /// pause before it.
     pub(crate) fn end_call(&mut self, now: Time) {
+        let late_ms = self.accumulator.attendance.end_wait(now.uptime(), self.cluster.brokers.context.now());
+        self.exclude_pause(late_ms, now.uptime());
         self.end_pause(now);
         self.accumulator.attendance = Attendance::Away { since: now.uptime() };
     }
@@ -458,6 +503,10 @@ impl<'m> Machine<'m> for Producer<'m> {
         self.accumulator.set_next_step_at(next_step_at);
         self.has_work_in_progress = next_step_at <= now.uptime() || self.has_busy_connection();
         next_step_at
+    }
+
+    fn on_wait(&mut self, deadline_ms: u64) {
+        self.accumulator.attendance.begin_wait(deadline_ms);
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {

@@ -146,11 +146,6 @@ impl Properties {
         self.pairs.iter_with_comments().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
     }
 
-    /// Whether the properties choose `SASL_PLAINTEXT`.
-    pub(crate) fn has_plaintext_login(&self) -> bool {
-        self.security().is_ok_and(SecuritySettings::has_plaintext_login)
-    }
-
     fn security(&self) -> Result<&SecuritySettings, PropertyError> {
         let security = self.security.get_or_init(|| {
             let security = SecuritySettings::new(&self.pairs)?;
@@ -185,8 +180,7 @@ impl Properties {
     ///
     /// The errors of [`tls`](Self::tls) and [`StdNetwork::new`].
     pub fn std_network(&self) -> Result<StdNetwork, PropertyError> {
-        let network = StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?);
-        Ok(if self.has_plaintext_login() { network.allow_plaintext_secrets() } else { network })
+        Ok(StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
     }
 
     /// A network for async clients, with TLS if the security protocol uses it.
@@ -196,8 +190,7 @@ impl Properties {
     /// The errors of [`tls`](Self::tls) and [`TokioNetwork::new`].
     #[cfg(feature = "tokio")]
     pub fn tokio_network(&self) -> Result<TokioNetwork, PropertyError> {
-        let network = TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?);
-        Ok(if self.has_plaintext_login() { network.allow_plaintext_secrets() } else { network })
+        Ok(TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
     }
 }
 

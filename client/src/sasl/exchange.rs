@@ -10,6 +10,9 @@ use alloc::{boxed::Box, string::String};
 /// Supplies OAUTHBEARER tokens. A `&str` is a token that never changes.
 pub trait TokenSource: Sync {
     /// Passes the current token to `write`. It should not block: renew tokens elsewhere.
+    ///
+    /// A `Client`'s blocking producer also calls it on its thread, and your calls of that producer wait until it has returned. So
+    /// it must not take a lock that your program holds during such a call.
     fn token(&self, write: &mut dyn FnMut(&str));
 
     /// SASL extensions (KIP-342), as names and values.

@@ -187,7 +187,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     async fn drive_until(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
         let ProducerCall { machine, network, report, handler } = self;
         let now = network.now();
-        machine.close_interrupted_logins(now);
+        machine.close_interrupted_connections(now);
         // Catching up belongs to the pause, because it may wait for a connection that the pause has killed.
         if !matches!(condition, ProducerWaitCondition::CaughtUp) {
             machine.end_pause(now);

@@ -10,6 +10,9 @@ pub(crate) struct DeliveryReport {
     /// The context of the first record in the latest `undelivered`.
     #[cfg(feature = "std")]
     first_undelivered: producer::FailureContext,
+    /// The batches that a thread has stored, and that the handler has yet to see.
+    #[cfg(feature = "std")]
+    stored_batches: std::collections::VecDeque<producer::StoredBatchCopy>,
     /// The state of the queue after the latest flush.
     #[cfg(feature = "std")]
     queue_after_flush: Option<QueueSnapshot>,
@@ -37,6 +40,12 @@ impl DeliveryReport {
         machine: &mut producer::Producer<'_>,
         handler: &mut Option<impl FnMut(&mut Delivery<'_, '_>)>,
     ) {
+        #[cfg(feature = "std")]
+        if let Some(handler) = handler {
+            while let Some(batch) = self.stored_batches.pop_front() {
+                handler(&mut batch.delivery());
+            }
+        }
         while let Some(mut delivery) = machine.delivery() {
             if let Some(handler) = handler {
                 handler(&mut delivery);
@@ -70,6 +79,11 @@ impl DeliveryReport {
     /// The context of the first record in the latest [`ProduceError::Undelivered`].
     pub fn first_undelivered(&self) -> &producer::FailureContext {
         &self.first_undelivered
+    }
+
+    /// Moves the stored batches out of the producer, so that the records behind them need not wait for the handler.
+    pub fn set_aside_stored_batches(&mut self, machine: &mut producer::Producer<'_>) {
+        machine.take_stored_deliveries(|delivery| self.stored_batches.push_back(delivery.copy()));
     }
 
     pub fn on_flush_ended(&mut self, machine: &producer::Producer<'_>) {

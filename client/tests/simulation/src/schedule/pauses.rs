@@ -15,7 +15,7 @@ use crate::writer::{self, id_of};
 use form::Form;
 use kafka_view_client::Error;
 use kafka_view_client::producer::{ProduceError, ProducerConfig, Record};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 const MAX_CATCH_UP_MS: u64 = 3000;
@@ -33,6 +33,8 @@ const MAX_RECORDS: usize = 40;
 struct Program<'a> {
     world: &'a RefCell<World>,
     producer: &'a mut dyn Form,
+    /// How long the program is frozen in its next wait for the network.
+    next_freeze_ms: &'a Cell<u64>,
     linger_ms: u64,
     delivery_timeout_ms: u64,
     accepted: Vec<Accepted>,
@@ -51,8 +53,6 @@ pub fn run(world: &mut World) {
     world.cluster.faults.percent = 0;
     world.cluster.failing_node = None;
     world.network.cut_percent = 0;
-    // A request that a pause interrupts is in doubt, and cannot be repeated without a clock, or after a day.
-    world.network.max_chunk = usize::MAX;
     let mut config = ProducerConfig::new("");
     config.client = setting::config(world);
     config.client.bootstrap = "broker-0";
@@ -67,13 +67,16 @@ pub fn run(world: &mut World) {
         pause_on_healthy_cluster,
         pause_through_outage,
         stay_busy_in_outage,
+        freeze_in_outage,
     ]);
 
     let shared = Rc::new(RefCell::new(std::mem::replace(world, World::new(0, 1))));
-    form::with_any(&shared, &config, |producer| {
+    let next_freeze_ms = Rc::new(Cell::new(0));
+    form::with_any(&shared, &next_freeze_ms, &config, |producer| {
         script(&mut Program {
             world: &shared,
             producer,
+            next_freeze_ms: &next_freeze_ms,
             linger_ms: config.linger_ms.into(),
             delivery_timeout_ms: config.delivery_timeout_ms.unwrap().into(),
             accepted: Vec::new(),
@@ -120,6 +123,20 @@ fn pause_through_outage(program: &mut Program<'_>) {
     }
     program.set_brokers(Incident::Start);
     program.pause(pause_ms);
+    program.flush_and_check();
+}
+
+/// The program is stopped or suspended in a call. The async form cancels the call afterward.
+fn freeze_in_outage(program: &mut Program<'_>) {
+    event!("frozen in an outage", "");
+    program.set_brokers(Incident::Stop);
+    program.send().unwrap();
+    program.next_freeze_ms.set(HOUR as u64);
+    for _ in 0..2 {
+        program.run_for(1000).expect("a freeze has counted against the delivery timeout");
+    }
+    assert_eq!(program.next_freeze_ms.get(), 0, "the program was not frozen");
+    program.set_brokers(Incident::Start);
     program.flush_and_check();
 }
 

@@ -40,7 +40,14 @@ fn pausing_producer() {
         let tally = schedule::run_all(Client::Producer, seed..seed + 1).unwrap_or_else(|failure| panic!("{failure}"));
         events.extend(tally.into_keys());
     }
-    for event in ["owned form", "async form", "heap-free form", "pauses in an outage", "busy in an outage"] {
+    for event in [
+        "owned form",
+        "async form",
+        "heap-free form",
+        "pauses in an outage",
+        "busy in an outage",
+        "frozen in an outage",
+    ] {
         assert!(events.contains(&event), "no schedule has the event '{event}'");
     }
 }

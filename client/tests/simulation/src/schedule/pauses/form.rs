@@ -34,9 +34,14 @@ struct AsyncForm<'m> {
 }
 
 /// Runs `script` with a producer in a random form.
-pub fn with_any(world: &Rc<RefCell<World>>, config: &ProducerConfig<'_>, script: impl FnOnce(&mut dyn Form)) {
+pub fn with_any(
+    world: &Rc<RefCell<World>>,
+    next_freeze_ms: &Rc<Cell<u64>>,
+    config: &ProducerConfig<'_>,
+    script: impl FnOnce(&mut dyn Form),
+) {
     let cancel_at = Rc::new(Cell::new(u64::MAX));
-    let network = WorldNetwork::new(world, &cancel_at);
+    let network = WorldNetwork::new(world, &cancel_at, next_freeze_ms);
     let name = world.borrow_mut().rng.choose(&["owned form", "async form", "heap-free form"]);
     event!(name, "{config:?}");
     match name {

@@ -12,16 +12,19 @@ pub struct WorldNetwork {
     world: Rc<RefCell<World>>,
     /// The time from which `wait` stays pending, so that the program can cancel its call.
     cancel_at: Rc<Cell<u64>>,
+    /// How much too late the next `wait` returns.
+    next_freeze_ms: Rc<Cell<u64>>,
     /// The sockets whose read or write has returned 0 since the last wait.
     blocked_reads: Vec<usize>,
     blocked_writes: Vec<usize>,
 }
 
 impl WorldNetwork {
-    pub fn new(world: &Rc<RefCell<World>>, cancel_at: &Rc<Cell<u64>>) -> Self {
+    pub fn new(world: &Rc<RefCell<World>>, cancel_at: &Rc<Cell<u64>>, next_freeze_ms: &Rc<Cell<u64>>) -> Self {
         WorldNetwork {
             world: Rc::clone(world),
             cancel_at: Rc::clone(cancel_at),
+            next_freeze_ms: Rc::clone(next_freeze_ms),
             blocked_reads: Vec::new(),
             blocked_writes: Vec::new(),
         }
@@ -86,6 +89,9 @@ impl Network for WorldNetwork {
     async fn wait(&mut self, deadline_ms: u64) {
         let deadline = deadline_ms.saturating_sub(self.world.borrow().uptime_offset);
         self.pass_time(deadline.min(self.cancel_at.get()));
+        if self.next_freeze_ms.get() > 0 {
+            self.world.borrow_mut().sleep(self.next_freeze_ms.take());
+        }
         if self.world.borrow().now() >= self.cancel_at.get() {
             pending::<()>().await;
         }

@@ -25,4 +25,5 @@ mod share;
 mod slow_links;
 mod tcp_broker;
 mod tls;
+mod tokens;
 mod waiting_senders;

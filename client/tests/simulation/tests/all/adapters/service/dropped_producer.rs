@@ -1,9 +1,10 @@
 //! What becomes of the records of a producer that is dropped without a flush.
 
-use super::deadline::{Deadline, HOUR_MS};
+use super::deadline::{Deadline, HOUR_MS, wait_until};
 use super::tcp_broker::TcpBroker;
+use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
-use client_simulation::model::Topic;
+use client_simulation::model::{TOKEN, Topic};
 use client_simulation::trace::{self, take_client_log};
 use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::owned::{Producer, Std};
@@ -12,6 +13,7 @@ use kafka_view_client::{Client, Sasl};
 use log::Level;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// Its records leave only in a flush. Errors are logged from here on.
@@ -124,6 +126,22 @@ fn a_drop_does_not_repeat_a_flush_that_has_failed() {
     producer.flush().unwrap_err();
     drop(producer);
     assert_loss_is_logged(3);
+}
+
+#[test]
+fn an_error_from_before_the_drop_does_not_end_its_flush() {
+    let broker = drop_in_time(|broker| {
+        let token = Arc::new(Mutex::new("expired"));
+        let source = Arc::clone(&token);
+        let mut producer = client_with_tokens(broker, move || *source.lock().unwrap()).producer().unwrap();
+        queue(&mut producer, 3);
+        wait_until(|| producer.last_error().is_some());
+        // The thread rests, so it does not see the error end.
+        producer.disconnect();
+        *token.lock().unwrap() = TOKEN;
+        producer
+    });
+    assert_eq!(broker.values().len(), 3);
 }
 
 #[test]

@@ -124,7 +124,7 @@ async fn the_networks_for_hosts_have_the_same_rule_and_the_same_ways_out() {
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username={USER}\nsasl.password={PASSWORD}"
     );
     let properties = Properties::parse(&format!("bootstrap.servers={servers}\n{login}")).unwrap();
-    assert_eq!(flush_error(properties.std_network().unwrap(), config), None);
+    assert_eq!(flush_error(properties.std_network().unwrap(), properties.client().unwrap()), None);
     assert_eq!(flush_error(StdNetwork::new().unwrap(), properties.client().unwrap()), None);
 
     config.bootstrap = &servers;

@@ -1,13 +1,20 @@
 //! A `Client`'s blocking producer keeps sending while the program does something else.
 
-use super::deadline::Deadline;
+use super::deadline::{Deadline, PATIENCE};
 use super::tcp_broker::TcpBroker;
+use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
-use client_simulation::model::Topic;
-use kafka_view_client::Error;
+use client_simulation::model::{TOKEN, Topic};
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::owned::{Producer, Std};
 use kafka_view_client::producer::{Outcome, Record};
+use kafka_view_client::{AuthError, Error, Sasl};
 use std::cell::RefCell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::{self, Command};
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::thread;
 use std::time::Duration;
 
@@ -106,10 +113,14 @@ fn a_failure_on_the_thread_is_returned_by_a_later_call() {
 fn a_program_that_pauses_learns_of_a_missing_topic() {
     let broker = TcpBroker::start();
     let mut producer = broker.client().grace_period(Duration::from_millis(100)).producer().unwrap();
+    let mut error = None;
     sleep_until(|| {
         thread::sleep(Duration::from_millis(600));
-        producer.send("typo", None, b"value").is_err()
+        error = producer.send("typo", None, b"value").err();
+        error.is_some()
     });
+    let error = error.unwrap();
+    assert_eq!(error.reason(), Some(Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)), "{error}");
 }
 
 #[test]
@@ -122,4 +133,180 @@ fn after_a_disconnect_the_thread_rests_until_a_call_that_may_wait() {
     assert_eq!(broker.values().len(), 0);
     producer.send(TOPIC, None, b"value").unwrap();
     sleep_until(|| broker.values().len() == 2);
+}
+
+#[test]
+fn an_error_that_the_thread_has_seen_end_is_not_returned() {
+    let broker = TcpBroker::start();
+    let has_failed = AtomicBool::new(false);
+    let client = client_with_tokens(&broker, move || if has_failed.swap(true, SeqCst) { TOKEN } else { "expired" });
+    let mut producer = client.producer().unwrap();
+    producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| broker.values().len() == 1);
+    producer.send(TOPIC, None, b"value").unwrap();
+    producer.flush().unwrap();
+}
+
+#[test]
+fn an_error_that_lasts_is_returned_and_the_machine_has_its_details() {
+    let broker = TcpBroker::start();
+    let mut producer = client_with_tokens(&broker, || "expired").producer().unwrap();
+    producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| {
+        producer.with_machine(|machine| machine.login_failure().is_some() && machine.last_error().is_some())
+    });
+    let error = producer.send(TOPIC, None, b"value").unwrap_err();
+    assert_eq!(error.reason(), Some(AuthError::Rejected.into()), "{error}");
+}
+
+/// A producer whose thread has stored a record after its token source has panicked once.
+fn after_a_panic_on_the_thread(broker: &TcpBroker) -> Producer<Std> {
+    let has_panicked = AtomicBool::new(false);
+    let client = client_with_tokens(broker, move || {
+        assert!(has_panicked.swap(true, SeqCst), "no token");
+        TOKEN
+    });
+    let mut producer = client.producer().unwrap();
+    producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| broker.values().len() == 1);
+    producer
+}
+
+fn panic_message(call: impl FnOnce()) -> &'static str {
+    *catch_unwind(AssertUnwindSafe(call)).unwrap_err().downcast().unwrap()
+}
+
+#[test]
+fn the_next_call_resumes_a_panic_and_the_thread_goes_on() {
+    let broker = TcpBroker::start();
+    let mut producer = after_a_panic_on_the_thread(&broker);
+    assert_eq!(panic_message(|| producer.send(TOPIC, None, b"lost").unwrap()), "no token");
+    producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| broker.values() == ["value"; 2]);
+}
+
+#[test]
+fn a_drop_resumes_a_panic_unless_it_is_unwinding() {
+    let producer = after_a_panic_on_the_thread(&TcpBroker::start());
+    assert_eq!(panic_message(|| drop(producer)), "no token");
+    let producer = after_a_panic_on_the_thread(&TcpBroker::start());
+    let panics = move || {
+        let _producer = producer;
+        panic!("on purpose");
+    };
+    assert_eq!(panic_message(panics), "on purpose");
+}
+
+#[test]
+fn a_split_batch_does_not_wait_for_the_handler() {
+    let broker = TcpBroker::start();
+    broker.cluster().create(Topic { max_message_bytes: 400, ..Topic::new("small", 1) });
+    let seen = Rc::new(RefCell::new(Vec::new()));
+    let by_handler = Rc::clone(&seen);
+    let client = broker.client();
+    let mut producer = client
+        .producer_with_handler(move |delivery| {
+            let first = by_handler.borrow().len();
+            assert!(
+                matches!(delivery.outcome(), Outcome::Stored { base_offset, .. } if base_offset == Some(first as i64))
+            );
+            assert_eq!((delivery.topic(), delivery.partition()), ("small", Some(0)));
+            let batch = delivery.records().batches().next().unwrap().unwrap();
+            assert_eq!(batch.records_count(), Some(delivery.count() as i32));
+            by_handler.borrow_mut().extend(delivery.ids());
+        })
+        .unwrap();
+    // While the thread rests, the records form one batch.
+    producer.disconnect();
+    for id in 0..20 {
+        producer.try_send(&Record::new("small", &[b'x'; 100]).id(id)).unwrap();
+    }
+    producer.run_for(Duration::ZERO).unwrap();
+    sleep_until(|| broker.values().len() == 20);
+    producer.flush().unwrap();
+    assert_eq!(*seen.borrow(), Vec::from_iter(0..20));
+}
+
+/// It runs itself in a process of its own, in which no other test has installed a logger.
+#[test]
+fn a_program_may_hold_the_lock_of_its_logger() {
+    static HAS_LOGGED: AtomicBool = AtomicBool::new(false);
+    struct StdoutLogger;
+    impl log::Log for StdoutLogger {
+        fn enabled(&self, _: &log::Metadata<'_>) -> bool {
+            true
+        }
+
+        fn log(&self, record: &log::Record<'_>) {
+            let is_on_thread = thread::current().name() == Some("kafka-view-producer");
+            HAS_LOGGED.fetch_or(is_on_thread && record.target().starts_with("kafka_view_client::"), SeqCst);
+            drop(std::io::stdout().lock());
+        }
+
+        fn flush(&self) {}
+    }
+
+    const IS_CHILD: &str = "KAFKA_VIEW_TEST_LOCKS_STDOUT";
+    if std::env::var_os(IS_CHILD).is_none() {
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        let output = child.arg("a_program_may_hold_the_lock_of_its_logger").env(IS_CHILD, "1").output().unwrap();
+        return assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
+    }
+    thread::spawn(|| {
+        thread::sleep(PATIENCE);
+        process::abort();
+    });
+    log::set_logger(&StdoutLogger).unwrap();
+    log::set_max_level(log::LevelFilter::Trace);
+    let broker = TcpBroker::start();
+    let token = Arc::new(TOKEN);
+    let in_producer = Arc::clone(&token);
+    let mut producer = client_with_tokens(&broker, move || *in_producer).producer().unwrap();
+
+    // A logger that does not block leaves a thread working.
+    let mut other = broker.client().sasl(Sasl::oauth_bearer(&TOKEN)).producer().unwrap();
+    other.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| broker.values().len() == 1);
+    drop(other);
+
+    let _stdout = std::io::stdout().lock();
+    HAS_LOGGED.store(false, SeqCst);
+    producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+    sleep_until(|| HAS_LOGGED.load(SeqCst));
+    producer.send(TOPIC, None, b"value").unwrap();
+    producer.flush().unwrap();
+    drop(producer);
+    assert_eq!(Arc::strong_count(&token), 1, "the producer's state has outlived the drop");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_thread_sleeps_when_nothing_can_be_sent_and_ends_with_the_producer() {
+    use std::{fs, path::Path, sync::OnceLock};
+
+    let broker = TcpBroker::start();
+    let task = Arc::new(OnceLock::new());
+    let on_thread = Arc::clone(&task);
+    let client = client_with_tokens(&broker, move || {
+        on_thread.get_or_init(|| Path::new("/proc").join(fs::read_link("/proc/thread-self").unwrap()));
+        TOKEN
+    });
+    broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+    let mut producer = client.producer_with_handler(|_| ()).unwrap();
+    // After the first record, the queue is empty. The second is refused, and waits for the handler.
+    for value in [&[0; 10][..], &[0; 300]] {
+        producer.try_send(&Record::new("small", value)).unwrap();
+        sleep_until(|| broker.values().len() == 1);
+        let state_and_wake_ups = || {
+            let status = fs::read_to_string(task.get().unwrap().join("status")).unwrap();
+            String::from_iter(status.lines().filter(|line| line.starts_with("State") || line.contains("ctxt_switches")))
+        };
+        sleep_until(|| {
+            let before = state_and_wake_ups();
+            thread::sleep(A_WHILE);
+            before.contains("sleeping") && state_and_wake_ups() == before
+        });
+    }
+    drop(producer);
+    sleep_until(|| !task.get().unwrap().exists());
 }
