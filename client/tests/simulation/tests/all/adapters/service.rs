@@ -8,6 +8,7 @@ mod deadline;
 mod departure;
 mod dropped_producer;
 mod handles;
+mod interrupted_writes;
 #[cfg(not(kafka_view_small))]
 mod large_records;
 mod mistakes;

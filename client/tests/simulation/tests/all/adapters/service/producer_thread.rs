@@ -284,21 +284,22 @@ fn a_program_may_hold_the_lock_of_its_logger() {
 fn the_thread_sleeps_when_nothing_can_be_sent_and_ends_with_the_producer() {
     use std::{fs, path::Path, sync::OnceLock};
 
-    let broker = TcpBroker::start();
-    let task = Arc::new(OnceLock::new());
-    let on_thread = Arc::clone(&task);
-    let client = client_with_tokens(&broker, move || {
-        on_thread.get_or_init(|| Path::new("/proc").join(fs::read_link("/proc/thread-self").unwrap()));
-        TOKEN
-    });
-    broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
-    let mut producer = client.producer_with_handler(|_| ()).unwrap();
-    // After the first record, the queue is empty. The second is refused, and waits for the handler.
+    // After the small record, the queue is empty. The large one is refused, and waits for the handler.
     for value in [&[0; 10][..], &[0; 300]] {
+        let broker = TcpBroker::start();
+        broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+        let task = Arc::new(OnceLock::new());
+        let on_thread = Arc::clone(&task);
+        let client = client_with_tokens(&broker, move || {
+            on_thread.get_or_init(|| Path::new("/proc").join(fs::read_link("/proc/thread-self").unwrap()));
+            TOKEN
+        });
+        let mut producer = client.producer_with_handler(|_| ()).unwrap();
         producer.try_send(&Record::new("small", value)).unwrap();
-        sleep_until(|| broker.values().len() == 1);
+        sleep_until(|| broker.cluster().requests.iter().any(|(api, ..)| *api == ApiKey::PRODUCE));
+        let task = task.get().unwrap();
         let state_and_wake_ups = || {
-            let status = fs::read_to_string(task.get().unwrap().join("status")).unwrap();
+            let status = fs::read_to_string(task.join("status")).unwrap();
             String::from_iter(status.lines().filter(|line| line.starts_with("State") || line.contains("ctxt_switches")))
         };
         sleep_until(|| {
@@ -306,7 +307,7 @@ fn the_thread_sleeps_when_nothing_can_be_sent_and_ends_with_the_producer() {
             thread::sleep(A_WHILE);
             before.contains("sleeping") && state_and_wake_ups() == before
         });
+        drop(producer);
+        sleep_until(|| !task.exists());
     }
-    drop(producer);
-    sleep_until(|| !task.get().unwrap().exists());
 }
