@@ -30,8 +30,6 @@ use std::thread::{self, JoinHandle};
 /// call has asked for it.
 const QUIET_TIME: Duration = Duration::from_millis(5);
 
-const HAS_CELL: &str = "only the drop takes the producer";
-
 /// The type of a handler that does not exist.
 type NoHandler = fn(&mut Delivery<'_, '_>);
 
@@ -129,7 +127,8 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> ThreadedProducer<H> {
     }
 
     pub fn inspect<T>(&self, look: impl FnOnce(&adapters::Producer<'_, Std>) -> T) -> T {
-        self.shared.lock_for_call().cell.as_ref().expect(HAS_CELL).with_client(|client| look(client))
+        let Some(cell) = &self.shared.lock_for_call().cell else { unreachable!("only the drop takes the producer") };
+        cell.with_client(|client| look(client))
     }
 
     /// Runs a call under the lock, and then wakes the thread if the call has left work for it.
@@ -139,7 +138,8 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> ThreadedProducer<H> {
         if state.panic.is_some() {
             resume_panic(&mut state.panic);
         }
-        state.cell.as_mut().expect(HAS_CELL).with_client_mut(|client| {
+        let Some(cell) = &mut state.cell else { unreachable!("only the drop takes the producer") };
+        cell.with_client_mut(|client| {
             let result = run(&mut client.call_with(&mut self.handler));
             #[expect(clippy::cast_possible_truncation, reason = "the low bits show a change")]
             self.shared.attended_until.store(client.machine.attended_until() as usize, Relaxed);

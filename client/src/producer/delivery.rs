@@ -90,8 +90,9 @@ impl<'a, 'm> Delivery<'a, 'm> {
     pub(crate) fn copy(&self) -> StoredBatchCopy {
         let batch = *self.batch();
         let memory = self.memory();
-        let records = &memory[..batch.encoded.front.len];
-        let ids = &memory[memory.len() - self.id_count() * super::encoded_batch::ID_LEN..];
+        let records = memory.get(..batch.encoded.front.len).unwrap_or_default();
+        let ids_len = self.id_count() * super::encoded_batch::ID_LEN;
+        let ids = memory.get(memory.len() - ids_len..).unwrap_or_default();
         StoredBatchCopy { batch, memory: [records, ids].concat(), topic: self.topic.into(), outcome: self.outcome }
     }
 
