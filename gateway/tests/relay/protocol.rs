@@ -89,9 +89,9 @@ fn requests_cannot_pass_as_tokens() {
     let mut client = gateway.client();
     client.call(&handshake, 0, |_| ());
     client.stream.write_all(b"\0\0\0\x08\0user\0pw").unwrap();
-    // The length of the client ID is longer than the frame, so the header does not parse.
-    client.stream.write_all(b"\0\0\0\x0c\0\x03\0\x0c\0\0\0\x07\x7f\xff\0\0").unwrap();
-    gateway.wait_for("the header of a request is invalid");
+    // The version is unknown, and the client ID is longer than the frame, so the header does not parse.
+    client.stream.write_all(b"\0\0\0\x0c\0\x03\0\x1f\0\0\0\x07\x7f\xff\0\0").unwrap();
+    gateway.wait_for("uses Metadata version 31");
     assert!(broker.requests_to(ApiKey::METADATA).is_empty());
 }
 
