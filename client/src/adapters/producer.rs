@@ -42,8 +42,7 @@ impl<'m, N: Network> Producer<'m, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        let mut machine = producer::Producer::new(config, memory, network.entropy())?;
-        machine.end_call(network.now());
+        let machine = producer::Producer::for_adapter(config, memory, network.entropy(), network.now())?;
         Ok(Producer { machine, network, report: DeliveryReport::default(), handler: None })
     }
 

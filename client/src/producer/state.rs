@@ -52,9 +52,29 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
+        Self::with_attendance(config, memory, entropy, Attendance::Stepping)
+    }
+
+    /// Creates the producer of an adapter, whose application may pause from `now` on.
+    pub(crate) fn for_adapter<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
+        entropy: [u8; 32],
+        now: Time,
+    ) -> Result<Self, Error> {
+        Self::with_attendance(config, memory, entropy, Attendance::Away { since: now.uptime() })
+    }
+
+    fn with_attendance<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
+        entropy: [u8; 32],
+        attendance: Attendance,
+    ) -> Result<Self, Error> {
         let growth_limit = if memory.can_grow() { config.growth_limit() } else { 0 };
         let (mut parts, _) = memory.divide_into_parts(config, 0, entropy)?;
         parts.accumulator.pool.set_growth_limit(growth_limit);
+        parts.accumulator.attendance = attendance;
         parts.cluster.brokers.topics.allow_partial_topics();
         let ProducerParts { cluster, partitioner, accumulator, dispatcher, responses } = parts;
         let producer_ids = ProducerIdManager::new(config.idempotent);
