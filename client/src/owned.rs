@@ -72,6 +72,7 @@ mod outcome_table;
 mod partition_count;
 mod pipeline;
 mod producer;
+mod producer_cell;
 #[cfg(feature = "std")]
 mod producer_drop;
 #[cfg(feature = "std")]

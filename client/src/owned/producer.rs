@@ -1,7 +1,7 @@
 //! The owned producer.
 
-use super::config_strings::OwnedConfigStrings;
 use super::error_style::ErrorStyle;
+use super::producer_cell::ProducerCell;
 #[cfg(feature = "std")]
 use super::{
     error::{ClientError, ErrorFacts, ErrorKind, ResendMethod},
@@ -22,8 +22,7 @@ use crate::adapters::{DeliveryReport, ProducerCall};
 use crate::cluster::ClusterClient;
 use crate::connection::LoginFailure;
 use crate::error::Error;
-use crate::producer::{Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
-use alloc::{boxed::Box, vec::Vec};
+use crate::producer::{Delivery, Flushed, ProduceError, ProducerConfig, Record};
 use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
@@ -79,21 +78,6 @@ struct LocalProducer<N: 'static, H: 'static> {
     cell: ProducerCell<N, H>,
     /// A `Drop` impl cannot have stricter bounds than its type, so the constructor supplies the function that the drop calls.
     on_drop: fn(&mut ProducerCell<N, H>),
-}
-
-/// The producer, together with the configuration and the memory that it borrows.
-#[ouroboros::self_referencing]
-pub(super) struct ProducerCell<N: 'static, H: 'static> {
-    strings: OwnedConfigStrings,
-    #[borrows(strings)]
-    #[not_covariant]
-    config: ProducerConfig<'this>,
-    #[borrows()]
-    #[not_covariant]
-    memory: Box<Memory<'this, Vec<u8>, 16, 512, 32, 32, 64>>,
-    #[borrows(config, mut memory)]
-    #[not_covariant]
-    pub client: adapters::Producer<'this, N, H>,
 }
 
 waiting_methods! {
@@ -178,22 +162,6 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
         if N::KIND != NetworkKind::Other {
             cell.with_client_mut(|client| finish_briefly(&mut client.call()));
         }
-    }
-}
-
-impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCell<N, H> {
-    pub(super) fn build(
-        network: N,
-        config: &ProducerConfig<'_>,
-        memory_len: usize,
-        handler: Option<H>,
-    ) -> Result<Self, Error> {
-        ProducerCell::try_new(
-            OwnedConfigStrings::new(&config.client, None, &[])?,
-            |strings| Ok(strings.producer_config(config)),
-            Memory::on_heap(memory_len),
-            |config, memory| Ok(adapters::Producer::new(network, config, memory)?.with_handler(handler)),
-        )
     }
 }
 

@@ -8,7 +8,7 @@
 //! call, and leaves the failed ones in their queues. The thread calls the logger only without the lock.
 
 use super::error::ClientError;
-use super::producer::ProducerCell;
+use super::producer_cell::ProducerCell;
 use super::producer_drop::finish_with_explanation;
 use super::runtime::Std;
 use super::settings::ClientSettings;
