@@ -115,7 +115,7 @@ impl fmt::Display for Error {
             }
             Error::JobsReleased => f.write_str(
                 "the latest jobs were all released, so the worker waits for `release_pause_ms` (release.pause.ms) between \
-                 records until one is accepted or rejected",
+                 records until one is accepted or rejected; Kafka still archives each job that runs out of deliveries",
             ),
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }

@@ -3,6 +3,7 @@
 use super::explain::Explain;
 use super::runtime::HostNetwork;
 use crate::adapters::{Network, ProducerCall, block_on};
+use crate::cluster::ClusterClient;
 use crate::producer::{Delivery, Flushed, ProduceError};
 use core::fmt::{Arguments, Display};
 use core::time::Duration;
@@ -48,7 +49,13 @@ fn finish<N: Network, H: FnMut(&mut Delivery<'_, '_>), E: Display>(
     }
     let count = call.machine.queued_record_count();
     if count > 0 {
-        report_loss(format_args!("a producer was dropped with queued records, so {count} may not have been stored"));
+        let detail = match call.machine.current_error() {
+            Some(error) => describe(call, ProduceError::Client(error)).to_string(),
+            None => "end with a successful `flush`".into(),
+        };
+        report_loss(format_args!(
+            "a producer was dropped with queued records, so {count} may not have been stored: {detail}"
+        ));
     }
 }
 

@@ -31,10 +31,13 @@ fn queue(producer: &mut Producer<Std>, count: usize) {
     }
 }
 
+/// Returns the cause or the advice that follows the count.
 #[track_caller]
-fn assert_loss_is_logged(count: usize) {
-    let expected = format!("a producer was dropped with queued records, so {count} may not have been stored");
-    assert_eq!(take_client_log(Level::Error), [expected]);
+fn assert_loss_is_logged(count: usize) -> String {
+    let expected = format!("a producer was dropped with queued records, so {count} may not have been stored: ");
+    let log = take_client_log(Level::Error);
+    let [line] = &log[..] else { panic!("{log:?}") };
+    line.strip_prefix(&expected).unwrap_or_else(|| panic!("{line}")).into()
 }
 
 /// A producer whose `flush_timeout` has just given up on three records. Their partition has its leader back.
@@ -81,7 +84,8 @@ fn a_drop_gives_up_in_an_outage_although_the_records_never_expire() {
     let mut producer = lingering(&broker).producer().unwrap();
     queue(&mut producer, 7);
     drop(producer);
-    assert_loss_is_logged(7);
+    let cause = assert_loss_is_logged(7);
+    assert!(cause.contains("LEADER_NOT_AVAILABLE"), "{cause}");
 }
 
 #[test]
@@ -235,6 +239,7 @@ fn without_a_logger_the_loss_is_reported_on_standard_error() {
     }
     let mut child = Command::new(std::env::current_exe().unwrap());
     let output = child.arg("without_a_logger_the_loss_is_reported").env(IS_CHILD, "1").output().unwrap();
-    let expected = "kafka-view: a producer was dropped with queued records, so 1 may not have been stored\n";
+    let expected = "kafka-view: a producer was dropped with queued records, so 1 may not have been stored: \
+                    end with a successful `flush`\n";
     assert_eq!(String::from_utf8_lossy(&output.stderr), expected);
 }

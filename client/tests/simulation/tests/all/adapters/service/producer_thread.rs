@@ -238,8 +238,11 @@ fn a_program_may_hold_the_lock_of_its_logger() {
         }
 
         fn log(&self, record: &log::Record<'_>) {
-            let is_on_thread = thread::current().name() == Some("kafka-view-producer");
-            HAS_LOGGED.fetch_or(is_on_thread && record.target().starts_with("kafka_view_client::"), SeqCst);
+            // In a build of the workspace, mio traces its calls too. The client cannot defer those records.
+            if !record.target().starts_with("kafka_view_client::") {
+                return;
+            }
+            HAS_LOGGED.fetch_or(thread::current().name() == Some("kafka-view-producer"), SeqCst);
             drop(std::io::stdout().lock());
         }
 
