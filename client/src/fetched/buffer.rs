@@ -366,8 +366,18 @@ pub(super) fn count_whole_records(mut bytes: &[u8]) -> (i64, &[u8]) {
 }
 
 fn after_first_record(mut bytes: &[u8]) -> Option<&[u8]> {
-    let len = take_varint(&mut bytes)?;
-    bytes.get(usize::try_from(len).ok()?..)
+    // The lengths of records below 8 KiB are read in place, because a call for each adds a tenth to a consumer's instructions.
+    // An odd varint is negative.
+    match *bytes {
+        [low, ref rest @ ..] if low & 0x81 == 0 => rest.get(usize::from(low >> 1)..),
+        [low, high @ ..0x80, ref rest @ ..] if low & 0x81 == 0x80 => {
+            rest.get((usize::from(high) << 6) | usize::from((low & 0x7f) >> 1)..)
+        }
+        _ => {
+            let len = take_varint(&mut bytes)?;
+            bytes.get(usize::try_from(len).ok()?..)
+        }
+    }
 }
 
 /// Checks the number of the records that end a batch. The offsets cannot reveal a missing record, because compaction leaves gaps.
@@ -377,5 +387,21 @@ pub(super) fn check_record_count(records: &[u8], expected: i64) -> Result<(), Un
     match count_whole_records(records) {
         (count, []) if count != expected => Err(Unreadable::RecordCount),
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_short_length_is_read_like_a_varint() {
+        let mut bytes = [0; 8100];
+        for start in 0..=u16::MAX {
+            bytes[..2].copy_from_slice(&start.to_be_bytes());
+            let (len, varint_len) = kafka_view::varint::signed_long(&bytes).unwrap();
+            let expected = usize::try_from(len).ok().and_then(|len| bytes.len().checked_sub(varint_len + len));
+            assert_eq!(after_first_record(&bytes).map(<[u8]>::len), expected, "{start:#06x}");
+        }
     }
 }

@@ -45,6 +45,10 @@ impl PrefetchLimiter {
 
     fn count_job(&mut self, delivery_count: i16) {
         self.started_jobs = self.started_jobs.saturating_add(1);
+        // This is true of nearly all jobs.
+        if delivery_count <= 1 && self.evidence == [0; REDELIVERY_LEVELS] {
+            return;
+        }
         for (evidence, level) in self.evidence.iter_mut().zip(2..=i16::MAX) {
             *evidence = if delivery_count >= level {
                 evidence.saturating_add(EVIDENCE_PER_JOB)
