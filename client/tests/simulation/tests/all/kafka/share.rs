@@ -226,7 +226,16 @@ fn a_member_joins_only_a_group_that_has_chosen_its_start_offset() {
 #[test]
 #[ignore = "needs Kafka 4: tests/kafka/run client"]
 fn an_outage_costs_only_a_few_of_the_prefetched_jobs() {
-    let topic = create_with_group("outage");
+    // A fetch acquires 50 jobs, so one of these outages begins while the member holds at least 25.
+    for (name, good_jobs) in [("outage-early", 175), ("outage-late", 200)] {
+        let jobs_by_delivery = fail_until_a_fifth_delivery(create_with_group(name), good_jobs);
+        // Kafka may alternate between two groups of eight.
+        assert!(jobs_by_delivery[4] <= 16, "{jobs_by_delivery:?}");
+    }
+}
+
+/// Accepts the first jobs and releases the rest, until one has its fifth delivery. Counts the jobs by their delivery counts.
+fn fail_until_a_fifth_delivery(topic: &'static str, good_jobs: u32) -> [u32; 6] {
     let mut producer = producer(tcp(), config(Plain), |_| ());
     for _ in 0..400 {
         producer.send_record(&Record::new(topic, b"job").partition(0)).unwrap();
@@ -237,9 +246,7 @@ fn an_outage_costs_only_a_few_of_the_prefetched_jobs() {
     while jobs_by_delivery[5] == 0 {
         let receipt = member.recv_timeout(Duration::from_secs(120)).unwrap().unwrap().receipt;
         jobs_by_delivery[receipt.delivery_count() as usize] += 1;
-        // The first jobs succeed, so that the member prefetches all it may.
-        if jobs_by_delivery[1] < 200 { member.accept(receipt) } else { member.release(receipt) }.unwrap();
+        if jobs_by_delivery[1] <= good_jobs { member.accept(receipt) } else { member.release(receipt) }.unwrap();
     }
-    // Kafka may alternate between two groups of eight.
-    assert!(jobs_by_delivery[4] <= 16, "{jobs_by_delivery:?}");
+    jobs_by_delivery
 }
