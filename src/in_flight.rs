@@ -52,9 +52,9 @@
 //! many depends on the mechanism. Since version 1, tokens travel in ordinary requests, SaslAuthenticate (KIP-152).
 //!
 //! - From the client, every frame after the handshake is a token, up to the first frame that starts with an API key below
-//!   256 and a version below 32. So no request passes for a token, even if this crate cannot read it. Tokens of SCRAM,
-//!   OAUTHBEARER and GSSAPI never start like that. A token of PLAIN would need a user name of one letter and a password that
-//!   starts with a control character.
+//!   256 and a version below 32. So no request that a broker carries out passes for a token, even if this crate cannot read it.
+//!   Tokens of SCRAM, OAUTHBEARER and GSSAPI never start like that. A token of PLAIN would need a user name of one letter and a
+//!   password that starts with a control character.
 //! - From the broker, every frame after a successful handshake response is a token, until the client sends that
 //!   request.
 //!
