@@ -90,7 +90,7 @@ pub use producer::Producer;
 #[cfg(feature = "tokio")]
 pub(crate) use producer::SEND_RETRY_MS;
 #[cfg(feature = "std")]
-pub(crate) use producer::{DeliveryReport, ProducerCall};
+pub(crate) use producer::{DeliveryReport, ProducerCall, ThreadState};
 #[cfg(feature = "std")]
 pub(crate) use reach::Reach;
 pub use share::ShareConsumer;

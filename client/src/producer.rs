@@ -36,6 +36,7 @@ mod state;
 mod sticky;
 mod window;
 
+pub(crate) use attendance::Attendance;
 pub(crate) use backlog::QueueLimit;
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;

@@ -8,10 +8,12 @@ pub(crate) use call::ProducerCall;
 #[cfg(feature = "tokio")]
 pub(crate) use call::SEND_RETRY_MS;
 pub(crate) use report::DeliveryReport;
+#[cfg(feature = "std")]
+pub(crate) use report::ThreadState;
 
 use super::network::Network;
 use crate::error::Error;
-use crate::producer::{self, Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
+use crate::producer::{self, Attendance, Delivery, Flushed, Memory, ProduceError, ProducerConfig, Record};
 use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
@@ -42,7 +44,9 @@ impl<'m, N: Network> Producer<'m, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        let machine = producer::Producer::for_adapter(config, memory, network.entropy(), network.now())?;
+        let entropy = network.entropy();
+        let attendance = Attendance::Away { since: network.now().uptime() };
+        let machine = producer::Producer::with_attendance(config, memory, entropy, attendance)?;
         Ok(Producer { machine, network, report: DeliveryReport::default(), handler: None })
     }
 

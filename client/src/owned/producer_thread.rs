@@ -12,7 +12,7 @@ use super::producer_cell::ProducerCell;
 use super::producer_drop::finish_with_explanation;
 use super::runtime::Std;
 use super::settings::ClientSettings;
-use crate::adapters::{self, ProducerCall, block_on, drive};
+use crate::adapters::{self, ProducerCall, ThreadState, block_on, drive};
 use crate::error::Error;
 use crate::producer::{self, Delivery, ProducerConfig, Record};
 use crate::time::NEVER;
@@ -84,7 +84,7 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> ThreadedProducer<H> {
         let mut cell = ProducerCell::build(network, config, settings.memory_len, None)?;
         cell.with_client_mut(|client| {
             settings.apply_to(&mut client.machine);
-            client.call().report.has_thread = true;
+            client.call().report.thread = ThreadState::Active;
         });
         let shared = Arc::new(Shared {
             state: Mutex::new(State { cell: Some(cell), is_thread_parked: false, panic: None }),
@@ -109,7 +109,7 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> ThreadedProducer<H> {
     #[inline]
     pub fn call<T>(&mut self, run: impl FnOnce(&mut ProducerCall<'_, '_, Std, H>) -> T) -> T {
         self.with_lock(|call| {
-            call.report.is_disconnected = false;
+            call.report.thread = ThreadState::Active;
             run(call)
         })
     }
@@ -283,5 +283,5 @@ impl Shared {
 
 /// Whether the thread has records to look after, and may use the network.
 fn has_work(client: &adapters::Producer<'_, Std>) -> bool {
-    !client.machine.is_empty() && !client.report().is_disconnected
+    !client.machine.is_empty() && client.report().thread == ThreadState::Active
 }

@@ -13,7 +13,7 @@ const MIN_STEPS_PER_TIMEOUT: u32 = 100;
 
 /// Whether the application is driving the producer.
 #[derive(Clone, Copy)]
-pub(super) enum Attendance {
+pub(crate) enum Attendance {
     /// The application runs the steps of a sans-IO producer. It has paused if a step comes late.
     Stepping,
     /// The application is waiting in a call of an adapter.

@@ -1,5 +1,7 @@
 //! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
+mod pauses;
+
 use super::accumulator::{AppendContext, RecordAccumulator};
 use super::attendance::Attendance;
 use super::backlog::{QueueLimit, is_queue_too_long_for_link};
@@ -16,7 +18,7 @@ use super::record::Record;
 use super::response::ProduceResponseReader;
 use crate::bytes::CountingWriter;
 use crate::cluster::{Brokers, Cluster};
-use crate::connection::{ConnectionPhase, LoginFailure};
+use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
 use crate::platform::IS_HOST;
@@ -55,17 +57,7 @@ impl<'m> Producer<'m> {
         Self::with_attendance(config, memory, entropy, Attendance::Stepping)
     }
 
-    /// Creates the producer of an adapter, whose application may pause from `now` on.
-    pub(crate) fn for_adapter<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
-        config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
-        entropy: [u8; 32],
-        now: Time,
-    ) -> Result<Self, Error> {
-        Self::with_attendance(config, memory, entropy, Attendance::Away { since: now.uptime() })
-    }
-
-    fn with_attendance<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
+    pub(crate) fn with_attendance<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
@@ -281,30 +273,7 @@ impl<'m> Producer<'m> {
     pub(crate) fn is_step_due(&self, now: Time) -> bool {
         now.uptime() >= self.accumulator.next_step_at()
             || now.uptime() != self.cluster.brokers.context.now()
-            || self.accumulator.attendance.is_background()
-    }
-
-    /// The length of the pause that a call of the application ends at `now`, or 0 if there was none.
-    pub(crate) fn pause_before_call(&self, now: Time) -> u64 {
-        self.accumulator.attendance.pause_before_call(now.uptime(), self.accumulator.config().delivery_timeout_ms)
-    }
-
-    /// Gives up the logins and half-written requests that have waited through a pause that ends at `now`, if the pause would have
-    /// closed an idle connection. A NAT or the broker may have dropped their connections silently, and no idle timer runs for them.
-    pub(crate) fn close_interrupted_connections(&mut self, now: Time) {
-        let max_idle_ms = self.accumulator.config().client.max_idle_ms;
-        if self.accumulator.attendance.is_background() || self.pause_before_call(now) <= max_idle_ms.into() {
-            return;
-        }
-        let sockets = &mut self.cluster.brokers.sockets;
-        for socket in sockets.slots() {
-            let connection = &mut sockets[socket].connection;
-            if connection.phase() == ConnectionPhase::Ready {
-                connection.abandon_write();
-            } else {
-                connection.close();
-            }
-        }
+            || self.has_run_in_background()
     }
 
     /// Fails the connections that are logging in, after the token source has panicked. They connect again after a backoff.
@@ -313,7 +282,7 @@ impl<'m> Producer<'m> {
         let sockets = &mut self.cluster.brokers.sockets;
         for socket in sockets.slots() {
             let connection = &mut sockets[socket].connection;
-            if connection.phase() != ConnectionPhase::Ready {
+            if connection.phase() != crate::connection::ConnectionPhase::Ready {
                 connection.fail(crate::error::NetworkError::Other.into());
             }
         }
@@ -346,42 +315,6 @@ impl<'m> Producer<'m> {
                 ready.mark_changed(slot);
             }
         }
-    }
-
-    /// Notes that the application begins to wait in a call. From here on, time counts against the delivery timeouts.
-    pub(crate) fn end_pause(&mut self, now: Time) {
-        self.exclude_pause(self.pause_before_call(now), now.uptime());
-        if self.accumulator.attendance.is_background() {
-            // The background steps have set no timers for the delivery timeouts.
-            self.accumulator.ready.request_full_scan();
-        }
-        self.accumulator.attendance = Attendance::InCall;
-    }
-
-    /// Notes that the application's call has returned or has been canceled. Without an earlier `end_pause`, the call belongs to the
-    /// pause before it.
-    pub(crate) fn end_call(&mut self, now: Time) {
-        let late_ms = self.accumulator.attendance.end_wait(now.uptime(), self.cluster.brokers.context.now());
-        self.exclude_pause(late_ms, now.uptime());
-        self.end_pause(now);
-        self.accumulator.attendance = Attendance::Away { since: now.uptime() };
-    }
-
-    /// The uptime at which the application's latest call that did I/O has ended.
-    #[cfg(feature = "std")]
-    pub(crate) fn attended_until(&self) -> u64 {
-        self.accumulator.attendance.attended_until(self.accumulator.next_step_at())
-    }
-
-    /// Whether steps have run since the application's latest call that did I/O.
-    #[cfg(feature = "std")]
-    pub(crate) fn has_run_in_background(&self) -> bool {
-        self.accumulator.attendance.is_background()
-    }
-
-    /// Whether every record has its outcome, or waits for a backoff or for its lingering to end.
-    pub(crate) fn has_caught_up(&self) -> bool {
-        self.is_empty() || !self.has_work_in_progress
     }
 
     /// The number of accepted records whose delivery has not been taken.
@@ -417,19 +350,6 @@ impl Producer<'_> {
         }
         self.flush();
         Err(Error::Full)
-    }
-
-    /// Takes a pause that ends at `now` out of the delivery timeouts.
-    fn exclude_pause(&mut self, pause_ms: u64, now: u64) {
-        if pause_ms > 0 {
-            self.accumulator.pool.postpone_timeouts(pause_ms, now);
-        }
-    }
-
-    /// Whether a socket is connecting, logging in, closing, or waiting for a response.
-    fn has_busy_connection(&self) -> bool {
-        let mut connections = self.cluster.brokers.sockets.iter().map(|pooled| &pooled.connection);
-        connections.any(|connection| connection.phase() != ConnectionPhase::Closed && !connection.is_idle())
     }
 }
 

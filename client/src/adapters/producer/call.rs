@@ -4,6 +4,8 @@
 //! fn` costs flash.
 
 use super::report::DeliveryReport;
+#[cfg(feature = "std")]
+use super::report::ThreadState;
 use crate::adapters::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use crate::adapters::network::Network;
 use crate::cluster::ConnectingTimeout;
@@ -132,8 +134,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     pub fn disconnect(&mut self) -> impl Future<Output = ()> {
         self.machine.disconnect();
         #[cfg(feature = "std")]
-        {
-            self.report.is_disconnected = true;
+        if self.has_thread() {
+            self.report.thread = ThreadState::Resting;
         }
         disconnect_sockets(self.network, self.machine)
     }
@@ -178,7 +180,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     /// Whether a thread drives the producer between the calls.
     fn has_thread(&self) -> bool {
         #[cfg(feature = "std")]
-        return self.report.has_thread;
+        return self.report.thread != ThreadState::Absent;
         #[cfg(not(feature = "std"))]
         false
     }

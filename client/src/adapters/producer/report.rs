@@ -16,12 +16,19 @@ pub(crate) struct DeliveryReport {
     /// The state of the queue after the latest flush.
     #[cfg(feature = "std")]
     queue_after_flush: Option<QueueSnapshot>,
-    /// Whether a thread drives the producer between the calls.
     #[cfg(feature = "std")]
-    pub has_thread: bool,
-    /// Whether that thread has to rest, because the latest call that may wait was `disconnect`.
-    #[cfg(feature = "std")]
-    pub is_disconnected: bool,
+    pub thread: ThreadState,
+}
+
+/// Whether a thread drives the producer between the calls.
+#[cfg(feature = "std")]
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(crate) enum ThreadState {
+    #[default]
+    Absent,
+    Active,
+    /// The thread must not use the network, because the latest call that may wait was `disconnect`.
+    Resting,
 }
 
 /// The state of a producer's queue. It changes whenever a record is accepted or gets its outcome.
