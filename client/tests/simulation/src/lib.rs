@@ -7,6 +7,7 @@
 #[macro_use]
 pub mod trace;
 
+mod adapter_network;
 pub mod app;
 mod bottleneck;
 mod choose;

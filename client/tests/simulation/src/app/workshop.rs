@@ -1,17 +1,16 @@
 //! Share workers as the manual writes them, which run one after another on the adapters. They may close after a few jobs, and
 //! their jobs may fail.
 
+use crate::adapter_network::{AdapterNetwork, BlockedIo, Surroundings, yield_now};
 use crate::world::World;
 use crate::writer::{self, Writer};
 use kafka_view::compression::Codec;
 use kafka_view_client::adapters::{self, Blocking, Network, block_on};
 use kafka_view_client::share::{AcknowledgeType, Acquired, Memory, Receipt, ShareConfig};
-use kafka_view_client::{Address, Error, NetworkError, Time, blocking};
-use std::cell::{Cell, RefCell};
+use kafka_view_client::{Error, blocking};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::poll_fn;
 use std::ops::Range;
-use std::task::Poll;
 use std::time::Duration;
 
 /// Kafka's default.
@@ -153,7 +152,7 @@ impl<'w> Workshop<'w> {
     /// The network of the next worker.
     pub fn network(&self) -> impl Network + Blocking {
         self.world.borrow_mut().network.forget_sockets();
-        WorkerNetwork { world: &self.world, blocked: Vec::new() }
+        AdapterNetwork::new(self)
     }
 
     /// Runs a job, and returns what `Err(_) => RELEASE` would.
@@ -279,92 +278,16 @@ impl<'w> Workshop<'w> {
     }
 }
 
-/// Its `wait` moves the simulated clock.
-struct WorkerNetwork<'a, 'w> {
-    world: &'a RefCell<&'w mut World>,
-    /// The reads and writes that have returned 0 since the last wait.
-    blocked: Vec<BlockedIo>,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum BlockedIo {
-    Read(usize),
-    Write(usize),
-}
-
-impl WorkerNetwork<'_, '_> {
-    fn note_result(&mut self, io: BlockedIo, result: Result<usize, NetworkError>) -> Result<usize, NetworkError> {
-        if result == Ok(0) && !self.blocked.contains(&io) {
-            self.blocked.push(io);
-        }
-        result
-    }
-}
-
-impl Blocking for WorkerNetwork<'_, '_> {}
-
-impl Network for WorkerNetwork<'_, '_> {
+impl Surroundings for &Workshop<'_> {
     const SOCKETS: usize = u16::MAX as usize;
 
-    fn now(&mut self) -> Time {
-        let mut world = self.world.borrow_mut();
-        world.count_call();
-        world.time()
+    fn world(&self) -> RefMut<'_, World> {
+        RefMut::map(self.world.borrow_mut(), |world| &mut **world)
     }
 
-    fn entropy(&mut self) -> [u8; 32] {
-        self.world.borrow_mut().entropy()
-    }
-
-    async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
-        let world = &mut **self.world.borrow_mut();
-        world.network.connect(&world.cluster, socket, address)
-    }
-
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
-        let world = &mut **self.world.borrow_mut();
-        let result = world.network.write(&mut world.cluster, socket, pieces.iter().copied());
-        self.note_result(BlockedIo::Write(socket), result)
-    }
-
-    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        let world = &mut **self.world.borrow_mut();
-        let result = world.network.read(world.cluster.now, socket, buffer);
-        self.note_result(BlockedIo::Read(socket), result)
-    }
-
-    fn close(&mut self, socket: usize) {
-        let world = &mut **self.world.borrow_mut();
-        world.network.close(world.cluster.now, socket);
-    }
-
-    async fn wait(&mut self, deadline_ms: u64) {
-        // The jobs of `serve` run before any time passes.
+    async fn wait(&self, deadline_ms: u64, blocked: &BlockedIo) {
         yield_now().await;
-        let world = &mut **self.world.borrow_mut();
-        let deadline = deadline_ms.saturating_sub(world.uptime_offset);
-        loop {
-            let next = world.network.serve(&mut world.cluster);
-            let now = world.now();
-            assert!(now < END_OF_TIME_MS, "a worker never ends");
-            let is_ready = |io: &BlockedIo| match *io {
-                BlockedIo::Read(socket) => world.network.is_readable(now, socket),
-                BlockedIo::Write(socket) => world.network.is_writable(now, socket),
-            };
-            if now >= deadline || self.blocked.iter().any(is_ready) {
-                break;
-            }
-            world.tick(next.min(deadline).min(END_OF_TIME_MS));
-        }
-        self.blocked.clear();
+        let world = &mut *self.world();
+        blocked.pass_time(world, deadline_ms.saturating_sub(world.uptime_offset), END_OF_TIME_MS);
     }
-}
-
-async fn yield_now() {
-    let mut poll = Poll::Pending;
-    poll_fn(|context| {
-        context.waker().wake_by_ref();
-        std::mem::replace(&mut poll, Poll::Ready(()))
-    })
-    .await;
 }

@@ -3,31 +3,17 @@
 use super::property::Verdict;
 use super::shape::{Role, Shape};
 use super::trial::Trial;
+use crate::adapter_network::{AdapterNetwork, BlockedIo, Surroundings, yield_now};
+use crate::world::World;
 use crate::writer;
 use kafka_view::records::Record;
 use kafka_view_client::adapters::Network;
-use kafka_view_client::{Address, NetworkError, Time};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::fmt::Display;
-use std::future::poll_fn;
-use std::task::Poll;
 
 pub struct Host {
     pub(super) trial: RefCell<Trial>,
     has_exited: Cell<bool>,
-}
-
-/// Its `wait` moves the simulated clock.
-struct HostNetwork<'h> {
-    trial: &'h RefCell<Trial>,
-    /// The reads and writes that have returned 0 since the last wait.
-    blocked: Vec<BlockedIo>,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum BlockedIo {
-    Read(usize),
-    Write(usize),
 }
 
 impl Host {
@@ -44,7 +30,7 @@ impl Host {
     }
 
     pub fn network(&self) -> impl Network {
-        HostNetwork { trial: &self.trial, blocked: Vec::new() }
+        AdapterNetwork::new(self)
     }
 
     /// Whether the application has exited, all records have arrived, or the time is up.
@@ -86,76 +72,24 @@ impl Host {
     }
 }
 
-impl HostNetwork<'_> {
-    fn note_result(&mut self, io: BlockedIo, result: Result<usize, NetworkError>) -> Result<usize, NetworkError> {
-        if result == Ok(0) && !self.blocked.contains(&io) {
-            self.blocked.push(io);
-        }
-        result
-    }
-}
-
-impl Network for HostNetwork<'_> {
+impl Surroundings for &Host {
     const SOCKETS: usize = u16::MAX as usize;
 
-    fn now(&mut self) -> Time {
-        let world = &mut self.trial.borrow_mut().world;
-        world.count_call();
-        world.time()
+    fn world(&self) -> RefMut<'_, World> {
+        RefMut::map(self.trial.borrow_mut(), |trial| &mut trial.world)
     }
 
-    fn entropy(&mut self) -> [u8; 32] {
-        self.trial.borrow_mut().world.entropy()
-    }
-
-    async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
-        let world = &mut self.trial.borrow_mut().world;
-        world.network.connect(&world.cluster, socket, address)
-    }
-
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
-        let world = &mut self.trial.borrow_mut().world;
-        let result = world.network.write(&mut world.cluster, socket, pieces.iter().copied());
-        self.note_result(BlockedIo::Write(socket), result)
-    }
-
-    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        let world = &mut self.trial.borrow_mut().world;
-        let result = world.network.read(world.cluster.now, socket, buffer);
-        self.note_result(BlockedIo::Read(socket), result)
-    }
-
-    fn close(&mut self, socket: usize) {
-        let world = &mut self.trial.borrow_mut().world;
-        world.network.close(world.cluster.now, socket);
-    }
-
-    async fn wait(&mut self, deadline_ms: u64) {
-        // The jobs of `serve` run before any time passes.
+    async fn wait(&self, deadline_ms: u64, blocked: &BlockedIo) {
         yield_now().await;
         let trial = &mut *self.trial.borrow_mut();
         loop {
             let next = trial.step();
             let now = trial.world.now();
             assert!(now < 2 * trial.ends_at, "a call of the client does not return");
-            let is_ready = |io: &BlockedIo| match *io {
-                BlockedIo::Read(socket) => trial.world.network.is_readable(now, socket),
-                BlockedIo::Write(socket) => trial.world.network.is_writable(now, socket),
-            };
-            if now >= deadline_ms || self.blocked.iter().any(is_ready) {
-                break;
+            if now >= deadline_ms || blocked.can_proceed(&trial.world) {
+                return;
             }
             trial.world.tick(next.min(deadline_ms).min(2 * trial.ends_at));
         }
-        self.blocked.clear();
     }
-}
-
-async fn yield_now() {
-    let mut poll = Poll::Pending;
-    poll_fn(|context| {
-        context.waker().wake_by_ref();
-        std::mem::replace(&mut poll, Poll::Ready(()))
-    })
-    .await;
 }

@@ -4,7 +4,7 @@
 //! a program that does not pause learns of the outage.
 
 mod form;
-mod network;
+mod interruptions;
 
 use super::setting;
 use crate::choose::Choose;

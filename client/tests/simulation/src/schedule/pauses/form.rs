@@ -1,6 +1,7 @@
 //! The forms of the producer that have no thread, behind one interface.
 
-use super::network::WorldNetwork;
+use super::interruptions::Interruptions;
+use crate::adapter_network::AdapterNetwork;
 use crate::choose::Choose;
 use crate::world::World;
 use kafka_view_client::adapters::{self, block_on};
@@ -28,7 +29,7 @@ pub trait Form {
 
 /// An async producer whose program waits as in a `select!` with a timer.
 struct AsyncForm<'m> {
-    producer: adapters::Producer<'m, WorldNetwork>,
+    producer: adapters::Producer<'m, AdapterNetwork<Interruptions>>,
     world: Rc<RefCell<World>>,
     cancel_at: Rc<Cell<u64>>,
 }
@@ -41,7 +42,11 @@ pub fn with_any(
     script: impl FnOnce(&mut dyn Form),
 ) {
     let cancel_at = Rc::new(Cell::new(u64::MAX));
-    let network = WorldNetwork::new(world, &cancel_at, next_freeze_ms);
+    let network = AdapterNetwork::new(Interruptions {
+        world: Rc::clone(world),
+        cancel_at: Rc::clone(&cancel_at),
+        next_freeze_ms: Rc::clone(next_freeze_ms),
+    });
     let name = world.borrow_mut().rng.choose(&["owned form", "async form", "heap-free form"]);
     event!(name, "{config:?}");
     match name {
@@ -80,8 +85,8 @@ macro_rules! blocking_form {
     };
 }
 
-blocking_form!(owned::Producer<WorldNetwork>);
-blocking_form!(blocking::Producer<'_, WorldNetwork>);
+blocking_form!(owned::Producer<AdapterNetwork<Interruptions>>);
+blocking_form!(blocking::Producer<'_, AdapterNetwork<Interruptions>>);
 
 impl Form for AsyncForm<'_> {
     fn send(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
