@@ -123,7 +123,7 @@ impl Session<'_> {
         self.refresh_limits(client);
         let kind = lock(&self.in_flight).request_kind();
         let mut frame = client.next(kind, START).await?;
-        if lock(&self.in_flight).is_token(frame.content()) {
+        if kind == FrameKind::Raw && lock(&self.in_flight).is_token(frame.content()) {
             return Ok(Incoming::Token(frame));
         }
         if !frame.is_whole() && !is_clear(frame.content()) {
