@@ -28,6 +28,24 @@ struct Closed {
     time: u64,
 }
 
+/// The memory of all connections, and the part of it that they [hold](Flow::held). A connection is left out while it changes.
+struct Usage {
+    size: usize,
+    pool: Pool,
+}
+
+impl Usage {
+    fn add(&mut self, flow: &Flow) {
+        self.size += flow.size();
+        self.pool.add(flow.held());
+    }
+
+    fn remove(&mut self, flow: &Flow) {
+        self.size -= flow.size();
+        self.pool.remove(flow.held());
+    }
+}
+
 /// The connections in a capture.
 pub struct Flows {
     /// The key is the sorted path.
@@ -42,10 +60,8 @@ pub struct Flows {
     brokers: Cache<SocketAddr, ()>,
     advertised: Advertised,
     attempts: Attempts,
-    /// The memory for all connections, its limit, and the part of it that they [hold](Flow::held).
-    size: usize,
+    usage: Usage,
     limit: usize,
-    pool: Pool,
     census: Census,
 }
 
@@ -63,9 +79,8 @@ impl Flows {
             brokers: Cache::default(),
             advertised: Advertised::default(),
             attempts: Attempts::new(),
-            size: 0,
+            usage: Usage { size: 0, pool: Pool::new(limit) },
             limit,
-            pool: Pool::new(limit),
             census: Census::default(),
         }
     }
@@ -129,13 +144,11 @@ impl Flows {
         }
         self.attempts.add(&segment, observe)?;
         let was_closed = flow.is_closed();
-        self.size -= flow.size();
-        self.pool.remove(flow.held());
-        let room = self.pool.room();
+        self.usage.remove(flow);
+        let room = self.usage.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
         flow.add(&segment, &mut Context { room, census, brokers, advertised, observe })?;
-        self.size += flow.size();
-        self.pool.add(flow.held());
+        self.usage.add(flow);
         if flow.is_closed() && !was_closed {
             self.closed.push_back(Closed { key, serial: flow.first.serial, time: segment.time });
         }
@@ -145,18 +158,16 @@ impl Flows {
 
     /// Forgets the oldest requests of each connection if all requests exceed their part of the pool.
     fn trim_requests(&mut self) {
-        let Some(share) = self.pool.request_share(self.flows.iter().map(|(_, flow)| flow.held())) else { return };
+        let Some(share) = self.usage.pool.request_share(self.flows.iter().map(|(_, flow)| flow.held())) else { return };
         for (_, flow) in &mut self.flows {
-            self.size -= flow.size();
-            self.pool.remove(flow.held());
+            self.usage.remove(flow);
             flow.trim_requests(share);
-            self.size += flow.size();
-            self.pool.add(flow.held());
+            self.usage.add(flow);
         }
     }
 
     fn is_full(&self) -> bool {
-        self.size + self.closed.len() * size_of::<Closed>() > self.limit
+        self.usage.size + self.closed.len() * size_of::<Closed>() > self.limit
     }
 
     /// Forgets the connections that closed long ago, and then others until the rest fit in memory.
@@ -210,7 +221,7 @@ impl Flows {
         let flow = Flow::new(first);
         self.next_serial += 1;
         self.firsts.insert(&flow.first);
-        self.size += flow.size();
+        self.usage.add(&flow);
         self.flows.put(path.sorted(), flow);
         Ok(path)
     }
@@ -218,9 +229,9 @@ impl Flows {
     /// Follows the segments that take `path` as part of the connection that was first seen as `original`.
     fn add_copy(&mut self, path: Path, original: Path) {
         let Some(flow) = self.flows.peek_mut(&original.sorted()) else { return };
-        self.size -= flow.size();
+        self.usage.remove(flow);
         flow.copies.push(path);
-        self.size += flow.size();
+        self.usage.add(flow);
         self.census.translated += 1;
         self.originals.insert(path, original);
         self.originals.insert(path.reversed(), original.reversed());
@@ -234,8 +245,7 @@ impl Flows {
     /// Ends a connection, and removes it from all tables.
     fn forget(&mut self, key: Path, observe: &mut Observe<'_>) -> io::Result<()> {
         let Some(flow) = self.flows.pop(&key) else { return Ok(()) };
-        self.size -= flow.size();
-        self.pool.remove(flow.held());
+        self.usage.remove(&flow);
         for path in flow.copies.iter().flat_map(|copy| [*copy, copy.reversed()]) {
             // The addresses may belong to a later connection by now.
             if self.originals.get(&path).is_some_and(|original| original.sorted() == key) {
@@ -245,7 +255,7 @@ impl Flows {
         self.firsts.remove(&flow.first);
         self.export.forget(key);
         self.attempts.forget(key, observe)?;
-        let room = self.pool.room();
+        let room = self.usage.pool.room();
         let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
         flow.finish(&mut Context { room, census, brokers, advertised, observe })
     }

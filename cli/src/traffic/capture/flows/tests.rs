@@ -55,7 +55,11 @@ impl Fleet {
     fn add(&mut self, segment: Segment<'_>) {
         self.add_unchecked(segment);
         let size: usize = self.flows.flows.iter().map(|(_, flow)| flow.size()).sum();
-        assert!(size == self.flows.size && size <= self.flows.limit, "{size} bytes, {} counted", self.flows.size);
+        assert!(
+            size == self.flows.usage.size && size <= self.flows.limit,
+            "{size} bytes, {} counted",
+            self.flows.usage.size
+        );
     }
 
     fn send(&mut self, device: u32, from: usize, payload: &[u8]) {
