@@ -305,3 +305,28 @@ impl Protocol {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::traffic::room::Room;
+
+    #[test]
+    fn the_json_counts_the_unanswered_requests_that_were_forgotten() {
+        let mut exchange = Exchange::default();
+        for id in 0..3 {
+            exchange.request(
+                &[0, 12, 0, 0, 0, 0, 0, id, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0],
+                id.into(),
+                None,
+                Room::FULL,
+            );
+        }
+        let ending = Ending { closed: Some((Dir::S2c, 0)), is_new: true, foreign: (None, None), unfinished: 0 };
+        assert_eq!(Failure::of(&exchange, &ending).unwrap().json().get("forgotten"), None);
+
+        exchange.forget_oldest(exchange.held() - 1);
+        let json = Failure::of(&exchange, &ending).unwrap().json();
+        assert_eq!((&json["forgotten"], json["unanswered"].as_array().unwrap().len()), (&json!(1), 2));
+    }
+}
