@@ -7,24 +7,12 @@
 //                                            the median and the longest wait for a confirmation in milliseconds
 //   check CLUSTER TOPIC COUNT PROBES         fails unless the topic has each reading once, in the order of its key, and this
 //                                            many records without a key
-//   stream|single|lines ADDRESS TOPIC FIRST COUNT CLUSTER PID...
-//                                            writes readings: at full speed, each after the confirmation of the last, or as
-//                                            lines over TCP. Waits until the cluster has them. Prints the records per second,
-//                                            and the microseconds of CPU per record that these processes took
-//   latency FILE COUNT ADDRESS/TOPIC...      takes turns between a write with fdatasync and a record to each address. Prints a
-//                                            line for each, with the median and p99 in milliseconds
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.nio.file.StandardOpenOption.*;
 
-import java.io.*;
-import java.net.Socket;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
-import java.util.concurrent.Callable;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
@@ -41,9 +29,6 @@ public class Readings {
             case "day" -> day(args[1], args[2], Long.parseLong(args[3]));
             case "steady" -> steady(args[1], args[2], Long.parseLong(args[3]), Path.of(args[4]));
             case "check" -> check(args[1], args[2], Long.parseLong(args[3]), Long.parseLong(args[4]));
-            case "stream", "single", "lines" ->
-                measure(args[0], args[1], args[2], Long.parseLong(args[3]), Long.parseLong(args[4]), args[5], rest(args, 6));
-            case "latency" -> latency(Path.of(args[1]), Integer.parseInt(args[2]), rest(args, 3));
             default -> fail("unknown command " + args[0]);
         }
     }
@@ -56,7 +41,7 @@ public class Readings {
 
     static void day(String address, String topic, long count) {
         long span = Duration.ofHours(25).toMillis(), start = System.currentTimeMillis() - span;
-        try (var producer = producer(address, Map.of())) {
+        try (var producer = producer(address)) {
             for (long number = 0; number < count; number++) {
                 producer.send(reading(topic, number, start + span * number / count), Readings::confirmed);
             }
@@ -65,7 +50,7 @@ public class Readings {
 
     static void steady(String address, String topic, long first, Path stop) throws Exception {
         var waits = new ArrayList<Long>();
-        try (var producer = producer(address, Map.of())) {
+        try (var producer = producer(address)) {
             producer.send(reading(topic, first, System.currentTimeMillis())).get();
             System.err.println("the first reading is confirmed");
             for (long count = 1, start = System.currentTimeMillis(); !Files.exists(stop); count++) {
@@ -99,8 +84,7 @@ public class Readings {
                         continue;
                     }
                     int key = Integer.parseInt(new String(record.key(), US_ASCII));
-                    // A line has no timestamp of its own.
-                    long time = record.value()[NUMBER_LEN] == '0' ? 0 : record.timestamp();
+                    long time = record.timestamp();
                     if (next[key] >= count || !Arrays.equals(record.value(), value(next[key], time))) {
                         fail("expected reading " + next[key] + " at " + time + ", and got " + new String(record.value(), US_ASCII));
                     }
@@ -109,93 +93,6 @@ public class Readings {
             }
         }
         if (keyless != probes) fail(keyless + " records have no key instead of " + probes);
-    }
-
-    static void measure(String mode, String address, String topic, long first, long count, String cluster, List<String> pids)
-            throws Exception {
-        // A producer that waits for each record gains nothing from lingering.
-        try (var consumer = consumer(cluster);
-                var producer = mode.equals("lines") ? null : producer(address, mode.equals("single") ? Map.of("linger.ms", 0) : Map.of())) {
-            var partitions = partitions(consumer, topic);
-            stored(consumer, partitions);
-            if (producer != null) producer.partitionsFor(topic);
-            var before = cpu(pids);
-            long start = System.nanoTime();
-            if (producer == null) {
-                lines(address, first, count);
-            } else {
-                for (long number = first; number < first + count; number++) {
-                    var confirmation = producer.send(reading(topic, number, System.currentTimeMillis()), Readings::confirmed);
-                    if (mode.equals("single")) confirmation.get();
-                }
-                producer.flush();
-            }
-            while (stored(consumer, partitions) < first + count) {
-                if (System.nanoTime() - start > 600e9) fail("the records do not reach " + topic);
-                Thread.sleep(20);
-            }
-            double seconds = (System.nanoTime() - start) / 1e9;
-            long nanoseconds = cpu(pids).entrySet().stream().mapToLong(it -> it.getValue() - before.getOrDefault(it.getKey(), 0L)).sum();
-            System.out.printf(Locale.ROOT, "%.1f %.3f%n", count / seconds, nanoseconds / 1e3 / count);
-        }
-    }
-
-    static void lines(String address, long first, long count) throws IOException {
-        String[] parts = address.split(":");
-        try (var socket = new Socket(parts[0], Integer.parseInt(parts[1])); var out = new BufferedOutputStream(socket.getOutputStream())) {
-            for (long number = first; number < first + count; number++) {
-                out.write(value(number, 0));
-                out.write('\n');
-            }
-        }
-    }
-
-    /** The nanoseconds of each thread. JIT compilers are left out, because they rest in a process that has run for long. */
-    static Map<Path, Long> cpu(List<String> pids) throws IOException {
-        var times = new HashMap<Path, Long>();
-        for (String pid : pids) {
-            try (var threads = Files.newDirectoryStream(Path.of("/proc", pid, "task"))) {
-                for (Path thread : threads) {
-                    try {
-                        if (Files.readString(thread.resolve("comm")).contains("CompilerThre")) continue;
-                        times.put(thread, Long.parseLong(Files.readString(thread.resolve("schedstat")).split(" ")[0]));
-                    } catch (IOException ended) {
-                        // The thread has just ended.
-                    }
-                }
-            }
-        }
-        return times;
-    }
-
-    static void latency(Path path, int count, List<String> targets) throws Exception {
-        // As in the spool, the blocks exist already, so that a sync has no metadata to write. The first half warms up.
-        Files.write(path, new byte[2 * count * TEMPLATE.length], CREATE, WRITE, SYNC);
-        try (var file = FileChannel.open(path, WRITE, DELETE_ON_CLOSE)) {
-            var actions = new ArrayList<Callable<?>>();
-            actions.add(() -> {
-                file.write(ByteBuffer.wrap(TEMPLATE));
-                file.force(false);
-                return null;
-            });
-            for (String target : targets) {
-                String[] parts = target.split("/");
-                var producer = producer(parts[0], Map.of("linger.ms", 0));
-                actions.add(() -> producer.send(reading(parts[1], 0, System.currentTimeMillis())).get());
-            }
-            var times = actions.stream().map(action -> new ArrayList<Long>()).toList();
-            var random = new Random(1);
-            for (int turn = -count; turn < count; turn++) {
-                // No action always follows the same one.
-                for (int step = 0, offset = random.nextInt(actions.size()); step < actions.size(); step++) {
-                    int index = (offset + step) % actions.size();
-                    long start = System.nanoTime();
-                    actions.get(index).call();
-                    if (turn >= 0) times.get(index).add(System.nanoTime() - start);
-                }
-            }
-            for (var list : times) System.out.printf(Locale.ROOT, "%.2f %.2f%n", percentile(list, 50), percentile(list, 99));
-        }
     }
 
     static ProducerRecord<byte[], byte[]> reading(String topic, long number, long time) {
@@ -210,10 +107,8 @@ public class Readings {
         return value;
     }
 
-    static KafkaProducer<byte[], byte[]> producer(String address, Map<String, Object> settings) {
-        var all = new HashMap<>(settings);
-        all.put("bootstrap.servers", address);
-        return new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
+    static KafkaProducer<byte[], byte[]> producer(String address) {
+        return new KafkaProducer<>(Map.<String, Object>of("bootstrap.servers", address), new ByteArraySerializer(), new ByteArraySerializer());
     }
 
     static KafkaConsumer<byte[], byte[]> consumer(String cluster) {

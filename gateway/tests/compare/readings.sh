@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# What `backlog`, `spools` and `topics` share. Source it after harness.sh.
+# What `backlog` and `topics` share. Source it after harness.sh.
 
 port=${PORT:-24000} partitions=${PARTITIONS:-12}
 spool=127.0.0.1:$((port + 10)) metrics=127.0.0.1:$((port + 11))
 
-# The spools and queues. They are large, so they do not outlast the script.
+# The spools. They are large, so they do not outlast the script.
 data=$out/data
 rm -rf "$data"
 mkdir "$data"
@@ -40,11 +40,8 @@ END
   wait_for gateway is_taking ${#topics[@]}
 }
 
-# peak PID...: prints the sum of the processes' peak resident memory in MB.
-peak() {
-  local process
-  for process; do cat "/proc/$process/status"; done | awk '/^VmHWM:/ { sum += $2 } END { printf "%.1f\n", sum * 1024 / 1e6 }'
-}
+# peak PID: prints the process's peak resident memory in MB.
+peak() { awk '/^VmHWM:/ { printf "%.1f\n", $2 * 1024 / 1e6 }' "/proc/$1/status"; }
 
 # metric NAME: prints the sum of kafka_gateway_spool_NAME over all topics.
 metric() {
