@@ -4,7 +4,7 @@
 //! |---|---|
 //! | none | runs each operation once, for callgrind |
 //! | `time` | prints the time of each operation, in nanoseconds |
-//! | `shapes` | the same, for the workloads in which other libraries come closest |
+//! | `shapes` | the same, only for large values, tiny batches, real producers' batches and checksums |
 //! | `sizes` | prints the output size of each compressor |
 //! | `inputs DIR` | writes the messages that the Go and Java programs read, named after their workloads |
 //!
@@ -34,7 +34,7 @@ fn main() -> ExitCode {
     match args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [] => workloads::run_for_callgrind(all()),
         ["time"] => print_times(all()),
-        ["shapes"] => print_times(closest()),
+        ["shapes"] => print_times(other_shapes()),
         ["sizes"] => codecs::print_sizes(OURS),
         ["inputs", folder] => write_inputs(Path::new(folder)),
         _ => {
@@ -69,13 +69,13 @@ fn all() -> Vec<Workload> {
     all
 }
 
-fn closest() -> Vec<Workload> {
-    const CLOSE: [&str; 3] = ["values of 100 kB", "100 batches of 1 record", "small transactions"];
+fn other_shapes() -> Vec<Workload> {
+    const SHAPES: [&str; 3] = ["values of 100 kB", "100 batches of 1 record", "small transactions"];
     let mut all = consume::workloads();
     for (name, bytes) in consume::responses() {
         all.extend([krabka::consume(name, &bytes), kafka_protocol::consume(name, &bytes)]);
     }
-    all.retain(|workload| CLOSE.iter().any(|shape| workload.name.ends_with(shape)));
+    all.retain(|workload| SHAPES.iter().any(|shape| workload.name.ends_with(shape)));
     all.extend(shapes::uncompressed());
     all.extend(shapes::zstd(OURS));
     all.extend(shapes::checksums());

@@ -1,5 +1,4 @@
-//! The shapes of messages on which the other libraries come closest: large values, real producers' batches, tiny batches, and
-//! messages that are appended to a `Vec`.
+//! Other shapes of messages: large values, real producers' batches, tiny batches, and messages that are appended to a `Vec`.
 
 use crate::{kafka_protocol, krabka};
 use kafka_view::compression::Codec;

@@ -17,7 +17,7 @@ fn main() -> Result<()> {
     let results = Results::load(&args.next().context("usage: report RESULTS [REPOSITORY]")?)?;
     let sections = [
         ("documented", tables::documented(&results)?),
-        ("closest", tables::closest(&results)?),
+        ("others", tables::others(&results)?),
         ("compressed", tables::compressed(&results)?),
         ("checksums", tables::checksums(&results)?),
         ("codecs", tables::codecs(&results)?),

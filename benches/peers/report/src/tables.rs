@@ -32,8 +32,8 @@ const DOCUMENTED: [(&str, &str); 15] = [
     ("write OffsetFetch", "value"),
 ];
 
-/// The workloads in which the other libraries come closest.
-const CLOSEST: [(&str, &str); 14] = [
+/// Other sizes of values, real producers' batches, and the other readers and writers.
+const OTHERS: [(&str, &str); 14] = [
     ("consume ShareFetch, values of 1 kB", "ShareDelivery"),
     ("consume ShareFetch, values of 10 kB", "ShareDelivery"),
     ("consume ShareFetch, values of 1 MB", "ShareDelivery"),
@@ -80,9 +80,9 @@ pub fn documented(results: &Results) -> Result<String> {
     Ok(table)
 }
 
-pub fn closest(results: &Results) -> Result<String> {
+pub fn others(results: &Results) -> Result<String> {
     let mut table = String::from("| workload | implementation | × best peer |\n|---|---|--:|\n");
-    for (workload, way) in CLOSEST {
+    for (workload, way) in OTHERS {
         let ratio = results.micros(workload, way)? / best_peer(results, workload)?;
         table += &format!("| {workload} | {way} | {} |\n", ratio.range_text());
     }
