@@ -48,7 +48,8 @@ use kafka_view::Str;
 /// again. On tokio, `serve` runs records concurrently, and renews their locks.
 ///
 /// The group has to choose its `share.auto.offset.reset` before a member joins, and the error for a group that has not done so
-/// shows the command. "Set up the group" in the manual's `docs/share-groups.md` explains the values, and how to keep rejected records.
+/// shows the command. To read that setting, the member needs the ACL `DescribeConfigs` for the group. "Set up the group" in the manual's
+/// `docs/share-groups.md` explains the values, and how to keep rejected records.
 ///
 /// The member has no background task, so it makes progress only during calls of its methods. Call `close` at the end. Dropping
 /// the member still asks to leave the group, and tries to send the queued acknowledgements. A blocking member waits for up to a

@@ -39,6 +39,7 @@ use kafka_view::share::AcknowledgeType;
 /// checksum of its batch has matched.
 ///
 /// The member joins only once the group has chosen its `share.auto.offset.reset`. Until then, it reports [`Invalid::StartOffset`].
+/// To read that setting, it needs the ACL `DescribeConfigs` for the group.
 pub struct ShareConsumer<'m> {
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
     is_next_job_delayed: bool,
