@@ -97,6 +97,12 @@ impl<'a> ShareConfig<'a> {
         let limit = self.strict_record_limit() as usize;
         if limit < MIN_RANGES_PER_SESSION { MIN_RANGES_PER_SESSION } else { limit }
     }
+
+    /// The lowest `max_records` with which a session holds `count` more ranges.
+    pub(super) fn max_records_for_more_ranges(&self, count: u32) -> u32 {
+        let limit = u32::try_from(self.ranges_per_session()).unwrap_or(u32::MAX).saturating_add(count);
+        if SUPPORTS_WHOLE_BATCHES && limit == Self::ADAPTIVE_MAX_RECORDS { limit + 1 } else { limit }
+    }
 }
 
 #[cfg(test)]

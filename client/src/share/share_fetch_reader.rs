@@ -52,6 +52,8 @@ struct ShareFetchSummary {
     has_error_for_unknown_partition: bool,
     /// The latest error of a partition, with the backoff from that partition's earlier failures.
     partition_error: Option<(ErrorCode, Backoff)>,
+    /// The number of acquired ranges that did not fit into the range table.
+    dropped_range_count: u32,
     shape: HostOnly<ResponseShape>,
 }
 
@@ -60,6 +62,7 @@ impl ShareFetchSummary {
         supply: FetchSupply::NONE,
         has_error_for_unknown_partition: false,
         partition_error: None,
+        dropped_range_count: 0,
         shape: HostOnly::NONE,
     };
 }
@@ -267,7 +270,7 @@ impl ShareFetchReader {
 
     fn store_acquired_range(
         &mut self,
-        brokers: &mut Brokers<'_>,
+        brokers: &Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
         slot: PartitionSlot,
         range: AcquiredRange,
@@ -284,16 +287,13 @@ impl ShareFetchReader {
         let stored = sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.free_rows, range);
         // Only a broker that exceeds `max_records` fills the table. The locks on the excess records are left to expire.
         if stored.is_err() {
-            let error = Resource::MaxRecords.too_small_error(sessions.config().ranges_per_session() + 1);
             warn_if!(
-                brokers.admit_topic_warning(brokers.topics[slot].topic, error),
-                "{}: offsets {} to {} are dropped: {}",
+                self.summary.dropped_range_count == 0,
+                "{}: the response has too many ranges, so its offsets from {} on are dropped",
                 brokers.topics.partition_name(slot),
-                range.first,
-                range.last,
-                error
+                range.first
             );
-            brokers.context.report_error(error);
+            self.summary.dropped_range_count = self.summary.dropped_range_count.saturating_add(1);
         }
         Ok(())
     }
@@ -320,6 +320,10 @@ impl ShareFetchReader {
         socket: SocketSlot,
     ) -> ErrorCode {
         let summary = &self.summary;
+        if summary.dropped_range_count > 0 {
+            let needed = sessions.config().max_records_for_more_ranges(summary.dropped_range_count);
+            brokers.context.report_error(Resource::MaxRecords.too_small_error(needed as usize));
+        }
         let has_records = self.has_acquired_records() || idle_poll::may_have_found_records(brokers, sessions, socket);
         brokers.sockets[socket].connection.on_long_poll_response(has_records);
         if self.has_acquired_records() {

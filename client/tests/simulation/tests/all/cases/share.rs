@@ -7,8 +7,8 @@ use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, Bottleneck, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::Error;
 use kafka_view_client::share::{AcknowledgeType, ConsumeError, ShareConfig};
+use kafka_view_client::{Error, Resource};
 use std::collections::BTreeSet;
 use test_support::cases::one_of;
 
@@ -346,6 +346,38 @@ fn fill_the_ranges(case: impl FnOnce(&mut ShareApp<'_, '_>)) {
         assert!(app.world.cluster.partitions[0].share.acquired.contains(&(71, 2)) && app.received.len() < 56);
         case(app);
     });
+}
+
+/// Runs a member on Kafka 4.1, after another one has released every second record of a batch. Returns the `max_records` that the
+/// member's error asks for.
+fn max_records_needed(max_records: u32, released: i64) -> Option<u32> {
+    let (mut config, mut world) = (ShareConfig::new(BOOTSTRAP, "group", &["t"]), world(1));
+    config.max_records = max_records;
+    world.cluster.profile = Profile::EarlyShareGroups;
+    let mut needed = None;
+    ShareApp::with(&mut world, &config, Size { sockets: 4, ..ROOMY }, Codec::None, |app| {
+        app.writer.write(app.world, 0, 2 * released);
+        let (now, share) = (app.world.now(), &mut app.world.cluster.partitions[0].share);
+        (0..2 * released).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, now), Some(1)));
+        let accepts = Vec::from_iter((0..released).map(|half| (2 * half, AcknowledgeType::ACCEPT)));
+        share.acknowledge(RIVAL, &accepts, now).unwrap();
+        share.release(RIVAL);
+        app.run_until("the response is read", |app| !app.errors.is_empty() || app.received.len() as i64 == released);
+        needed = app.errors.first().map(|error| match error {
+            ConsumeError::Client(Error::TooSmall { resource: Resource::MaxRecords, needed, .. }) => *needed as u32,
+            other => panic!("{other:?}"),
+        });
+    });
+    needed
+}
+
+#[test]
+fn the_error_for_too_many_ranges_names_a_limit_that_works() {
+    assert_eq!(max_records_needed(16, 40), Some(40));
+    assert_eq!(max_records_needed(40, 40), None);
+    // On a host, the limit 501 is the adaptive one, which tracks 500 ranges.
+    let needed = max_records_needed(500, 501).unwrap();
+    assert_eq!(max_records_needed(needed, 501), None);
 }
 
 #[test]
