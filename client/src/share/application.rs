@@ -53,6 +53,10 @@ impl ApplicationState {
         }
     }
 
+    pub fn on_response_lost(&mut self, max_records: u32) {
+        self.prefetch.on_response_lost(max_records);
+    }
+
     /// The most jobs to acquire from one broker, if the delivery counts call for a limit below `max_records`.
     pub fn prefetch_limit_per_session(&self, open_sessions: u32, max_records: u32) -> Option<u32> {
         let share = self.prefetch.max_jobs()?.checked_div(open_sessions)?;

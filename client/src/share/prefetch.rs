@@ -6,7 +6,8 @@
 //! a member that lives on soon outgrows the limit.
 //!
 //! A redelivered job is evidence from its start, because an application may acknowledge all its jobs just before it closes. A
-//! release withdraws the evidence, because the delivery count of a bad job rises without any prefetching.
+//! release withdraws the evidence, because the delivery count of a bad job rises without any prefetching. The second
+//! deliveries that follow one of the member's own lost responses are no evidence either.
 
 use super::receipt::Receipt;
 use crate::slot::PartitionSlot;
@@ -23,12 +24,15 @@ pub(super) struct PrefetchLimiter {
     started_jobs: u32,
     /// The partition and offset of the latest release. That job is no evidence when it comes back, however it ends.
     released_job: Option<(PartitionSlot, i64)>,
+    /// Until this many jobs have started, a second delivery may be a record of a lost response.
+    lost_until_job: u32,
     /// For each level, how many jobs with a lower delivery count it takes to lift its limit.
     evidence: [u8; REDELIVERY_LEVELS],
 }
 
 impl PrefetchLimiter {
-    pub const NEW: Self = PrefetchLimiter { started_jobs: 0, released_job: None, evidence: [0; REDELIVERY_LEVELS] };
+    pub const NEW: Self =
+        PrefetchLimiter { started_jobs: 0, released_job: None, lost_until_job: 0, evidence: [0; REDELIVERY_LEVELS] };
 
     pub fn on_job_started(&mut self, receipt: &Receipt) {
         self.count_job(self.unexplained_delivery_count(receipt));
@@ -39,8 +43,15 @@ impl PrefetchLimiter {
         self.released_job = Some(job_of(receipt));
     }
 
+    /// Notes that a fetch for at most `max_records` has failed. The broker delivers the records that it had acquired again first.
+    pub fn on_response_lost(&mut self, max_records: u32) {
+        self.lost_until_job = self.started_jobs.saturating_add(max_records);
+    }
+
     fn unexplained_delivery_count(&self, receipt: &Receipt) -> i16 {
-        if self.released_job == Some(job_of(receipt)) { 1 } else { receipt.delivery_count() }
+        let may_have_been_lost = receipt.delivery_count() == 2 && self.started_jobs < self.lost_until_job;
+        let was_released = self.released_job == Some(job_of(receipt));
+        if may_have_been_lost || was_released { 1 } else { receipt.delivery_count() }
     }
 
     fn count_job(&mut self, delivery_count: i16) {

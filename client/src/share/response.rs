@@ -25,7 +25,7 @@ pub(super) fn receive_session_response(
     reader: &mut ShareFetchReader,
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
-    app: &ApplicationState,
+    app: &mut ApplicationState,
     socket: SocketSlot,
 ) {
     let Some((request, kind)) = sessions.sockets[socket].request() else { return };
@@ -52,6 +52,9 @@ pub(super) fn receive_session_response(
     let is_share_fetch = is_idle_poll || kind == ShareRequestKind::Acquire;
     if is_share_fetch && matches!(outcome, Ok(ErrorCode::NONE)) {
         feedback::on_share_fetch_response(brokers, sessions, app, socket, reader.supply(), response_len.unwrap_or(0));
+    }
+    if kind == ShareRequestKind::Acquire && outcome.is_err() {
+        app.on_response_lost(sessions.flow(socket).window.limit());
     }
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
         BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);

@@ -393,7 +393,7 @@ impl<'m> ShareConsumer<'m> {
         self.app.job_time.on_step(brokers.context.now(), is_waiting, || self.sessions.has_record_to_hand_over());
         for socket in self.sessions.sockets.slots() {
             let reader = self.fetch_readers.at(self.sessions.fetcher.store.lane(socket));
-            response::receive_session_response(reader, brokers, &mut self.sessions, &self.app, socket);
+            response::receive_session_response(reader, brokers, &mut self.sessions, &mut self.app, socket);
             self.sessions.end_session_if_obsolete(brokers, &self.app, socket);
         }
     }

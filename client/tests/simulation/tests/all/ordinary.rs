@@ -75,5 +75,5 @@ fn group_worker() {
 
 #[test]
 fn share_consumer() {
-    check(|seed| ordinary::run(Role::Share, seed), &[10, 21, 172]);
+    check(|seed| ordinary::run(Role::Share, seed), &[8, 10, 21, 172]);
 }
