@@ -173,9 +173,7 @@ fn a_wildcard_is_refused_if_it_reaches_another_tenants_clients() {
         site.files.check(&pair(&site.listener(rights, "ca.pem", subjects), 9200, &second)).err()
     };
     let change = |entry: &str, port: u16, theirs: &str| {
-        Some(format!(
-            "change {entry:?} in the client_subjects of 127.0.0.1:{port}, so that it does not overlap with {theirs:?}"
-        ))
+        Some(format!("change {entry:?} in the client_subjects of 127.0.0.1:{port}, or {theirs:?} in those of"))
     };
     let assert_verdict = |error: Option<String>, remedy: Option<String>| match (&error, &remedy) {
         (Some(error), Some(remedy)) => assert!(error.contains(remedy), "{error}\n{remedy}"),

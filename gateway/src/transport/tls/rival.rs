@@ -106,7 +106,7 @@ impl SharedAuthority {
             Overlap::Everyone => add_subjects(self.own),
             Overlap::Wildcard { theirs: None, .. } => add_subjects(self.other),
             Overlap::Wildcard { own, theirs: Some(theirs) } => format!(
-                "change {own:?} in the client_subjects of {}, so that it does not overlap with {theirs:?} of {}; \
+                "change {own:?} in the client_subjects of {}, or {theirs:?} in those of {}, so that they do not overlap; \
                  to share a client, list its exact subject on both",
                 self.own, self.other
             ),
