@@ -29,7 +29,7 @@ pub enum Error {
     TooSmall {
         /// What to enlarge.
         resource: Resource,
-        /// A lower bound for its bytes or entries.
+        /// A lower bound for its bytes or entries. For `max_records`, it is a value that holds the whole response.
         needed: usize,
     },
     /// A setting or argument is invalid.

@@ -53,8 +53,8 @@ impl ApplicationState {
         }
     }
 
-    pub fn on_response_lost(&mut self, max_records: u32) {
-        self.prefetch.on_response_lost(max_records);
+    pub fn on_response_lost(&mut self, records: u32) {
+        self.prefetch.on_response_lost(records);
     }
 
     /// The most jobs to acquire from one broker, if the delivery counts call for a limit below `max_records`.

@@ -43,15 +43,18 @@ impl PrefetchLimiter {
         self.released_job = Some(job_of(receipt));
     }
 
-    /// Notes that a fetch for at most `max_records` has failed. The broker delivers the records that it had acquired again first.
-    pub fn on_response_lost(&mut self, max_records: u32) {
-        self.lost_until_job = self.started_jobs.saturating_add(max_records);
+    /// Notes that a fetch has failed. The broker redelivers that fetch's records first, and up to `records` of them are no evidence.
+    pub fn on_response_lost(&mut self, records: u32) {
+        self.lost_until_job = self.lost_until_job.max(self.started_jobs.saturating_add(records));
+    }
+
+    fn may_have_been_lost(&self, delivery_count: i16) -> bool {
+        delivery_count == 2 && self.started_jobs < self.lost_until_job
     }
 
     fn unexplained_delivery_count(&self, receipt: &Receipt) -> i16 {
-        let may_have_been_lost = receipt.delivery_count() == 2 && self.started_jobs < self.lost_until_job;
         let was_released = self.released_job == Some(job_of(receipt));
-        if may_have_been_lost || was_released { 1 } else { receipt.delivery_count() }
+        if was_released || self.may_have_been_lost(receipt.delivery_count()) { 1 } else { receipt.delivery_count() }
     }
 
     fn count_job(&mut self, delivery_count: i16) {
@@ -119,6 +122,18 @@ mod tests {
         assert_eq!(limiter.max_jobs(), Some(0));
         limiter.withdraw_evidence(4);
         assert_eq!(limiter.max_jobs(), Some(2));
+    }
+
+    #[test]
+    fn a_small_loss_does_not_replace_a_larger_one() {
+        let mut limiter = PrefetchLimiter::NEW;
+        limiter.on_response_lost(500);
+        limiter.on_response_lost(1);
+        (0..499).for_each(|_| limiter.count_job(1));
+        assert!(limiter.may_have_been_lost(2));
+        assert!(!limiter.may_have_been_lost(3));
+        limiter.count_job(1);
+        assert!(!limiter.may_have_been_lost(2));
     }
 
     #[test]
