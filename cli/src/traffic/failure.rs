@@ -314,7 +314,7 @@ mod tests {
     #[test]
     fn the_json_counts_the_unanswered_requests_that_were_forgotten() {
         let mut exchange = Exchange::default();
-        for id in 0..3 {
+        for id in 0..20 {
             exchange.request(
                 &[0, 12, 0, 0, 0, 0, 0, id, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0],
                 id.into(),
@@ -327,6 +327,6 @@ mod tests {
 
         exchange.forget_oldest(exchange.held() - 1);
         let json = Failure::of(&exchange, &ending).unwrap().json();
-        assert_eq!((&json["forgotten"], json["unanswered"].as_array().unwrap().len()), (&json!(1), 2));
+        assert_eq!((&json["forgotten"], json["unanswered"].as_array().unwrap().len()), (&json!(1), 19));
     }
 }
