@@ -15,7 +15,8 @@ const QUOTA_WINDOW_SECONDS: u32 = 11;
 const GROWTH_DIVISOR: u32 = 16;
 /// One response counts as at most this many seconds of use.
 const MAX_GROWTH_SECONDS: u32 = 4;
-/// Dropped records come back after one lock duration. For this many lock durations, any redelivered record may be one of them.
+/// Dropped records come back after one lock duration. For this many lock durations after fetching resumes, any redelivered record
+/// may be one of them.
 const REDELIVERY_LOCKS: u64 = 3;
 /// The lowest rate. The estimate can be close to 0 if other clients have used up the quota.
 const MIN_BYTES_PER_SECOND: u32 = 512;
@@ -45,8 +46,9 @@ struct Pace {
     bytes_per_second: u32,
     /// The pause after the next throttle.
     next_pause_ms: u32,
-    throttled_until: u64,
     paused_until: u64,
+    /// When both the pause and the broker's throttle time are over.
+    resumes_at: u64,
     next_leader_check_at: u64,
     next_fetch_at: u64,
 }
@@ -110,10 +112,8 @@ impl QuotaPacer {
     pub fn relax(&mut self, len: u32, has_redelivery: bool, lock_ms: u32, now: u64) {
         let Some(pace) = &mut self.pace else { return };
         let locks_to_hold = if has_redelivery { REDELIVERY_LOCKS } else { 1 };
-        let records_return_by = pace.throttled_until + locks_to_hold * u64::from(lock_ms);
-        // The rate has to prove itself in a lock duration of fetching, however long the pause was.
-        let rate_proven_at = pace.paused_until + u64::from(lock_ms);
-        let is_holding = now <= records_return_by.max(rate_proven_at);
+        // The pause does not count, because it neither fetches the dropped records nor tests the rate.
+        let is_holding = now <= pace.resumes_at + locks_to_hold * u64::from(lock_ms);
         // This response is not evidence yet: it may start a burst on an idle topic. A redelivery never ends the pacing, because
         // under a very low byte quota, the dropped records can take many lock durations to arrive.
         if !is_holding && !self.evidence.shows_byte_quota() && !has_redelivery {
@@ -139,8 +139,8 @@ impl QuotaPacer {
         self.pace = Some(Pace {
             bytes_per_second: (quota - quota / 5).max(MIN_BYTES_PER_SECOND),
             next_pause_ms: pause_ms.saturating_mul(2).min(MAX_PAUSE_MS),
-            throttled_until,
             paused_until,
+            resumes_at: paused_until.max(throttled_until),
             next_leader_check_at: now + u64::from(MIN_PAUSE_MS),
             next_fetch_at: paused_until,
         });
@@ -263,9 +263,9 @@ mod tests {
             pacer.on_throttled(1000, 0);
             pacer.relax(len_after, false, 30_000, 11_000);
             pacer.relax(1000, false, 30_000, 31_000);
-            pacer.relax(1000, true, 30_000, 100_000);
+            pacer.relax(1000, true, 30_000, 102_000);
             assert!(pacer.max_bytes().is_some());
-            pacer.relax(100_000, false, 30_000, 101_000);
+            pacer.relax(100_000, false, 30_000, 103_000);
             assert_eq!(pacer.max_bytes().is_some(), is_paced);
         }
     }
@@ -316,6 +316,20 @@ mod tests {
     }
 
     #[test]
+    fn a_long_pause_or_throttle_time_does_not_shorten_the_wait_for_the_dropped_records() {
+        for (last_throttle_ms, resumes_at) in [(100, 77_000), (60_000, 93_000)] {
+            let mut pacer = QuotaPacer::NEW;
+            for (now, throttle_ms) in [(0, 100), (11_000, 100), (33_000, last_throttle_ms)] {
+                pacer.on_throttled(throttle_ms, now);
+            }
+            pacer.relax(2000, true, 15_000, resumes_at + 45_000);
+            assert_eq!(pacer.max_bytes(), Some(MIN_BYTES_PER_SECOND));
+            pacer.relax(2000, true, 15_000, resumes_at + 45_001);
+            assert!(pacer.max_bytes() > Some(MIN_BYTES_PER_SECOND));
+        }
+    }
+
+    #[test]
     fn a_first_batch_after_a_long_pause_does_not_end_the_pacing() {
         let mut pacer = QuotaPacer::NEW;
         for now in [0, 11_000, 33_000] {
@@ -336,7 +350,7 @@ mod tests {
             pacer.on_throttled(100, now);
         }
         assert_eq!(pacer.max_bytes(), Some(MIN_BYTES_PER_SECOND));
-        for second in 23..200 {
+        for second in 34..222 {
             pacer.relax(pacer.max_bytes().unwrap(), true, 30_000, second * 1000);
         }
         assert!(pacer.max_bytes() > Some(100_000));
