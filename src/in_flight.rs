@@ -46,6 +46,12 @@
 //! it after `Full`: a response between the two is then not missed. When the broker closes the connection, wake the client's
 //! task too: it may be waiting for room that no response will make.
 //!
+//! # Produce with `acks=0`
+//!
+//! Kafka does not answer such a request, so it takes no room in the table. Some other brokers answer it anyway, which is the error
+//! [`UnwantedResponse`](CorrelationError::UnwantedResponse). A proxy drops that frame and carries on. It must not forward the frame,
+//! because a Produce response can contain the addresses of brokers.
+//!
 //! # SASL tokens
 //!
 //! After SaslHandshake version 0, the next frames are tokens of the SASL mechanism without a Kafka header (KIP-43). How
@@ -74,16 +80,25 @@ use heapless::deque::Deque;
 /// The requests of one connection that wait for a response: at most `N`. Each can have a `T`, which comes back with the
 /// response, such as the time of the request.
 ///
-/// Each request takes 8 bytes plus the size of `T`, padded to its alignment. The table adds at most 32 bytes (16 on
-/// 32-bit targets), so `InFlight<8>` takes 96 bytes (80). A client that waits for each response needs an `N` of 1,
-/// Kafka's clients need 5 by default (`max.in.flight.requests.per.connection`). An `N` of 0 does not compile.
+/// Each request takes 8 bytes plus the size of `T`, padded to the alignment of `T`. The table adds at most 32 bytes (16 on
+/// 32-bit targets), so `InFlight<8>` takes 96 bytes (80). An `N` of 0 does not compile.
+///
+/// A client that waits for each response needs an `N` of 1, and Java's producer needs 5 by default. librdkafka sends one request for each
+/// partition without waiting, so a proxy should allow a few hundred.
 ///
 /// The [module](self) has an example.
 #[derive(Clone)]
 pub struct InFlight<const N: usize, T = ()> {
-    requests: Deque<(RequestPreamble, T), N>,
+    requests: Deque<(Packed, T), N>,
     sasl: Sasl,
+    /// Whether the client has sent a Produce request with `acks` 0. A broker may answer one at any later time.
+    has_sent_one_way: bool,
 }
+
+/// A request that needs no padding beside a small context.
+#[derive(Clone, Copy)]
+#[repr(C, packed)]
+struct Packed(RequestPreamble);
 
 /// Which frames are SASL tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,7 +163,7 @@ impl<T> Response<T> {
     }
 }
 
-/// Why a frame does not fit into the conversation. A proxy may still forward it.
+/// Why a frame does not fit into the conversation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -160,6 +175,9 @@ pub enum CorrelationError {
     Full,
     /// No request with this correlation ID is in flight. It was answered before, or never seen.
     UnknownCorrelationId(i32),
+    /// No request with this correlation ID is in flight, but the client has sent a Produce request with `acks` 0, which
+    /// [some brokers answer](self#produce-with-acks0). Drop the frame, and carry on.
+    UnwantedResponse(i32),
 }
 
 impl<const N: usize> InFlight<N> {
@@ -176,7 +194,7 @@ impl<const N: usize, T> InFlight<N, T> {
     /// An empty table, for a new connection.
     #[must_use]
     pub const fn new() -> Self {
-        InFlight { requests: Deque::new(), sasl: Sasl::Off }
+        InFlight { requests: Deque::new(), sasl: Sasl::Off, has_sent_one_way: false }
     }
 
     /// What the next frame from the client can be, for [`frame::split`](crate::frame::split).
@@ -229,8 +247,9 @@ impl<const N: usize, T> InFlight<N, T> {
         let request = RequestHeaderView::preamble(frame).map_err(|_| CorrelationError::FrameTooSmall)?;
         let one_way = request.api_key == ApiKey::PRODUCE && acks(frame, request.api_version) == Some(0);
         if !one_way {
-            self.requests.push_back((request, context)).map_err(|_| CorrelationError::Full)?;
+            self.requests.push_back((Packed(request), context)).map_err(|_| CorrelationError::Full)?;
         }
+        self.has_sent_one_way |= one_way;
         self.sasl = if is_old_handshake(request) { Sasl::Asked } else { Sasl::Off };
         Ok(if one_way { Sent::OneWay(request) } else { Sent::Request(request) })
     }
@@ -241,15 +260,19 @@ impl<const N: usize, T> InFlight<N, T> {
     /// Kafka answers in the order of the requests. Responses in any other order are accepted as well.
     ///
     /// # Errors
-    /// [`FrameTooSmall`](CorrelationError::FrameTooSmall) and
-    /// [`UnknownCorrelationId`](CorrelationError::UnknownCorrelationId). An error changes nothing.
+    /// [`FrameTooSmall`](CorrelationError::FrameTooSmall), [`UnknownCorrelationId`](CorrelationError::UnknownCorrelationId) and
+    /// [`UnwantedResponse`](CorrelationError::UnwantedResponse). An error changes nothing.
     pub fn response(&mut self, frame: &[u8]) -> Result<Received<T>, CorrelationError> {
         if self.sasl == Sasl::On {
             return Ok(Received::Token);
         }
         let (id, rest) = frame.split_first_chunk().ok_or(CorrelationError::FrameTooSmall)?;
         let id = i32::from_be_bytes(*id);
-        let (request, context) = self.take(id).ok_or(CorrelationError::UnknownCorrelationId(id))?;
+        let (request, context) = match self.take(id) {
+            Some(answered) => answered,
+            None if self.has_sent_one_way => return Err(CorrelationError::UnwantedResponse(id)),
+            None => return Err(CorrelationError::UnknownCorrelationId(id)),
+        };
         let mut version = request.api_version;
         if request.api_key == ApiKey::API_VERSIONS {
             // The header is the correlation ID alone, in all versions.
@@ -265,18 +288,19 @@ impl<const N: usize, T> InFlight<N, T> {
 
     /// Removes the oldest request with this correlation ID.
     fn take(&mut self, id: i32) -> Option<(RequestPreamble, T)> {
-        let at = self.requests.iter().position(|(request, _)| request.correlation_id == id)?;
+        let at = self.iter().position(|(request, _)| request.correlation_id == id)?;
         let mut entry = self.requests.pop_front()?;
         // Moves each older request to the place after it, so that the others keep their order.
         for place in self.requests.iter_mut().take(at) {
             core::mem::swap(place, &mut entry);
         }
-        Some(entry)
+        let (request, context) = entry;
+        Some((request.0, context))
     }
 
     /// Removes the oldest request, for a gateway whose request timed out or an observer that missed the response.
     pub fn forget_oldest(&mut self) -> Option<(RequestPreamble, T)> {
-        self.requests.pop_front()
+        self.requests.pop_front().map(|(request, context)| (request.0, context))
     }
 
     /// The requests in flight and what the caller stored with them, oldest first.
@@ -309,15 +333,15 @@ impl<'t, const N: usize, T> IntoIterator for &'t InFlight<N, T> {
 
 /// The iterator of [`InFlight::iter`].
 pub struct InFlightIter<'t, T> {
-    older: core::slice::Iter<'t, (RequestPreamble, T)>,
-    newer: core::slice::Iter<'t, (RequestPreamble, T)>,
+    older: core::slice::Iter<'t, (Packed, T)>,
+    newer: core::slice::Iter<'t, (Packed, T)>,
 }
 
 impl<'t, T> Iterator for InFlightIter<'t, T> {
     type Item = (RequestPreamble, &'t T);
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.older.next().or_else(|| self.newer.next()).map(|(request, context)| (*request, context))
+        self.older.next().or_else(|| self.newer.next()).map(|(request, context)| (request.0, context))
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
@@ -451,7 +475,7 @@ impl<const N: usize, T> Default for InFlight<N, T> {
 
 show!([const N: usize, T] InFlight<N, T>, |table| {
     len: table.len(),
-    oldest: table.requests.front().map(|(request, _)| *request),
+    oldest: table.requests.front().map(|(request, _)| request.0),
     sasl: table.sasl,
 });
 
@@ -461,6 +485,9 @@ impl fmt::Display for CorrelationError {
             Self::FrameTooSmall => f.write_str("frame too small for a header"),
             Self::Full => f.write_str("too many requests in flight"),
             Self::UnknownCorrelationId(id) => write!(f, "no request with correlation ID {id} is in flight"),
+            Self::UnwantedResponse(id) => {
+                write!(f, "the response with correlation ID {id} seems to answer a Produce request with acks=0")
+            }
         })
     }
 }
@@ -624,6 +651,21 @@ mod tests {
     }
 
     #[test]
+    fn a_broker_may_answer_what_wants_no_response() {
+        let one_way = [&request(ApiKey::PRODUCE, 2, 3)[..], &[0, 0]].concat();
+        let mut table = InFlight::<1>::new();
+        assert_eq!(table.response(&response(3, &[])), Err(CorrelationError::UnknownCorrelationId(3)));
+        table.request(&one_way).unwrap();
+        table.request(&request(ApiKey::METADATA, 0, 4)).unwrap();
+        assert_eq!(table.response(&response(3, &[])), Err(CorrelationError::UnwantedResponse(3)));
+        assert_eq!(answer(table.response(&response(4, &[]))).request.api_key, ApiKey::METADATA);
+        // A request in flight with the same ID gets the response.
+        table.request(&one_way).unwrap();
+        table.request(&request(ApiKey::FETCH, 4, 3)).unwrap();
+        assert_eq!(answer(table.response(&response(3, &[]))).request.api_key, ApiKey::FETCH);
+    }
+
+    #[test]
     fn a_version_of_api_versions_that_the_broker_does_not_know() {
         let refusal = b"\0\x23\0\0\0\x01\0\x12\0\0\0\x03";
         for version in [3, 4, 5, 6, i16::MAX] {
@@ -745,6 +787,7 @@ mod tests {
         let besides = size_of::<usize>() * 4;
         assert!(size_of::<InFlight<8>>() <= 64 + besides);
         assert!(size_of::<InFlight<64>>() <= 512 + besides);
+        assert!(size_of::<InFlight<64, bool>>() <= 64 * 9 + besides);
         // Where a word has 32 bits, a context of 64 has to be aligned.
         assert!(size_of::<InFlight<64, u64>>() <= 64 * 16 + besides + align_of::<u64>());
         assert!(std::format!("{:?}", InFlight::<64>::new()).len() < 100);

@@ -104,6 +104,7 @@ struct Model {
     expects_tokens: bool,
     /// Both sides send raw tokens.
     tokens: bool,
+    has_sent_one_way: bool,
 }
 
 impl Model {
@@ -121,6 +122,7 @@ impl Model {
         self.expects_tokens = is_old_handshake(request);
         self.tokens = false;
         if one_way {
+            self.has_sent_one_way = true;
             return Ok(Sent::OneWay(request));
         }
         self.requests.push_back((request, turn));
@@ -135,8 +137,12 @@ impl Model {
         let (id, body) = frame.split_first_chunk().ok_or(CorrelationError::FrameTooSmall)?;
         let id = i32::from_be_bytes(*id);
         let at = self.requests.iter().position(|(request, _)| request.correlation_id == id);
-        let (request, turn) =
-            at.and_then(|at| self.requests.remove(at)).ok_or(CorrelationError::UnknownCorrelationId(id))?;
+        let unmatched = if self.has_sent_one_way {
+            CorrelationError::UnwantedResponse
+        } else {
+            CorrelationError::UnknownCorrelationId
+        };
+        let (request, turn) = at.and_then(|at| self.requests.remove(at)).ok_or(unmatched(id))?;
         if is_old_handshake(request) && self.expects_tokens {
             self.tokens = body.starts_with(&[0, 0]);
             self.expects_tokens = false;

@@ -117,7 +117,7 @@ fn errors_have_texts() {
         B::OtherBuffer,
     ]);
     use CorrelationError as C;
-    assert_texts([C::FrameTooSmall, C::Full, C::UnknownCorrelationId(7)]);
+    assert_texts([C::FrameTooSmall, C::Full, C::UnknownCorrelationId(7), C::UnwantedResponse(7)]);
     assert_texts(["x".parse::<Uuid>().unwrap_err()]);
 
     let unavailable = [Codec::Gzip, Codec::Snappy, Codec::Unknown(5)].map(CompressError::Unavailable);
