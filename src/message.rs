@@ -73,7 +73,7 @@ mod visitor;
 pub(crate) use losses::are_named_in;
 pub(crate) use losses::{have_all_failed, is_replaced, repeats_partition};
 pub use named_error::{NamedDecodeError, NamedEncodeError};
-pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, WHOLE};
+pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, STREAMED, WHOLE};
 pub use part::{MessageStruct, Part, ReadEvent, StructId};
 pub use version::VersionError;
 pub(crate) use version::is_identified;
@@ -95,7 +95,8 @@ use core::ops::RangeInclusive;
 pub(crate) mod emitted {
     pub(crate) use super::part::{FieldContent, has_field};
     pub(crate) use super::{
-        CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, StructId, WHOLE, equal, has_nested_field,
+        CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, STREAMED, StructId, WHOLE, equal,
+        has_nested_field,
     };
     pub(crate) use crate::schema::{DefaultValue, Entity, Field, FieldInfo, FieldType, Flags, NONE, StructInfo};
     pub(crate) use crate::wire::{Read, Reader, Search, Transcode, Write, Writer};

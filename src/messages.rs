@@ -203,7 +203,7 @@ macro_rules! messages {
     ($($module:ident: $($view:ident),+;)+) => {
         $( pub mod $module; )+
 
-        static SCHEMAS: &[&Schema] = &[$($( <$module::$view<'_> as Decode<'_>>::SCHEMA, )+)+];
+        pub(crate) static SCHEMAS: &[&Schema] = &[$($( <$module::$view<'_> as Decode<'_>>::SCHEMA, )+)+];
         static NAMES: &[&Names] = &[$($( <$module::$view<'_> as Decode<'_>>::NAMES, )+)+];
     };
 }

@@ -1,4 +1,5 @@
-//! Relays a connection between a Kafka client and a broker in 32 KB, and reports the acquired records and committed offsets that pass.
+//! Relays a connection between a Kafka client and a broker in 32 KiB of RAM. It reports the records that share groups acquire and
+//! acknowledge, and the committed offsets that clients fetch.
 //!
 //! A [`Relay`] streams messages of any size in both directions, with backpressure. It needs neither `std` nor a heap. It handles
 //! pipelined requests, `acks=0` and SASL, and keeps clients and brokers to the versions that this crate can read. It changes nothing
@@ -113,10 +114,25 @@
 //! # relay.join().unwrap()?;
 //! # Ok::<(), Box<dyn std::error::Error + Send + Sync>>(())
 //! ```
+//!
+//! # A poll loop
+//!
+//! With non-blocking sockets, call `next` on each half until it cannot go on:
+//!
+//! - At `Receive`, call `filled` only if bytes have arrived or the peer has closed its connection.
+//! - At `Send`, write what the socket takes, and hand back the rest with `unsent`. It waits in the relay, and no report comes twice.
+//! - At `Wait`, turn to the other half.
+//!
+//! A slot of static memory keeps its halves for good, and [`reset`] prepares them for each connection. To name their types in a struct,
+//! pass a function pointer or a `&dyn Fn` as `advertise`, and implement [`Observer`] for a type of your own. The manual's
+//! `docs/proxies.md` has such a loop on smoltcp.
 
+mod addresses;
 mod error;
 mod incoming;
+mod last_send;
 mod memory;
+mod name;
 mod observer;
 mod report;
 mod requests;
@@ -127,7 +143,8 @@ mod run;
 
 pub use error::{Peer, RelayError};
 pub use memory::Memory;
-pub use report::{MissCause, Report};
+pub use observer::RequestObserver;
+pub use report::{AcknowledgedRange, MissCause, Observer, Report};
 pub use requests::{RequestStep, Requests};
 pub use requests_in_flight::RequestsInFlight;
 pub use responses::{ResponseStep, Responses};
@@ -136,43 +153,112 @@ pub use responses::{ResponseStep, Responses};
 pub use run::RunError;
 
 use crate::rewrite::Address;
+use observer::ObservesRequests;
 
 /// Relays one connection. The [module](self) has examples.
-pub struct Relay<'m, A, O> {
-    requests: Requests<'m>,
+///
+/// `A` is the closure `advertise`, and `O` is the [`Observer`] of responses. `R` is a [`RequestObserver`], or `()` for none.
+pub struct Relay<'m, A, O, R = (), const IN_FLIGHT: usize = 256> {
+    requests: Requests<'m, R>,
     responses: Responses<'m, A, O>,
+    #[cfg(feature = "embedded-io-async")]
+    flushes: run::Flushes,
 }
 
-impl<'m, A, H, O> Relay<'m, A, O>
+impl<'m, A, H, O, const IN_FLIGHT: usize> Relay<'m, A, O, (), IN_FLIGHT>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: FnMut(Report<'_>),
+    O: Observer,
 {
     /// Creates the relay for a new connection.
     ///
     /// `advertise` gets each broker address in a response, possibly more than once. It returns the host and the port at which
     /// clients reach that broker through your gateway. If it returns `None`, clients get the unreachable address `invalid:0`, so that
-    /// they cannot bypass the gateway.
+    /// they cannot bypass the gateway. Their requests for that broker then time out, so log its ID and address.
     ///
     /// `observe` gets the [`Report`]s of each response, before the client has received the end of that response. The response waits
     /// while `observe` runs, so it should not block.
     pub fn new<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
-        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER>,
+        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
         advertise: A,
         observe: O,
+    ) -> Self
+    where
+        O: FnMut(Report<'_>),
+    {
+        Self::with_observer(memory, advertise, observe)
+    }
+
+    /// Same as [`new`](Self::new), but takes an [`Observer`], which also gets the group of each report.
+    pub fn with_observer<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
+        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
+        advertise: A,
+        observer: O,
     ) -> Self {
-        let Memory { requests, responses, changed, observer } = memory;
+        let Memory { requests, responses, changed, observer: observer_memory } = memory;
         Relay {
             requests: Requests::new(requests),
-            responses: Responses::new(responses, changed, observer, advertise, observe),
+            responses: Responses::new(responses, changed, observer_memory, advertise, observer),
+            #[cfg(feature = "embedded-io-async")]
+            flushes: run::Flushes::BOTH,
         }
     }
 
+    /// Adds a second observer, which gets a [`Report::Acknowledged`] for each range that a share group member acknowledges. It is separate
+    /// from the first one, because the halves may run in different threads.
+    ///
+    /// `buffer` has to hold the header of a request, and then its group ID and member ID with 32 more bytes. So 512 bytes suit any usual
+    /// client, however much it acknowledges at once. If the buffer is too small, the observer gets [`Report::Missed`].
+    ///
+    /// ```
+    /// use kafka_view::relay::{Memory, Relay, Report};
+    /// use kafka_view::share::AcknowledgeType;
+    ///
+    /// let mut memory = Memory::new();
+    /// let mut buffer = [0; 512];
+    /// let mut rejected = 0u64;
+    /// let count = |report: Report<'_>| {
+    ///     if let Report::Acknowledged { range, .. } = report
+    ///         && range.acknowledge_type == AcknowledgeType::REJECT
+    ///     {
+    ///         rejected = rejected.saturating_add(range.offset_count());
+    ///     }
+    /// };
+    /// let relay = Relay::new(&mut memory, |_| Some(("gateway", 9092)), |_| {}).observe_requests(&mut buffer, count);
+    /// ```
+    pub fn observe_requests<P: Observer>(
+        self,
+        buffer: &'m mut [u8],
+        observer: P,
+    ) -> Relay<'m, A, O, RequestObserver<'m, P>, IN_FLIGHT> {
+        Relay {
+            requests: self.requests.with_observer(RequestObserver::new(buffer, observer)),
+            responses: self.responses,
+            #[cfg(feature = "embedded-io-async")]
+            flushes: self.flushes,
+        }
+    }
+}
+
+impl<'m, A, O, R, const IN_FLIGHT: usize> Relay<'m, A, O, R, IN_FLIGHT> {
     /// Returns the two halves, and the table that they share, for programs that [do the I/O themselves](self#do-the-io-yourself).
-    pub fn split(self) -> (Requests<'m>, Responses<'m, A, O>, RequestsInFlight) {
+    pub fn split(self) -> (Requests<'m, R>, Responses<'m, A, O>, RequestsInFlight<IN_FLIGHT>) {
         (self.requests, self.responses, RequestsInFlight::new())
     }
 }
 
-show!([A, O] Relay<'_, A, O>, |relay| { requests, responses });
+/// Prepares the three parts from [`Relay::split`] for a new connection. They keep their memory and their observers.
+///
+/// You can call it at any time, also after an error. It drops whatever the old connection has left in the buffers.
+pub fn reset<R: ObservesRequests, A, O, const IN_FLIGHT: usize>(
+    requests: &mut Requests<'_, R>,
+    responses: &mut Responses<'_, A, O>,
+    in_flight: &mut RequestsInFlight<IN_FLIGHT>,
+) {
+    requests.reset();
+    responses.reset();
+    in_flight.reset();
+}
+
+show!([A, O, R, const IN_FLIGHT: usize] Relay<'_, A, O, R, IN_FLIGHT>, |relay| { requests, responses });

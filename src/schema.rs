@@ -68,6 +68,7 @@ use crate::ApiKey;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError, FieldId};
 use crate::wire::{Reader, Writer};
 use core::ops::RangeInclusive;
+use field::Wanted;
 
 /// What decoding needs to know about a message: its versions, and the fields of its structs.
 ///
@@ -224,10 +225,20 @@ impl Schema {
 
     /// Whether any struct has a field of this type.
     pub(crate) const fn has_field_of(&self, field_type: FieldType) -> bool {
-        const fn any_of(field_type: FieldType, mut structs: &[&[Field]]) -> bool {
+        self.has_field(Wanted::Type(field_type))
+    }
+
+    /// Whether any version has the host of a broker or controller.
+    #[cfg(not(test))] // only the relay calls it
+    pub(crate) const fn has_host(&self) -> bool {
+        self.has_field(Wanted::Entity(Entity::Host))
+    }
+
+    const fn has_field(&self, wanted: Wanted) -> bool {
+        const fn any_of(wanted: Wanted, mut structs: &[&[Field]]) -> bool {
             while let &[mut fields, ref other_structs @ ..] = structs {
                 while let [field, other_fields @ ..] = fields {
-                    if field.field_type() as u8 == field_type as u8 {
+                    if field.is(wanted) {
                         return true;
                     }
                     fields = other_fields;
@@ -236,7 +247,7 @@ impl Schema {
             }
             false
         }
-        any_of(field_type, self.structs) || any_of(field_type, self.shared)
+        any_of(wanted, self.structs) || any_of(wanted, self.shared)
     }
 }
 

@@ -305,8 +305,17 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     ///
     /// # Errors
     /// Same as [`next`](Self::next).
-    #[cfg_attr(kafka_view_small, inline(never))]
+    #[inline]
     pub fn next_part<'x>(
+        &mut self,
+        window: &'x mut Window<'_>,
+    ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
+        self.next_part_in::<CHUNKED>(window)
+    }
+
+    /// Same as [`next_part`](Self::next_part), but `MODE` says which fields are content.
+    #[cfg_attr(kafka_view_small, inline(never))]
+    pub(crate) fn next_part_in<'x, const MODE: u8>(
         &mut self,
         window: &'x mut Window<'_>,
     ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
@@ -315,7 +324,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             return Ok((Next::End, 0));
         }
         let mut r = Reader::new(input.bytes(), self.version, self.is_flexible);
-        let (event, end) = self.place.read_part::<EventOf<'x, M>, CHUNKED>(&mut r);
+        let (event, end) = self.place.read_part::<EventOf<'x, M>, MODE>(&mut r);
         let result = pass_part(&mut self.place, &r, end, &mut input);
         *unread += input.at() - self.at;
         self.at = input.at();

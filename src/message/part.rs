@@ -151,13 +151,13 @@ pub trait ReadEvent<'a>: Sized {
     fn read_event<const MODE: u8>(struct_id: u8, first: u8, r: &mut Reader<'a>) -> (Self, PartEnd);
 }
 
-/// Whether the cursor may stop at one of these fields: an array of structs, bytes or records.
+/// Whether the cursor may stop at one of these fields: an array of structs or of `int8`, bytes or records.
 const fn has_parts(fields: &[Field]) -> bool {
     let mut fields = fields;
     while let [field, rest @ ..] = fields {
         fields = rest;
         let stops = match field.field_type() {
-            FieldType::Struct => field.is_array(),
+            FieldType::Struct | FieldType::Int8 => field.is_array(),
             FieldType::Bytes | FieldType::Records => !field.is_array(),
             _ => false,
         };
@@ -249,6 +249,8 @@ pub const IN_PARTS: u8 = 1;
 /// Also ends a part at bytes and records that are not empty: the reader has a moving window, which may be smaller than they
 /// are.
 pub const CHUNKED: u8 = 2;
+/// Also ends a part at an array of `int8`, whose elements then follow as bytes. A member may send thousands of acknowledgement types.
+pub const STREAMED: u8 = 3;
 
 /// Where a part of a struct ended, and what comes next.
 #[derive(Clone, Copy, Debug)]
@@ -316,7 +318,7 @@ impl PartReader {
             struct_id: u8,
         ) -> Option<u32> {
             // In chunks, only the beginning of the elements may be in the buffer yet.
-            let count = if MODE == CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
+            let count = if MODE >= CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
             if let Some(count @ 1..) = count {
                 self.next_field = number.wrapping_add(1);
                 self.content = content;

@@ -57,7 +57,7 @@ pub enum RelayError {
         /// The size of the buffer in bytes.
         size: usize,
     },
-    /// A list of addresses or an ApiVersions response does not fit into the buffer `RESPONSES` of the [`Memory`](super::Memory).
+    /// An ApiVersions response, an address, or the addresses of new leaders do not fit into the buffer `RESPONSES` of the [`Memory`](super::Memory).
     ResponseBufferTooSmall {
         /// The API of the response.
         api_key: ApiKey,

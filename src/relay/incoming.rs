@@ -3,14 +3,24 @@
 #![expect(clippy::arithmetic_side_effects, reason = "the length of a frame has 31 bits")]
 
 use super::error::{Peer, RelayError};
+use super::last_send::LastSend;
 use crate::frame::{self, FrameKind, PREFIX};
 use crate::window::Window;
 
 /// The received bytes of one direction.
 pub(super) struct Incoming<'m> {
     pub(super) window: Window<'m>,
+    pub(super) last_send: LastSend,
     peer: Peer,
     is_closed: bool,
+}
+
+/// How far a frame has come.
+pub(super) enum Progress {
+    /// The bytes of `last_send` come next.
+    Send,
+    NeedsBytes,
+    End,
 }
 
 /// The part of a frame that has arrived. The window has not released any of it.
@@ -25,13 +35,26 @@ pub(super) struct FrameStart<'w> {
 
 impl<'m> Incoming<'m> {
     pub(super) const fn new(peer: Peer, memory: &'m mut [u8]) -> Self {
-        Incoming { window: Window::new(memory), peer, is_closed: false }
+        Incoming { window: Window::new(memory), last_send: LastSend::NONE, peer, is_closed: false }
+    }
+
+    /// Forgets the connection.
+    pub(super) fn reset(&mut self) {
+        self.window.consume(usize::MAX);
+        self.last_send = LastSend::NONE;
+        self.is_closed = false;
+    }
+
+    /// The free memory. It leaves out the bytes that the user may still hand back.
+    pub(super) fn space(&mut self) -> &mut [u8] {
+        self.window.space_keeping(self.last_send.len_in_window())
     }
 
     /// Reports the result of a read into the window's space.
     pub(super) fn filled(&mut self, len: usize) {
         self.window.filled(len);
-        self.is_closed |= len == 0;
+        // A read into no space says nothing about the connection.
+        self.is_closed |= len == 0 && !self.space().is_empty();
     }
 
     /// Returns the start of the next frame, once its length has arrived.
@@ -56,13 +79,20 @@ impl<'m> Incoming<'m> {
         if self.is_closed { Err(RelayError::Truncated(self.peer)) } else { Ok(()) }
     }
 
-    /// Takes up to `left` received bytes, and subtracts their number from `left`. Returns `None` if none have arrived.
-    pub(super) fn pass(&mut self, left: &mut usize) -> Result<Option<&[u8]>, RelayError> {
-        let len = self.window.unread().len().min(*left);
-        if len == 0 {
-            return self.check_open().map(|()| None);
+    /// Makes the received bytes of a frame with `left` more bytes the next `Send`, and subtracts their number from `left`.
+    pub(super) fn pass(&mut self, left: &mut usize) -> Progress {
+        if *left == 0 {
+            return Progress::End;
         }
+        let len = self.window.take(*left).len();
         *left -= len;
-        Ok(Some(self.window.take(len)))
+        self.last_send = LastSend::unchanged(len);
+        if len == 0 { Progress::NeedsBytes } else { Progress::Send }
+    }
+
+    /// Drops the received bytes of a frame with `left` more bytes, and subtracts their number from `left`.
+    pub(super) fn discard(&mut self, left: &mut usize) -> Progress {
+        *left -= self.window.take(*left).len();
+        if *left == 0 { Progress::End } else { Progress::NeedsBytes }
     }
 }

@@ -1,28 +1,37 @@
 //! The buffers of a relay.
 
-/// The buffers of one connection. With the default sizes, they and the relay's state take less than 32 KiB.
+/// The buffers of one connection, and the number of its requests that may be in flight. With the defaults, a relay takes less than 32 KiB
+/// of RAM on a microcontroller, including its state and its stack.
 ///
 /// No buffer limits the size of a message. Only these parts have to fit:
 ///
 /// | buffer | bytes by default | has to hold | otherwise |
 /// |---|--:|---|---|
 /// | `REQUESTS` | 3,072 | the header and the transactional ID of a Produce request | [`RequestBufferTooSmall`](super::RelayError::RequestBufferTooSmall) |
-/// | `RESPONSES`, which exists twice | 10,240 | an ApiVersions response; a list of addresses, before and after the change | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
+/// | `RESPONSES`, which exists twice | 8,192 | an ApiVersions response, which has up to 900 bytes from Kafka 4.4; the addresses of new leaders | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
 /// | `OBSERVER` | 4,160 | a partition with its error messages, or with its committed offset's metadata of 4,096 bytes | [`Report::Missed`](super::Report::Missed) |
 ///
-/// An address takes about 16 bytes plus its host. A FindCoordinator response has an address and the group ID for each group that an admin
-/// tool asks about, so the default has room for 100 to 200 groups. Whatever the sizes, a group ID of more than 255 bytes in an OffsetFetch
-/// causes `Report::Missed`.
+/// `IN_FLIGHT` requests may wait for their responses, and each takes 9 bytes in the [`RequestsInFlight`](super::RequestsInFlight).
+/// librdkafka sends one request for each partition without waiting, so a lower number slows it down if the broker is distant.
+///
+/// An address takes about 16 bytes plus its host, so the default has room for about 140 brokers with hosts of 40 bytes. Any longer list,
+/// such as the coordinators of 1,000 groups, passes with up to 254 bytes of [padding](crate::rewrite::PaddedRewrite) for each address.
 ///
 /// Produce, Fetch, ShareFetch and ShareAcknowledge responses can end with the addresses of new leaders. If the changed addresses do not
 /// fit, they are left out, and the client asks for them with a Metadata request.
 ///
-/// Larger buffers also save system calls:
+/// ```
+/// use kafka_view::relay::Memory;
 ///
+/// let for_a_device = Memory::<256, 1024, 256, 16>::with_sizes();
+/// let with_fewer_system_calls = Memory::<65_536, 65_536>::with_sizes();
 /// ```
-/// let memory = kafka_view::relay::Memory::<65_536, 65_536>::with_sizes();
-/// ```
-pub struct Memory<const REQUESTS: usize = 3072, const RESPONSES: usize = 10_240, const OBSERVER: usize = 4160> {
+pub struct Memory<
+    const REQUESTS: usize = 3072,
+    const RESPONSES: usize = 8192,
+    const OBSERVER: usize = 4160,
+    const IN_FLIGHT: usize = 256,
+> {
     pub(super) requests: [u8; REQUESTS],
     pub(super) responses: [u8; RESPONSES],
     /// The part of a response that has new addresses or versions.
@@ -44,8 +53,10 @@ impl Default for Memory {
     }
 }
 
-impl<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize> Memory<REQUESTS, RESPONSES, OBSERVER> {
-    /// Creates buffers of the sizes in the type. A size below 64 does not compile.
+impl<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize, const IN_FLIGHT: usize>
+    Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>
+{
+    /// Creates buffers of the sizes in the type. A buffer below 64 bytes does not compile.
     #[must_use]
     pub const fn with_sizes() -> Self {
         const { assert!(REQUESTS >= 64 && RESPONSES >= 64 && OBSERVER >= 64, "each buffer needs at least 64 bytes") };
@@ -54,6 +65,7 @@ impl<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize> Memor
 }
 
 show!(
-    [const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize] Memory<REQUESTS, RESPONSES, OBSERVER>,
+    [const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize, const IN_FLIGHT: usize]
+    Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
     |memory| { requests: memory.requests.len(), responses: memory.responses.len(), observer: memory.observer.len() }
 );

@@ -1,84 +1,109 @@
-//! Reads responses while they pass, and turns their events into reports.
+//! Reads messages while they pass, and turns their events into reports.
 //!
-//! It reads the pieces that the client receives. It has its own window, because `ChunkedRewrite` consumes the other one.
+//! It reads the original bytes once they have left the relay's window. So it has a window of its own, and never holds up a message.
 
+mod acknowledgements;
 mod metadata;
 mod offset_fetch;
+mod requests;
+mod responses;
+mod share_acknowledge;
 mod share_fetch;
 mod stream;
 
-use super::report::{MissCause, Report};
-use super::requests_in_flight::Name;
-use crate::window::Window;
-use crate::{ApiKey, frame};
-use metadata::Metadata;
-use offset_fetch::OffsetFetch;
-use share_fetch::ShareFetch;
-use stream::{Observe, Stream};
+pub use requests::{ObservesRequests, RequestObserver};
+pub(super) use responses::ResponseBody;
 
-pub(super) struct Observer<'m> {
+use super::name::Name;
+use super::report::{MissCause, Observer, Report};
+use crate::window::Window;
+use crate::{ApiKey, DecodeError, Str};
+use stream::{Reports, copy_some};
+
+/// Follows the messages of one direction.
+pub(super) struct Observation<'m, B> {
     window: Window<'m>,
     api_key: ApiKey,
-    state: State,
+    version: i16,
+    /// The group that the next reports concern.
+    group_id: Option<Name>,
+    state: State<B>,
 }
 
-#[expect(clippy::large_enum_variant, reason = "there is no heap to put a large one on")]
-enum State {
-    /// There is nothing to report, up to the next response.
+enum State<B> {
+    /// There is nothing to report, up to the next message.
     Idle,
-    /// The first piece comes next. It has the whole header, and the new length of the frame.
-    Start {
-        version: i16,
-        group_id: Option<Name>,
-    },
-    ShareFetch(Stream<ShareFetch>),
-    OffsetFetch(Stream<OffsetFetch>),
-    Metadata(Stream<Metadata>),
+    /// The frame's length and the header come next.
+    Header,
+    Body(B),
 }
 
-impl<'m> Observer<'m> {
+/// The body of any message that has reports in one direction.
+pub(super) trait Body: Sized {
+    const APIS: &'static [ApiKey];
+
+    /// Reads the start of a frame. Returns the position and the length of the body.
+    fn find(start: &[u8], api_key: ApiKey, version: i16) -> Result<(usize, usize), DecodeError>;
+
+    fn new(api_key: ApiKey, version: i16, len: usize, has_group: bool) -> Result<Self, MissCause>;
+
+    /// Reports all events that this piece completes.
+    fn read(&mut self, piece: &[u8], window: &mut Window<'_>, reports: &mut Reports<'_>) -> Result<(), MissCause>;
+}
+
+impl<'m, B: Body> Observation<'m, B> {
     pub(super) const fn new(memory: &'m mut [u8]) -> Self {
-        Observer { window: Window::new(memory), api_key: ApiKey::METADATA, state: State::Idle }
+        let window = Window::new(memory);
+        Observation { window, api_key: ApiKey::METADATA, version: 0, group_id: None, state: State::Idle }
     }
 
-    /// Starts on a response. `group_id` comes from its request.
-    pub(super) fn begin(&mut self, api_key: ApiKey, version: i16, group_id: Option<Name>) {
+    /// Starts on a message. `group_id` comes from the request.
+    pub(super) fn begin(&mut self, api_key: ApiKey, version: i16, group_id: Option<Str<'_>>) {
         self.window.consume(usize::MAX);
         self.api_key = api_key;
-        self.state = State::Start { version, group_id };
+        self.version = version;
+        self.state = if B::APIS.contains(&api_key) { State::Header } else { State::Idle };
+        self.group_id = None;
+        if let Some(group_id) = group_id {
+            self.group_id.insert(Name::EMPTY).set(group_id);
+        }
     }
 
-    /// Reads the next piece of the response.
+    /// Reads the next piece of the frame.
     #[inline] // see "Programs compile their own decoders" in docs/contributing/architecture.md
-    pub(super) fn read(&mut self, piece: &[u8], observe: Observe<'_>) {
-        if let Err(cause) = self.try_read(piece, observe) {
-            self.state = State::Idle;
-            observe(Report::Missed { api_key: self.api_key, cause });
-        }
+    pub(super) fn read(&mut self, piece: &[u8], observer: &mut dyn Observer) {
+        let Err(cause) = self.try_read(piece, observer) else { return };
+        self.state = State::Idle;
+        // The rest of an OffsetFetch response may concern other groups.
+        let group_id = self.group_id.as_ref().filter(|_| self.api_key != ApiKey::OFFSET_FETCH);
+        observer.observe(group_id.map(Name::as_str), Report::Missed { api_key: self.api_key, cause });
     }
 
     #[inline]
-    fn try_read(&mut self, mut piece: &[u8], observe: Observe<'_>) -> Result<(), MissCause> {
-        if let State::Start { version, group_id } = &mut self.state {
-            let version = *version;
-            let preamble = frame::response_preamble(piece, self.api_key, version, usize::MAX);
-            let preamble = preamble.map_err(MissCause::Invalid)?;
-            let len = preamble.body_len;
-            piece = piece.get(preamble.size..).unwrap_or_default();
-            self.state = match self.api_key {
-                ApiKey::SHARE_FETCH => State::ShareFetch(Stream::new(ShareFetch::default(), len, version)?),
-                ApiKey::OFFSET_FETCH => {
-                    State::OffsetFetch(Stream::new(OffsetFetch::new(version, group_id.take())?, len, version)?)
-                }
-                ApiKey::METADATA => State::Metadata(Stream::new(Metadata, len, version)?),
-                _ => State::Idle,
-            };
+    fn try_read(&mut self, mut piece: &[u8], observer: &mut dyn Observer) -> Result<(), MissCause> {
+        while let State::Header = self.state
+            && !piece.is_empty()
+        {
+            piece = copy_some(piece, &mut self.window);
+            self.read_header()?;
         }
-        match &mut self.state {
-            State::Idle | State::Start { .. } => Ok(()),
-            State::ShareFetch(stream) => stream.read(piece, &mut self.window, observe),
-            State::OffsetFetch(stream) => stream.read(piece, &mut self.window, observe),
-            State::Metadata(stream) => stream.read(piece, &mut self.window, observe),
+        let State::Body(body) = &mut self.state else { return Ok(()) };
+        body.read(piece, &mut self.window, &mut Reports { group_id: &mut self.group_id, observer })
+    }
+
+    /// Moves on to the body, if the window has the whole header.
+    #[cfg_attr(kafka_view_small, inline(never))] // Otherwise, its stack frame adds to those of the decoders.
+    fn read_header(&mut self) -> Result<(), MissCause> {
+        let size = self.window.capacity();
+        match B::find(self.window.unread(), self.api_key, self.version) {
+            Ok((start, len)) => {
+                self.window.consume(start);
+                self.state = State::Body(B::new(self.api_key, self.version, len, self.group_id.is_some())?);
+                Ok(())
+            }
+            Err(error) if !error.is_incomplete() => Err(MissCause::Invalid(error)),
+            Err(_) if self.window.unread().len() == size => Err(MissCause::ObserverBufferTooSmall { size }),
+            Err(_) => Ok(()),
         }
     }
 }

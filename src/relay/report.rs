@@ -1,12 +1,51 @@
 //! What a relay tells its observer.
 
 use crate::messages::offset_fetch::CommittedOffset;
-use crate::messages::share_fetch::AcquiredRecordsView;
+use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView};
 use crate::{ApiKey, DecodeError, ErrorCode, Str, Uuid};
 
-/// Something that a relay has seen in a ShareFetch, OffsetFetch or Metadata response. Reports come in wire order.
+/// Receives the [`Report`]s of a relay, each with its group. Any `FnMut(Report<'_>)` is an observer that ignores the group.
 ///
-/// Observing never changes or stops the traffic.
+/// ```
+/// use kafka_view::Str;
+/// use kafka_view::relay::{Observer, Report};
+///
+/// struct Log;
+///
+/// impl Observer for Log {
+///     fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>) {
+///         println!("{}: {report:?}", group_id.unwrap_or_default());
+///     }
+/// }
+/// ```
+///
+/// # Groups
+///
+/// The responses to ShareFetch, ShareAcknowledge, and OffsetFetch up to version 7 do not name their group. So the relay remembers the
+/// group ID of these requests, but only one at a time. Such a request for another group [waits](super::RequestStep::Wait), before its
+/// first byte is sent, until the earlier ones are answered. Observing delays traffic in no other way, and never changes it.
+///
+/// The relay cannot remember an ID that is null, exceeds 255 bytes, or does not fit into the buffer `REQUESTS` together with the
+/// request's header. Such a request never waits for another group. Its share reports come with the group `None`, and the response to
+/// such an OffsetFetch is [`Missed`](Report::Missed).
+pub trait Observer {
+    /// Receives a report before the end of its message is sent. The message waits meanwhile, so this should not block.
+    ///
+    /// `group_id` is also `None` for the reports of Metadata, and for a `Missed` OffsetFetch.
+    fn observe(&mut self, group_id: Option<Str<'_>>, report: Report<'_>);
+}
+
+impl<F: FnMut(Report<'_>)> Observer for F {
+    #[inline]
+    fn observe(&mut self, _: Option<Str<'_>>, report: Report<'_>) {
+        self(report);
+    }
+}
+
+/// Something that a relay has seen in a message. The reports of one direction come in wire order.
+///
+/// The [observer of requests](super::Relay::observe_requests) gets [`Acknowledged`](Self::Acknowledged), and the observer of responses
+/// gets the others. Both can get [`Missed`](Self::Missed).
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -20,6 +59,22 @@ pub enum Report<'a> {
         /// The offsets and their delivery count.
         range: AcquiredRecordsView<'a>,
     },
+    /// A ShareFetch or ShareAcknowledge request acknowledges a range of offsets.
+    ///
+    /// The broker has not seen the request yet. It may still refuse the acknowledgement, which is reported as
+    /// [`AcknowledgementFailed`](Self::AcknowledgementFailed), [`ShareFetchFailed`](Self::ShareFetchFailed) or
+    /// [`ShareAcknowledgeFailed`](Self::ShareAcknowledgeFailed).
+    ///
+    /// A batch with one type for each offset gives one report for each run of equal types. A batch gives no report if its offsets are
+    /// negative or reversed, or do not match the number of its types.
+    Acknowledged {
+        /// The topic ID.
+        topic_id: Uuid,
+        /// The partition index.
+        partition_index: i32,
+        /// The offsets and their type.
+        range: AcknowledgedRange,
+    },
     /// A ShareFetch could not fetch from a partition.
     FetchFailed {
         /// The topic ID.
@@ -29,7 +84,7 @@ pub enum Report<'a> {
         /// The error.
         code: ErrorCode,
     },
-    /// The acknowledgements that a ShareFetch carried for a partition have failed.
+    /// The acknowledgements that a ShareFetch or ShareAcknowledge request carried for a partition have failed.
     AcknowledgementFailed {
         /// The topic ID.
         topic_id: Uuid,
@@ -38,8 +93,13 @@ pub enum Report<'a> {
         /// The error.
         code: ErrorCode,
     },
-    /// A ShareFetch has failed as a whole.
+    /// A ShareFetch has failed as a whole, and so have its acknowledgements.
     ShareFetchFailed {
+        /// The error.
+        code: ErrorCode,
+    },
+    /// A ShareAcknowledge has failed as a whole.
+    ShareAcknowledgeFailed {
         /// The error.
         code: ErrorCode,
     },
@@ -50,7 +110,8 @@ pub enum Report<'a> {
         /// The throttle time in milliseconds.
         throttle_time_ms: i32,
     },
-    /// A partition of an OffsetFetch response. It has a `group_id` in every version.
+    /// A client has fetched a partition's committed offset with OffsetFetch. It has a `group_id` in every version. The commits
+    /// themselves are not reported.
     Committed(CommittedOffset<'a>),
     /// An OffsetFetch has failed for a group. This voids the response's earlier reports for that group, but Kafka sends no
     /// partitions in that case.
@@ -67,21 +128,43 @@ pub enum Report<'a> {
         /// The topic ID; `None` up to version 9, or if the broker does not know the requested name.
         topic_id: Option<Uuid>,
     },
-    /// The rest of a response passes without reports.
+    /// The rest of a message passes without reports.
     Missed {
-        /// The API of the response.
+        /// The API of the message.
         api_key: ApiKey,
         /// The reason.
         cause: MissCause,
     },
 }
 
-/// Why an observer has [missed](Report::Missed) the rest of a response.
+/// A range of offsets that a member has [acknowledged](Report::Acknowledged) with one type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct AcknowledgedRange {
+    /// The first offset, which is not negative.
+    pub first_offset: i64,
+    /// The last offset, inclusive. It is not below the first one.
+    pub last_offset: i64,
+    /// How the records have ended, or that their locks are renewed.
+    pub acknowledge_type: AcknowledgeType,
+}
+
+impl AcknowledgedRange {
+    /// The number of offsets in the range.
+    #[must_use]
+    #[inline]
+    pub const fn offset_count(&self) -> u64 {
+        self.last_offset.abs_diff(self.first_offset).saturating_add(1)
+    }
+}
+
+/// Why an observer has [missed](Report::Missed) the rest of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum MissCause {
-    /// A value is too large for the buffer `OBSERVER` of the [`Memory`](super::Memory).
+    /// A value is too large for the buffer `OBSERVER` of the [`Memory`](super::Memory), or for that of the
+    /// [observer of requests](super::Relay::observe_requests).
     ObserverBufferTooSmall {
         /// The size of the buffer in bytes.
         size: usize,
@@ -89,6 +172,6 @@ pub enum MissCause {
     /// A group ID or a topic name in an OffsetFetch request or response has more than 255 bytes, or the request's header and group ID
     /// do not fit into the buffer `REQUESTS`.
     NameTooLong,
-    /// The response is invalid. The offset counts from the start of its body.
+    /// The message is invalid. The offset counts from the start of its body, or of its frame if the header is invalid.
     Invalid(DecodeError),
 }

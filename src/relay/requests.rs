@@ -3,27 +3,29 @@
 #![expect(clippy::arithmetic_side_effects, reason = "the masked start is a part of its frame")]
 
 use super::error::{Peer, RelayError};
-use super::incoming::{FrameStart, Incoming};
-use super::requests_in_flight::{Name, RequestsInFlight, copy_name};
-use crate::error::DecodeError;
+use super::incoming::{Incoming, Progress};
+use super::last_send::LastSend;
+use super::observer::ObservesRequests;
+use super::requests_in_flight::{RequestsInFlight, group_of};
+use crate::ApiKey;
 use crate::frame::PREFIX;
 use crate::in_flight::{CorrelationError, Sent, gets_response};
 use crate::messages::header::{RequestHeaderView, RequestPreamble};
-use crate::messages::offset_fetch::OffsetFetchRequestView;
 use crate::rewrite::mask_api_versions;
-use crate::schema::{ChunkedSelect, Entity, Value};
-use crate::{ApiKey, Decode};
 use core::ops::DerefMut;
 
-/// The start of a ClientHello. Its next bytes can look like a valid request.
-const TLS_HANDSHAKE: [u8; 3] = [0x16, 3, 1];
+/// The start of a ClientHello in every version of TLS. As the length of a frame, it would mean over 350 MiB.
+const TLS_HANDSHAKE: [u8; 2] = [0x16, 3];
 
 /// The half of a [`Relay`](super::Relay) that forwards requests from the client to the broker. It does no I/O itself.
-pub struct Requests<'m> {
+///
+/// `R` is a [`RequestObserver`](super::RequestObserver), or `()` for none.
+pub struct Requests<'m, R = ()> {
     client: Incoming<'m>,
     state: State,
     /// The bytes that replace the start of an ApiVersions request in an unknown version.
     masked_start: [u8; 8],
+    observer: R,
 }
 
 #[derive(Clone, Copy)]
@@ -32,8 +34,10 @@ enum State {
     BetweenFrames,
     /// The masked start comes next, and then `left` unchanged bytes.
     Masking { left: usize },
-    /// The frame has `left` more bytes.
+    /// The request has `left` more bytes.
     Passing { left: usize },
+    /// A SASL token has `left` more bytes.
+    Token { left: usize },
 }
 
 /// What to do next for [`Requests`].
@@ -42,11 +46,13 @@ enum State {
 pub enum RequestStep<'r> {
     /// Read from the client into [`space`](Requests::space), and call [`filled`](Requests::filled).
     Receive,
-    /// Write all of these bytes to the broker.
+    /// Write these bytes to the broker. If the socket takes only a part, [hand back](Requests::unsent) the rest.
     Send(&'r [u8]),
     /// A request has ended. Flush the connection to the broker.
     Flush,
-    /// Too many requests are in flight. Wait until the other half returns [`Flush`](super::ResponseStep::Flush) or ends.
+    /// The next request has to wait for a response, because too many requests are in flight, or [one for another
+    /// group](super::Observer#groups). Call `next` again once the other half has returned [`Flush`](super::ResponseStep::Flush), and
+    /// stop if that half ends.
     Wait,
     /// The client has closed its connection, and all of its requests were sent. Shut down writing to the broker, and let the other half
     /// forward the remaining responses. Closing the broker's socket at once could lose requests.
@@ -55,16 +61,29 @@ pub enum RequestStep<'r> {
 
 impl<'m> Requests<'m> {
     pub(super) const fn new(memory: &'m mut [u8]) -> Self {
-        Requests { client: Incoming::new(Peer::Client, memory), state: State::BetweenFrames, masked_start: [0; 8] }
+        let client = Incoming::new(Peer::Client, memory);
+        Requests { client, state: State::BetweenFrames, masked_start: [0; 8], observer: () }
+    }
+
+    pub(super) const fn with_observer<R>(self, observer: R) -> Requests<'m, R> {
+        let Requests { client, state, masked_start, observer: () } = self;
+        Requests { client, state, masked_start, observer }
+    }
+}
+
+impl<R: ObservesRequests> Requests<'_, R> {
+    pub(super) fn reset(&mut self) {
+        self.client.reset();
+        self.state = State::BetweenFrames;
     }
 
     /// Returns the next step. At the start of a request, it calls `lock` to get at the shared table.
     ///
     /// # Errors
     /// A [`RelayError`] that concerns the client.
-    pub fn next<G>(&mut self, lock: impl FnOnce() -> G) -> Result<RequestStep<'_>, RelayError>
+    pub fn next<G, const IN_FLIGHT: usize>(&mut self, lock: impl FnOnce() -> G) -> Result<RequestStep<'_>, RelayError>
     where
-        G: DerefMut<Target = RequestsInFlight>,
+        G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
     {
         if self.can_begin()? {
             self.begin(&mut lock())?;
@@ -74,13 +93,20 @@ impl<'m> Requests<'m> {
 
     /// The memory for the client's next bytes. It is not empty after [`Receive`](RequestStep::Receive).
     pub fn space(&mut self) -> &mut [u8] {
-        self.client.window.space()
+        self.client.space()
     }
 
-    /// Reports that the first `len` bytes of the [space](Self::space) were received. As with `read`, 0 means that the client has
-    /// closed the connection.
+    /// Reports that the first `len` bytes of the [space](Self::space) were received.
+    ///
+    /// As with `read`, 0 means that the client has closed the connection. If a non-blocking socket has no bytes yet, do not call this.
     pub fn filled(&mut self, len: usize) {
         self.client.filled(len);
+    }
+
+    /// Hands back the last `len` bytes of the latest [`Send`](RequestStep::Send), because the socket did not take them. They are the
+    /// next step. Without this call, all bytes count as written.
+    pub fn unsent(&mut self, len: usize) {
+        self.client.last_send.hand_back(len);
     }
 
     /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it.
@@ -94,13 +120,17 @@ impl<'m> Requests<'m> {
         Ok(start.is_ready || RequestHeaderView::preamble(start.content).is_ok_and(|request| !is_supported(request)))
     }
 
-    /// Enters the next frame into the table. Returns `false` if the table is full.
-    pub(super) fn begin(&mut self, in_flight: &mut RequestsInFlight) -> Result<bool, RelayError> {
+    /// Enters the next frame into the table. Returns `false` if the frame has to wait.
+    pub(super) fn begin<const IN_FLIGHT: usize>(
+        &mut self,
+        in_flight: &mut RequestsInFlight<IN_FLIGHT>,
+    ) -> Result<bool, RelayError> {
         let Some(start) = self.client.frame_start()? else { return Ok(false) };
-        let request = match in_flight.table.request_with(start.content, single_group_id(&start)) {
+        let group_id = group_of(start.content);
+        let request = match in_flight.request(start.content, group_id) {
             Ok(Sent::Request(request) | Sent::OneWay(request)) => request,
             Ok(Sent::Token) => {
-                self.state = State::Passing { left: start.size };
+                self.state = State::Token { left: start.size };
                 return Ok(true);
             }
             Err(CorrelationError::Full) => return Ok(false),
@@ -115,6 +145,7 @@ impl<'m> Requests<'m> {
             let size = self.client.window.capacity();
             return Err(if is_cut { RelayError::RequestBufferTooSmall { size } } else { RelayError::InvalidRequest });
         }
+        self.observer.begin(request, group_id);
         self.state = match mask_api_versions(self.client.window.unread()) {
             Some(masked_start) => {
                 self.masked_start = masked_start;
@@ -130,19 +161,37 @@ impl<'m> Requests<'m> {
         if self.can_begin()? {
             return Ok(RequestStep::Wait);
         }
+        let progress = if self.client.last_send.keep_unsent() { Progress::Send } else { self.advance() };
+        Ok(match progress {
+            Progress::Send => RequestStep::Send(self.client.last_send.bytes(&self.client.window, &self.masked_start)),
+            Progress::NeedsBytes if matches!(self.state, State::BetweenFrames) && self.client.has_ended() => {
+                RequestStep::Closed
+            }
+            Progress::NeedsBytes => self.client.check_open().map(|()| RequestStep::Receive)?,
+            Progress::End => {
+                self.state = State::BetweenFrames;
+                RequestStep::Flush
+            }
+        })
+    }
+
+    fn advance(&mut self) -> Progress {
         match &mut self.state {
-            State::BetweenFrames if self.client.has_ended() => Ok(RequestStep::Closed),
-            State::BetweenFrames => self.client.check_open().map(|()| RequestStep::Receive),
+            State::BetweenFrames => Progress::NeedsBytes,
             State::Masking { left } => {
                 self.state = State::Passing { left: *left };
                 self.client.window.consume(self.masked_start.len());
-                Ok(RequestStep::Send(&self.masked_start))
+                self.client.last_send = LastSend::changed(self.masked_start.len());
+                Progress::Send
             }
-            State::Passing { left: 0 } => {
-                self.state = State::BetweenFrames;
-                Ok(RequestStep::Flush)
+            State::Passing { left } => {
+                let progress = self.client.pass(left);
+                if let Progress::Send = progress {
+                    self.observer.read(self.client.last_send.bytes(&self.client.window, &[]));
+                }
+                progress
             }
-            State::Passing { left } => Ok(self.client.pass(left)?.map_or(RequestStep::Receive, RequestStep::Send)),
+            State::Token { left } => self.client.pass(left),
         }
     }
 }
@@ -154,25 +203,5 @@ fn is_supported(request: RequestPreamble) -> bool {
     request.api_key == ApiKey::API_VERSIONS || request.api_key.has_version(request.api_version)
 }
 
-/// The group ID of an OffsetFetch request up to version 7. `None` for other frames, and if the ID is too long.
-fn single_group_id(start: &FrameStart<'_>) -> Option<Name> {
-    let request = RequestHeaderView::preamble(start.content).ok()?;
-    if request.api_key != ApiKey::OFFSET_FETCH || request.api_version > 7 {
-        return None;
-    }
-    let (_, body) = RequestHeaderView::split(start.content).ok()?;
-    let body_len = start.size - PREFIX - (start.content.len() - body.len());
-    let schema = OffsetFetchRequestView::SCHEMA;
-    let mut select = ChunkedSelect::new(schema, body_len, request.api_version, &[Entity::GroupId]).ok()?;
-    let mut group_id = None;
-    let result = select.read::<DecodeError>(body, body_len, |field| {
-        if let Value::String(id) = field.value {
-            group_id = copy_name(id);
-        }
-        Ok(())
-    });
-    result.ok().and(group_id)
-}
-
-show!(Requests<'_>, |requests| { window: requests.client.window });
+show!([R] Requests<'_, R>, |requests| { window: requests.client.window });
 show_step!(RequestStep: Receive, Flush, Wait, Closed);

@@ -1,29 +1,29 @@
 //! The direction from the broker to the client.
 
+use super::addresses::{AddressRewrite, replace_address};
 use super::error::{Peer, RelayError};
-use super::incoming::Incoming;
-use super::observer::Observer;
-use super::report::Report;
+use super::incoming::{Incoming, Progress};
+use super::last_send::LastSend;
+use super::observer::{Observation, ResponseBody};
+use super::report::Observer;
 use super::requests_in_flight::RequestsInFlight;
 use crate::ApiKey;
 use crate::frame::PREFIX;
-use crate::in_flight::Received;
-use crate::rewrite::{Address, ChunkedRewrite, Field, Piece, RewriteError, Rewriter, narrow_api_versions};
-use crate::schema::Entity;
+use crate::in_flight::{CorrelationError, Received};
+use crate::rewrite::{Address, Field, RewriteError, narrow_api_versions};
 use core::ops::DerefMut;
 
-/// The address of a broker that the gateway does not serve. The name is reserved, and never resolves (RFC 6761).
-const UNREACHABLE: (&str, u16) = ("invalid", 0);
-
 /// The half of a [`Relay`](super::Relay) that forwards responses from the broker to the client. It does no I/O itself.
+///
+/// `A` and `O` are the closure `advertise` and the [`Observer`].
 pub struct Responses<'m, A, O> {
     broker: Incoming<'m>,
     /// The memory for a changed piece.
     changed: &'m mut [u8],
     state: State,
-    observer: Observer<'m>,
+    observation: Observation<'m, ResponseBody>,
     advertise: A,
-    observe: O,
+    observer: O,
 }
 
 #[expect(clippy::large_enum_variant, reason = "there is no heap to put a large one on")]
@@ -33,9 +33,11 @@ enum State {
     /// A narrowed ApiVersions response of `len` bytes comes next.
     Narrowed { len: usize },
     /// Any other response passes, with new addresses.
-    Rewriting { api_key: ApiKey, rewrite: ChunkedRewrite },
+    Rewriting { api_key: ApiKey, rewrite: AddressRewrite },
     /// The frame has `left` more bytes, which pass unchanged.
     Passing { left: usize },
+    /// The answer to a Produce request with `acks` 0 has `left` more bytes, which the client must not get.
+    Dropping { left: usize },
 }
 
 /// What to do next for [`Responses`].
@@ -44,7 +46,7 @@ enum State {
 pub enum ResponseStep<'r> {
     /// Read from the broker into [`space`](Responses::space), and call [`filled`](Responses::filled).
     Receive,
-    /// Write all of these bytes to the client.
+    /// Write these bytes to the client. If the socket takes only a part, [hand back](Responses::unsent) the rest.
     Send(&'r [u8]),
     /// A response has ended. Flush the connection to the client, and wake the other half if it [waits](super::RequestStep::Wait).
     Flush,
@@ -52,36 +54,43 @@ pub enum ResponseStep<'r> {
     Closed,
 }
 
-impl<'m, A, H, O> Responses<'m, A, O>
-where
-    A: FnMut(Address<'_>) -> Option<(H, u16)>,
-    H: AsRef<str>,
-    O: FnMut(Report<'_>),
-{
-    pub(super) fn new(
+impl<'m, A, O> Responses<'m, A, O> {
+    pub(super) const fn new(
         memory: &'m mut [u8],
         changed: &'m mut [u8],
-        observer: &'m mut [u8],
+        observer_memory: &'m mut [u8],
         advertise: A,
-        observe: O,
+        observer: O,
     ) -> Self {
         Responses {
             broker: Incoming::new(Peer::Broker, memory),
             changed,
             state: State::BetweenFrames,
-            observer: Observer::new(observer),
+            observation: Observation::new(observer_memory),
             advertise,
-            observe,
+            observer,
         }
     }
 
+    pub(super) fn reset(&mut self) {
+        self.broker.reset();
+        self.state = State::BetweenFrames;
+    }
+}
+
+impl<A, H, O> Responses<'_, A, O>
+where
+    A: FnMut(Address<'_>) -> Option<(H, u16)>,
+    H: AsRef<str>,
+    O: Observer,
+{
     /// Returns the next step. At the start of a response, it calls `lock` to get at the shared table.
     ///
     /// # Errors
     /// A [`RelayError`] that concerns the broker, or an advertised address.
-    pub fn next<G>(&mut self, lock: impl FnOnce() -> G) -> Result<ResponseStep<'_>, RelayError>
+    pub fn next<G, const IN_FLIGHT: usize>(&mut self, lock: impl FnOnce() -> G) -> Result<ResponseStep<'_>, RelayError>
     where
-        G: DerefMut<Target = RequestsInFlight>,
+        G: DerefMut<Target = RequestsInFlight<IN_FLIGHT>>,
     {
         if self.can_begin()? {
             self.begin(&mut lock())?;
@@ -91,13 +100,20 @@ where
 
     /// The memory for the broker's next bytes. It is not empty after [`Receive`](ResponseStep::Receive).
     pub fn space(&mut self) -> &mut [u8] {
-        self.broker.window.space()
+        self.broker.space()
     }
 
-    /// Reports that the first `len` bytes of the [space](Self::space) were received. As with `read`, 0 means that the broker has
-    /// closed the connection.
+    /// Reports that the first `len` bytes of the [space](Self::space) were received.
+    ///
+    /// As with `read`, 0 means that the broker has closed the connection. If a non-blocking socket has no bytes yet, do not call this.
     pub fn filled(&mut self, len: usize) {
         self.broker.filled(len);
+    }
+
+    /// Hands back the last `len` bytes of the latest [`Send`](ResponseStep::Send), because the socket did not take them. They are
+    /// the next step. Without this call, all bytes count as written.
+    pub fn unsent(&mut self, len: usize) {
+        self.broker.last_send.hand_back(len);
     }
 
     /// Whether enough of the next frame has arrived to [`begin`](Self::begin) it.
@@ -107,13 +123,23 @@ where
     }
 
     /// Matches the next frame to its request. It calls none of the user's closures, because the table may be locked.
-    pub(super) fn begin(&mut self, in_flight: &mut RequestsInFlight) -> Result<(), RelayError> {
+    #[cfg_attr(kafka_view_small, inline(never))] // Otherwise, its stack frame adds to those of the rewriters.
+    pub(super) fn begin<const IN_FLIGHT: usize>(
+        &mut self,
+        in_flight: &mut RequestsInFlight<IN_FLIGHT>,
+    ) -> Result<(), RelayError> {
         let Some(start) = self.broker.frame_start()? else { return Ok(()) };
-        let received = in_flight.table.response(start.content);
-        let Received::Response(response) = received.map_err(|error| RelayError::Correlation(Peer::Broker, error))?
-        else {
-            self.state = State::Passing { left: start.size };
-            return Ok(());
+        let response = match in_flight.response(start.content) {
+            Ok(Received::Response(response)) => response,
+            Ok(Received::Token) => {
+                self.state = State::Passing { left: start.size };
+                return Ok(());
+            }
+            Err(CorrelationError::UnwantedResponse(_)) => {
+                self.state = State::Dropping { left: start.size };
+                return Ok(());
+            }
+            Err(error) => return Err(RelayError::Correlation(Peer::Broker, error)),
         };
         let api_key = response.request.api_key;
         let size = self.broker.window.capacity();
@@ -128,59 +154,56 @@ where
             self.state = State::Narrowed { len };
             return Ok(());
         }
-        let rewrite = match ChunkedRewrite::response(api_key, response.version, self.broker.window.unread(), usize::MAX)
-        {
+        let rewrite = match AddressRewrite::new(api_key, response.version, self.broker.window.unread()) {
             Ok(rewrite) => rewrite,
             Err(error) if error.is_incomplete() => return Err(too_small),
             Err(error) => return Err(RelayError::Invalid(Peer::Broker, error)),
         };
         self.state = State::Rewriting { api_key, rewrite };
-        self.observer.begin(api_key, response.version, response.context);
+        self.observation.begin(api_key, response.version, response.context);
         Ok(())
     }
 
     /// Returns the next step that does not need the table.
     pub(super) fn step(&mut self) -> Result<ResponseStep<'_>, RelayError> {
+        let progress = if self.broker.last_send.keep_unsent() { Progress::Send } else { self.advance()? };
+        Ok(match progress {
+            Progress::Send => ResponseStep::Send(self.broker.last_send.bytes(&self.broker.window, self.changed)),
+            Progress::NeedsBytes if matches!(self.state, State::BetweenFrames) && self.broker.has_ended() => {
+                ResponseStep::Closed
+            }
+            Progress::NeedsBytes => self.broker.check_open().map(|()| ResponseStep::Receive)?,
+            Progress::End => {
+                self.state = State::BetweenFrames;
+                ResponseStep::Flush
+            }
+        })
+    }
+
+    fn advance(&mut self) -> Result<Progress, RelayError> {
         match &mut self.state {
-            State::BetweenFrames if self.broker.has_ended() => Ok(ResponseStep::Closed),
-            State::BetweenFrames => self.broker.check_open().map(|()| ResponseStep::Receive),
+            State::BetweenFrames => Ok(Progress::NeedsBytes),
             State::Narrowed { len } => {
-                let bytes = self.changed.get(..*len).unwrap_or_default();
+                self.broker.last_send = LastSend::changed(*len);
                 self.state = State::Passing { left: 0 };
-                Ok(ResponseStep::Send(bytes))
+                Ok(Progress::Send)
             }
             State::Rewriting { api_key, rewrite } => {
                 let size = self.broker.window.capacity();
-                let receive = self.broker.check_open().map(|()| ResponseStep::Receive);
-                let mut rewriter =
-                    Rewriter::new(Entity::ADDRESSES, |field| replace_address(field, &mut self.advertise));
-                let piece = rewrite.next(&mut rewriter, &mut self.broker.window, self.changed);
-                match piece.map_err(|error| RelayError::of_rewrite(error, *api_key, size))? {
-                    Piece::More => receive,
-                    Piece::Send(bytes) => {
-                        self.observer.read(bytes, &mut self.observe);
-                        Ok(ResponseStep::Send(bytes))
-                    }
-                    Piece::End => {
-                        self.state = State::BetweenFrames;
-                        Ok(ResponseStep::Flush)
-                    }
+                let left = rewrite.left();
+                let mut edit = |field: &mut Field<'_, '_>| replace_address(field, &mut self.advertise);
+                let progress = rewrite.advance(&mut self.broker, self.changed, &mut edit);
+                let progress = progress.map_err(|error| RelayError::of_rewrite(error, *api_key, size))?;
+                let original = self.broker.window.released(left.saturating_sub(rewrite.left()));
+                if !original.is_empty() {
+                    self.observation.read(original, &mut self.observer);
                 }
+                Ok(progress)
             }
-            State::Passing { left: 0 } => {
-                self.state = State::BetweenFrames;
-                Ok(ResponseStep::Flush)
-            }
-            State::Passing { left } => Ok(self.broker.pass(left)?.map_or(ResponseStep::Receive, ResponseStep::Send)),
+            State::Passing { left } => Ok(self.broker.pass(left)),
+            State::Dropping { left } => Ok(self.broker.discard(left)),
         }
     }
-}
-
-fn replace_address<H: AsRef<str>>(field: &mut Field<'_, '_>, advertise: impl FnOnce(Address<'_>) -> Option<(H, u16)>) {
-    let Some(address) = field.address() else { return };
-    let advertised = advertise(address);
-    let (host, port) = advertised.as_ref().map_or(UNREACHABLE, |(host, port)| (host.as_ref(), *port));
-    field.replace_address(host, port);
 }
 
 /// Turns an error's offset in the content of a frame into one in the frame.

@@ -5,7 +5,8 @@
 
 use super::Relay;
 use super::error::{Peer, RelayError};
-use super::report::Report;
+use super::observer::ObservesRequests;
+use super::report::Observer;
 use super::requests::{RequestStep, Requests};
 use super::requests_in_flight::RequestsInFlight;
 use super::responses::{ResponseStep, Responses};
@@ -31,11 +32,24 @@ pub enum RunError<C, B> {
     Relay(RelayError),
 }
 
+/// Which peers' writers are flushed after each message.
+#[derive(Clone, Copy)]
+pub(super) struct Flushes {
+    client: bool,
+    broker: bool,
+}
+
+impl Flushes {
+    pub(super) const BOTH: Self = Flushes { client: true, broker: true };
+}
+
 /// A half of the relay with its sockets.
 struct Direction<'h, H, R, W> {
     half: &'h mut H,
     from: R,
     to: W,
+    /// Whether `to` is flushed after each message.
+    flushes: bool,
 }
 
 /// What the direction from the client is doing.
@@ -47,19 +61,38 @@ enum ClientState<D> {
     Closed,
 }
 
-impl<A, H, O> Relay<'_, A, O>
+impl<A, H, O, R, const IN_FLIGHT: usize> Relay<'_, A, O, R, IN_FLIGHT>
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: FnMut(Report<'_>),
+    O: Observer,
+    R: ObservesRequests,
 {
+    /// Promises that the writer of this peer's socket sends its bytes without a `flush`, which is usual for plain TCP and not for TLS.
+    /// [`run`](Self::run) then does not flush it after each message.
+    ///
+    /// Use this with embassy-net. Its `flush` waits for the peer's ACK, so pipelined requests would get the rate of a single one.
+    #[cfg_attr(docsrs, doc(cfg(feature = "embedded-io-async")))]
+    #[must_use]
+    pub const fn unbuffered(mut self, peer: Peer) -> Self {
+        match peer {
+            Peer::Client => self.flushes.client = false,
+            Peer::Broker => self.flushes.broker = false,
+        }
+        self
+    }
+
     /// Relays until the broker closes its connection, or until the client has closed its own and all of its requests are answered.
-    /// Close both connections afterwards.
+    /// It flushes both writers before it returns `Ok`. Close both connections afterwards.
     ///
     /// `client` and `broker` are the reading and the writing half of each socket. Turn off Nagle's algorithm on both sockets, or
     /// it delays the ends of messages.
     ///
-    /// The future is `Send` if the sockets and the closures are, so `tokio::spawn` accepts it. It has no timeouts of its own.
+    /// Once the client has closed its connection, `run` flushes the broker's writer and drops it. With tokio's owned halves, that tells the
+    /// broker to close too. It does nothing for embassy-net or a split TLS stream, and `run` has no timeouts of its own. So turn on
+    /// keepalive or a timeout for the sockets, or a silent peer keeps them forever.
+    ///
+    /// The future is `Send` if the sockets and the closures are, so `tokio::spawn` accepts it.
     ///
     /// # Errors
     /// An error of a socket, or a [`RelayError`].
@@ -71,57 +104,67 @@ where
         broker: (impl Read<Error = B>, impl Write<Error = B>),
     ) -> impl Future<Output = Result<(), RunError<C, B>>> {
         async move {
-            let mut in_flight = RequestsInFlight::new();
-            let mut requests = Direction { half: &mut self.requests, from: client.0, to: broker.1 };
-            let mut responses = Direction { half: &mut self.responses, from: broker.0, to: client.1 };
-            let mut next_request = pin!(forward_request(&mut requests));
-            let mut next_response = pin!(forward_response(&mut responses));
-            let mut client = ClientState::Forwarding;
-            let mut is_in_response = false;
-            poll_fn(|context| {
-                // The responses come first, because they make room for requests.
-                while let Poll::Ready(responses) = next_response.as_mut().poll(context)? {
-                    let Some(responses) = responses else { return Poll::Ready(Ok(())) };
-                    is_in_response = responses.half.can_begin()?;
-                    if is_in_response {
-                        responses.half.begin(&mut in_flight)?;
-                    }
-                    next_response.set(forward_response(responses));
-                }
-                loop {
-                    match mem::replace(&mut client, ClientState::Forwarding) {
-                        ClientState::Forwarding => {
-                            let requests = ready!(next_request.as_mut().poll(context))?;
-                            client = requests.map_or(ClientState::Closed, ClientState::Waiting);
+            let Relay { requests, responses, flushes } = &mut self;
+            let mut requests =
+                Direction { half: requests, from: client.0, to: Some(broker.1), flushes: flushes.broker };
+            let mut responses = Direction { half: responses, from: broker.0, to: client.1, flushes: flushes.client };
+            {
+                let mut in_flight = const { RequestsInFlight::<IN_FLIGHT>::new() };
+                let mut next_request = pin!(forward_request(&mut requests));
+                let mut next_response = pin!(forward_response(&mut responses));
+                let mut client = ClientState::Forwarding;
+                let mut is_in_response = false;
+                poll_fn(|context| -> Poll<Result<(), RunError<C, B>>> {
+                    // The responses come first, because they make room for requests.
+                    while let Poll::Ready(responses) = next_response.as_mut().poll(context)? {
+                        let Some(responses) = responses else { return Poll::Ready(Ok(())) };
+                        is_in_response = responses.half.can_begin()?;
+                        if is_in_response {
+                            responses.half.begin(&mut in_flight)?;
                         }
-                        ClientState::Waiting(requests) => {
-                            if !requests.half.begin(&mut in_flight)? {
-                                client = ClientState::Waiting(requests);
+                        next_response.set(forward_response(responses));
+                    }
+                    loop {
+                        match mem::replace(&mut client, ClientState::Forwarding) {
+                            ClientState::Forwarding => {
+                                let requests = ready!(next_request.as_mut().poll(context))?;
+                                client = requests.map_or(ClientState::Closed, ClientState::Waiting);
+                            }
+                            ClientState::Waiting(requests) => {
+                                if !requests.half.begin(&mut in_flight)? {
+                                    client = ClientState::Waiting(requests);
+                                    return Poll::Pending;
+                                }
+                                next_request.set(forward_request(requests));
+                            }
+                            ClientState::Closed if in_flight.is_empty() && !is_in_response => {
+                                return Poll::Ready(Ok(()));
+                            }
+                            // Closing the broker's socket now would lose the requests that it has not read yet.
+                            ClientState::Closed => {
+                                client = ClientState::Closed;
                                 return Poll::Pending;
                             }
-                            next_request.set(forward_request(requests));
-                        }
-                        ClientState::Closed if in_flight.table.is_empty() && !is_in_response => {
-                            return Poll::Ready(Ok(()));
-                        }
-                        // Closing the broker's socket now would lose the requests that it has not read yet.
-                        ClientState::Closed => {
-                            client = ClientState::Closed;
-                            return Poll::Pending;
                         }
                     }
-                }
-            })
-            .await
+                })
+                .await?;
+            }
+            responses.to.flush().await.map_err(RunError::Client)?;
+            if let Some(to_broker) = &mut requests.to {
+                to_broker.flush().await.map_err(RunError::Broker)?;
+            }
+            Ok(())
         }
     }
 }
 
-/// Forwards the current request, and receives the start of the next one. Returns `None` if the client closes the connection.
-async fn forward_request<'d, 'h, 'm, R: Read, W: Write>(
-    direction: &'d mut Direction<'h, Requests<'m>, R, W>,
-) -> Result<Option<&'d mut Direction<'h, Requests<'m>, R, W>>, RunError<R::Error, W::Error>> {
-    let Direction { half, from, to } = direction;
+/// Forwards the current request, and receives the start of the next one. If the client closes the connection, it drops the broker's
+/// writer, and returns `None`.
+async fn forward_request<'d, 'h, 'm, O: ObservesRequests, R: Read, W: Write>(
+    direction: &'d mut Direction<'h, Requests<'m, O>, R, Option<W>>,
+) -> Result<Option<&'d mut Direction<'h, Requests<'m, O>, R, Option<W>>>, RunError<R::Error, W::Error>> {
+    let Direction { half, from, to: Some(to), flushes } = direction else { return Ok(None) };
     loop {
         match half.step()? {
             RequestStep::Receive => {
@@ -129,11 +172,15 @@ async fn forward_request<'d, 'h, 'm, R: Read, W: Write>(
                 half.filled(len);
             }
             RequestStep::Send(bytes) => write_all(to, bytes, Peer::Broker, RunError::Broker).await?,
-            RequestStep::Flush => to.flush().await.map_err(RunError::Broker)?,
+            RequestStep::Flush if *flushes => to.flush().await.map_err(RunError::Broker)?,
+            RequestStep::Flush => {}
             RequestStep::Wait => return Ok(Some(direction)),
-            RequestStep::Closed => return Ok(None),
+            RequestStep::Closed => break,
         }
     }
+    to.flush().await.map_err(RunError::Broker)?;
+    direction.to = None;
+    Ok(None)
 }
 
 /// Forwards the current response, or else receives the start of the next one. Returns `None` if the broker closes the connection.
@@ -143,9 +190,9 @@ async fn forward_response<'d, 'h, 'm, A, H, O, R: Read, W: Write>(
 where
     A: FnMut(Address<'_>) -> Option<(H, u16)>,
     H: AsRef<str>,
-    O: FnMut(Report<'_>),
+    O: Observer,
 {
-    let Direction { half, from, to } = direction;
+    let Direction { half, from, to, flushes } = direction;
     while !half.can_begin()? {
         match half.step()? {
             ResponseStep::Receive => {
@@ -154,7 +201,9 @@ where
             }
             ResponseStep::Send(bytes) => write_all(to, bytes, Peer::Client, RunError::Client).await?,
             ResponseStep::Flush => {
-                to.flush().await.map_err(RunError::Client)?;
+                if *flushes {
+                    to.flush().await.map_err(RunError::Client)?;
+                }
                 break;
             }
             ResponseStep::Closed => return Ok(None),

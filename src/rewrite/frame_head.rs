@@ -11,7 +11,7 @@ use crate::schema::{ChunkedSelect, Entities, MessageKind, Schema};
 /// The message in a frame. Positions and lengths include the frame's length prefix.
 #[derive(Clone, Copy)]
 pub(super) struct FrameHead {
-    /// `None` for an unknown version of ApiVersions.
+    /// `None` if the frame passes unread, as an unknown version of ApiVersions does.
     pub schema: Option<&'static Schema>,
     pub version: i16,
     pub body_start: usize,
@@ -21,18 +21,28 @@ pub(super) struct FrameHead {
 impl FrameHead {
     pub(super) fn request(start: &[u8], limit: usize) -> Result<Self, DecodeError> {
         let head = frame::request_head(start, limit)?;
-        let message = Message::of(head.api_key, MessageKind::Request);
-        Ok(Self::new(message, head.api_version, head.size, head.size + head.body_len))
+        let schema = Message::of(head.api_key, MessageKind::Request).map(Message::schema);
+        Ok(Self::new(schema, head.api_version, head.size, head.size + head.body_len))
     }
 
     pub(super) fn response(api_key: ApiKey, version: i16, start: &[u8], limit: usize) -> Result<Self, DecodeError> {
-        let preamble = frame::response_preamble(start, api_key, version, limit)?;
-        let message = Message::of(api_key, MessageKind::Response);
-        Ok(Self::new(message, version, preamble.size, preamble.size + preamble.body_len))
+        let schema = Message::of(api_key, MessageKind::Response).map(Message::schema);
+        Self::response_with_schema(schema, api_key, version, start, limit)
     }
 
-    fn new(message: Option<Message>, version: i16, body_start: usize, len: usize) -> Self {
-        let schema = message.map(Message::schema).filter(|schema| schema.has_version(version));
+    pub(super) fn response_with_schema(
+        schema: Option<&'static Schema>,
+        api_key: ApiKey,
+        version: i16,
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Self, DecodeError> {
+        let preamble = frame::response_preamble(start, api_key, version, limit)?;
+        Ok(Self::new(schema, version, preamble.size, preamble.size + preamble.body_len))
+    }
+
+    fn new(schema: Option<&'static Schema>, version: i16, body_start: usize, len: usize) -> Self {
+        let schema = schema.filter(|schema| schema.has_version(version));
         FrameHead { schema, version, body_start, len }
     }
 

@@ -75,7 +75,7 @@ use crate::wire::Buffer;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct ChunkedRewrite {
-    head: FrameHead,
+    pub(super) head: FrameHead,
     /// The number of bytes of the original frame that have not left the window.
     left: usize,
     phase: Phase,
@@ -126,6 +126,18 @@ impl ChunkedRewrite {
     /// The errors of [`frame::response_preamble`](crate::frame::response_preamble).
     pub fn response(api_key: ApiKey, version: i16, start: &[u8], limit: usize) -> Result<Self, DecodeError> {
         FrameHead::response(api_key, version, start, limit).map(Self::new)
+    }
+
+    /// Same as [`response`](Self::response) without a limit, but links no other message's table. Without a schema, the response passes
+    /// unchanged.
+    #[cfg(not(test))] // only the relay calls it
+    pub(crate) fn response_with_schema(
+        schema: Option<&'static Schema>,
+        api_key: ApiKey,
+        version: i16,
+        start: &[u8],
+    ) -> Result<Self, DecodeError> {
+        FrameHead::response_with_schema(schema, api_key, version, start, usize::MAX).map(Self::new)
     }
 
     fn new(head: FrameHead) -> Self {

@@ -64,6 +64,15 @@ impl PaddedRewrite {
         Self::new(FrameHead::response(api_key, version, start, limit)?, limit, entities)
     }
 
+    /// Starts over, without a limit, on the frame of another rewrite. `None` if that one has already returned a piece.
+    #[cfg(not(test))] // only the relay calls it
+    pub(crate) fn in_place_of(rewrite: &super::ChunkedRewrite, entities: &[Entity]) -> Option<Self> {
+        if rewrite.left() < rewrite.head.len {
+            return None;
+        }
+        Self::new(rewrite.head, usize::MAX, entities).ok()
+    }
+
     fn new(head: FrameHead, limit: usize, entities: &[Entity]) -> Result<Self, DecodeError> {
         let entities = Entities::of(entities);
         let select = head.select(entities)?;

@@ -87,6 +87,14 @@ const SECRET: u8 = 0x40;
 /// Stands for no tag, no struct, no entity or no last version.
 pub(crate) const NONE: u8 = u8::MAX;
 
+/// What a search at compile time looks for. A `const fn` cannot call a closure.
+#[derive(Clone, Copy)]
+pub(super) enum Wanted {
+    Type(FieldType),
+    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out the relay"))]
+    Entity(Entity),
+}
+
 /// First and last version. The last is [`NONE`] if the field is still in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Versions(u8, u8);
@@ -261,6 +269,13 @@ impl Field {
     #[must_use]
     pub fn entity(&self) -> Option<Entity> {
         self.selectable_as().filter(|entity| !matches!(entity, Entity::OtherString | Entity::Bool))
+    }
+
+    pub(super) const fn is(&self, wanted: Wanted) -> bool {
+        match wanted {
+            Wanted::Type(field_type) => self.field_type as u8 == field_type as u8,
+            Wanted::Entity(entity) => !matches!(self.field_type, FieldType::Struct) && self.detail == entity as u8,
+        }
     }
 
     /// The entity that selects the field.

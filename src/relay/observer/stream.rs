@@ -1,35 +1,55 @@
-//! Feeds the pieces of a response to `ChunkedEvents`, and leaves out the records.
+//! Feeds the pieces of a body to `ChunkedEvents`. Records and acknowledgement types need no room in the window.
 
-#![expect(clippy::arithmetic_side_effects, reason = "no more bytes are skipped than are left")]
+#![expect(clippy::arithmetic_side_effects, reason = "no more bytes pass than are left")]
 
 use crate::events::{ChunkedEvents, EventOf, Next};
-use crate::relay::report::{MissCause, Report};
+use crate::message::STREAMED;
+use crate::relay::name::Name;
+use crate::relay::report::{MissCause, Observer, Report};
 use crate::window::{Window, fill};
-use crate::{ReadError, WithLifetime};
+use crate::{ErrorCode, ReadError, WithLifetime};
 
-/// The user's closure.
-pub(in crate::relay) type Observe<'o> = &'o mut dyn FnMut(Report<'_>);
-
-/// Turns the events of one kind of response into reports.
-pub(super) trait Reporter {
-    type Message: WithLifetime;
-
-    fn event(&mut self, event: EventOf<'_, Self::Message>, observe: Observe<'_>) -> Result<(), MissCause>;
+/// The user's observer, and the group that its next reports concern.
+pub(in crate::relay) struct Reports<'r> {
+    pub(super) group_id: &'r mut Option<Name>,
+    pub(super) observer: &'r mut dyn Observer,
 }
 
-/// A response whose body is passing.
-pub(super) struct Stream<R: Reporter> {
-    /// `None` after the end of the message, which trailing bytes may follow.
+impl Reports<'_> {
+    #[inline]
+    pub(super) fn send(&mut self, report: Report<'_>) {
+        self.observer.observe(self.group_id.as_ref().map(Name::as_str), report);
+    }
+}
+
+/// Turns the events of one kind of message into reports.
+pub(in crate::relay) trait Reporter: Default {
+    type Message: WithLifetime;
+
+    fn event(&mut self, event: &EventOf<'_, Self::Message>, reports: &mut Reports<'_>) -> Result<(), MissCause>;
+
+    /// Whether the rest of the message can stay unread after this event.
+    fn is_last(_event: &EventOf<'_, Self::Message>) -> bool {
+        false
+    }
+
+    /// Reads a piece of the records or acknowledgement types after the latest event. `left` more bytes follow.
+    fn content(&mut self, _bytes: &[u8], _left: usize, _reports: &mut Reports<'_>) {}
+}
+
+/// A message whose body is passing.
+pub(in crate::relay) struct Stream<R: Reporter> {
+    /// `None` after the last event, which other bytes may follow.
     events: Option<ChunkedEvents<R::Message>>,
-    /// The number of bytes of a records field that have not passed.
-    records_left: usize,
+    /// The number of bytes of the latest event's content that have not passed.
+    content_left: usize,
     reporter: R,
 }
 
 impl<R: Reporter> Stream<R> {
-    pub(super) fn new(reporter: R, body_len: usize, version: i16) -> Result<Self, MissCause> {
+    pub(super) fn new(body_len: usize, version: i16) -> Result<Self, MissCause> {
         let events = ChunkedEvents::new(body_len, version).map_err(MissCause::Invalid)?;
-        Ok(Stream { events: Some(events.allow_trailing_bytes()), records_left: 0, reporter })
+        Ok(Stream { events: Some(events.allow_trailing_bytes()), content_left: 0, reporter: R::default() })
     }
 
     /// Reports all events that this piece completes.
@@ -37,38 +57,53 @@ impl<R: Reporter> Stream<R> {
         &mut self,
         mut piece: &[u8],
         window: &mut Window<'_>,
-        observe: Observe<'_>,
+        reports: &mut Reports<'_>,
     ) -> Result<(), MissCause> {
         let size = window.capacity();
-        while let Some(events) = &mut self.events {
-            let skipped = self.records_left.min(piece.len());
-            self.records_left -= skipped;
-            piece = piece.get(skipped..).unwrap_or_default();
-            if self.records_left > 0 {
-                break;
-            }
+        loop {
+            piece = self.pass_content(piece, reports);
+            let (Some(events), 0) = (&mut self.events, self.content_left) else { return Ok(()) };
             if window.unread().is_empty() {
                 piece = copy_some(piece, window);
             }
-            let (next, records_len) = events.next_part(window).map_err(|error| miss_cause(error, size))?;
-            match next {
-                Next::Event(event) => {
-                    self.reporter.event(event, observe)?;
-                    self.records_left = records_len.saturating_sub(window.unread().len());
-                    window.consume(records_len);
+            match &events.next_part_in::<STREAMED>(window) {
+                Ok((Next::Event(event), content_len)) => {
+                    self.reporter.event(event, reports)?;
+                    if R::is_last(event) {
+                        self.events = None;
+                    }
+                    self.content_left = *content_len;
+                    self.pass_content(window.take(self.content_left), reports);
                 }
-                Next::More if piece.is_empty() => break,
-                Next::More => piece = copy_some(piece, window),
-                Next::End | Next::Records(_) | Next::Bytes { .. } => self.events = None,
+                Ok((Next::More, _)) if piece.is_empty() => return Ok(()),
+                Ok((Next::More, _)) => piece = copy_some(piece, window),
+                Ok((Next::End | Next::Records(_) | Next::Bytes { .. }, _)) => self.events = None,
+                Err(error) => return Err(miss_cause(*error, size)),
             }
         }
-        Ok(())
     }
+
+    /// Passes the content at the start of these bytes to the reporter, and returns the rest.
+    #[inline]
+    fn pass_content<'b>(&mut self, bytes: &'b [u8], reports: &mut Reports<'_>) -> &'b [u8] {
+        let (content, rest) = bytes.split_at_checked(self.content_left).unwrap_or((bytes, &[]));
+        self.content_left -= content.len();
+        if !content.is_empty() {
+            self.reporter.content(content, self.content_left, reports);
+        }
+        rest
+    }
+}
+
+/// The error code of an event, if it has one that reports an error.
+#[inline]
+pub(super) fn failure(code: Option<ErrorCode>) -> Option<ErrorCode> {
+    code.filter(|code| !code.is_ok())
 }
 
 /// Copies the start of a piece into the window, and returns the rest. It copies little at first, because records may follow, and then
 /// doubles the unread bytes.
-fn copy_some<'p>(piece: &'p [u8], window: &mut Window<'_>) -> &'p [u8] {
+pub(super) fn copy_some<'p>(piece: &'p [u8], window: &mut Window<'_>) -> &'p [u8] {
     let wanted = window.unread().len().max(256);
     let space = window.space();
     let (copied, rest) = piece.split_at_checked(wanted.min(space.len())).unwrap_or((piece, &[]));

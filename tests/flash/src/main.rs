@@ -383,51 +383,7 @@ fn rewrite() {
 }
 
 #[cfg(feature = "relay")]
-mod relay {
-    use super::output;
-    use core::convert::Infallible;
-    use core::future::poll_fn;
-    use core::hint::black_box;
-    use core::task::{Context, Poll, Waker};
-    use embedded_io_async::{ErrorType, Read, Write};
-    use kafka_view::relay::{Memory, Relay};
-
-    /// Relays a connection, and uses every report.
-    pub fn run() {
-        let Some(memory) = black_box(None::<&mut Memory>) else { return };
-        let relay = Relay::new(memory, |_| black_box(Some(("gateway", 1))), |report| output(report));
-        let mut run = core::pin::pin!(relay.run((Socket, Socket), (Socket, Socket)));
-        while run.as_mut().poll(&mut Context::from_waker(Waker::noop())).map(output).is_pending() {}
-    }
-
-    /// A socket whose results are unknown to the compiler.
-    struct Socket;
-
-    async fn transfer(buf: &[u8]) -> Result<usize, Infallible> {
-        output(buf);
-        poll_fn(|_| black_box(Poll::Ready(Ok(0)))).await
-    }
-
-    impl ErrorType for Socket {
-        type Error = Infallible;
-    }
-
-    impl Read for Socket {
-        async fn read(&mut self, buf: &mut [u8]) -> Result<usize, Infallible> {
-            transfer(buf).await
-        }
-    }
-
-    impl Write for Socket {
-        async fn write(&mut self, buf: &[u8]) -> Result<usize, Infallible> {
-            transfer(buf).await
-        }
-
-        async fn flush(&mut self) -> Result<(), Infallible> {
-            transfer(&[]).await.map(drop)
-        }
-    }
-}
+mod relay;
 
 /// Decompresses a payload into a buffer, with the codec of the feature.
 #[cfg(any(feature = "codecs", feature = "zstd-decode"))]
