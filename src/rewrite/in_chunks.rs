@@ -11,7 +11,7 @@ use super::{RewriteError, Rewriter};
 use crate::ApiKey;
 use crate::error::DecodeError;
 use crate::frame::PREFIX;
-use crate::schema::{ChunkedSelect, Entity, Found, Schema};
+use crate::schema::{ChunkedSelect, Entities, Entity, Found, Schema};
 use crate::window::Window;
 use crate::wire::Buffer;
 
@@ -90,6 +90,17 @@ enum Phase {
     BeforeAddresses(ChunkedSelect),
     /// They pass, up to the end of the frame.
     Rest,
+}
+
+/// The result of editing the start of a frame.
+enum Start {
+    /// The length is still unknown. The next attempt needs this many bytes.
+    Incomplete { wanted: usize },
+    /// The frame keeps its length, because only the addresses of new leaders can change.
+    OnlyHintsFollow,
+    Unchanged,
+    /// The first `len` bytes of the output replace `taken` bytes.
+    Changed { taken: usize, len: usize },
 }
 
 /// The result of [`ChunkedRewrite::next`] and [`PaddedRewrite::next`](super::PaddedRewrite::next).
@@ -189,9 +200,18 @@ impl ChunkedRewrite {
         let Some(schema) = self.head.schema else { return Ok(self.pass(window)) };
         if let Phase::Start { wanted } = self.phase
             && self.has_received(wanted, window)
-            && let Some(changed_len) = self.start(schema, rewriter, window, out)?
         {
-            return Ok(Piece::Send(out.get(..changed_len).unwrap_or_default()));
+            match self.edit_start(schema, rewriter, window, out)? {
+                Start::Incomplete { wanted } => self.phase = Phase::Start { wanted },
+                Start::OnlyHintsFollow => self.pass_up_to_addresses(rewriter.entities)?,
+                Start::Unchanged => self.phase = Phase::Rest,
+                Start::Changed { taken, len } => {
+                    self.phase = Phase::Rest;
+                    self.left -= taken;
+                    window.consume(taken);
+                    return Ok(Piece::Send(out.get(..len).unwrap_or_default()));
+                }
+            }
         }
         match self.phase {
             Phase::Start { .. } => self.wait(window),
@@ -226,27 +246,26 @@ impl ChunkedRewrite {
         Err(RewriteError::WindowTooSmall { needed: self.left() })
     }
 
-    /// Goes to the next phase, if the frame's length is known by now. If the start has changed, it takes the start from the window,
-    /// and returns the length of the new one in `out`.
+    /// Edits the received start of the frame, and finds out whether the frame's length is known by now.
     #[inline(never)] // Otherwise, its large stack frame adds to that of `change_addresses`.
-    fn start(
-        &mut self,
+    fn edit_start(
+        &self,
         schema: &'static Schema,
         rewriter: &mut Rewriter<impl Editor>,
-        window: &mut Window<'_>,
+        window: &Window<'_>,
         out: &mut [u8],
-    ) -> Result<Option<usize>, RewriteError> {
+    ) -> Result<Start, RewriteError> {
         let bytes = window.unread().get(..self.left).unwrap_or(window.unread());
         // If the header was only peeked, the window may be too small for it.
-        let Some(content) = bytes.get(PREFIX..) else { return Ok(None) };
-        let mut select = self.head.select(rewriter.entities)?;
+        let Some(content) = bytes.get(PREFIX..) else { return Ok(Start::Incomplete { wanted: PREFIX }) };
+        let mut select = self.head.select(rewriter.entities);
+        let select = select.as_mut().map_err(|error| *error)?; // moving it out of the result would double its stack
         let awaited = rewriter.entities.with_refused();
         let has_only_hints = ends_with_hints(schema, self.head.version)
             && select.selector().is_possible()
             && select.remaining_of(awaited.without(Entity::ADDRESSES)).is_zero();
         if has_only_hints && self.left > window.capacity() {
-            self.phase = Phase::BeforeAddresses(select);
-            return Ok(None);
+            return Ok(Start::OnlyHintsFollow);
         }
 
         // A smaller `out` gets an error with the size that it needs for all received bytes.
@@ -258,24 +277,22 @@ impl ChunkedRewrite {
         result.map_err(|error| self.head.in_frame(error))?;
         let is_finished = !select.selector().is_possible() || select.remaining_of(awaited).is_zero();
         if !(is_finished && pass.end_arrays()) {
-            self.phase = Phase::Start { wanted: bytes.len() * 2 };
-            return Ok(None);
+            return Ok(Start::Incomplete { wanted: bytes.len() * 2 });
         }
 
         let taken = if is_out_large { PREFIX + draft.fitting_end() } else { bytes.len() };
-        let changed_len = match draft.finish_start(taken - PREFIX, self.left - taken) {
-            Err(error) if error.needed().is_some() && is_out_large && has_only_hints => {
-                self.phase = Phase::BeforeAddresses(self.head.select(rewriter.entities)?);
-                return Ok(None);
-            }
-            result => result?,
-        };
-        self.phase = Phase::Rest;
-        if changed_len.is_some() {
-            self.left -= taken;
-            window.consume(taken);
+        match draft.finish_start(taken - PREFIX, self.left - taken) {
+            Ok(Some(len)) => Ok(Start::Changed { taken, len }),
+            Ok(None) => Ok(Start::Unchanged),
+            Err(error) if error.needed().is_some() && is_out_large && has_only_hints => Ok(Start::OnlyHintsFollow),
+            Err(error) => Err(error.into()),
         }
-        Ok(changed_len)
+    }
+
+    #[inline(never)] // Otherwise, its large stack frame adds to that of `edit_start`.
+    fn pass_up_to_addresses(&mut self, entities: Entities) -> Result<(), DecodeError> {
+        self.phase = Phase::BeforeAddresses(self.head.select(entities)?);
+        Ok(())
     }
 
     /// Takes the received bytes before the addresses of new leaders as one piece. If there are none, it changes the addresses.

@@ -150,7 +150,9 @@ impl PaddedRewrite {
         }
         let mut verdict = Ok(());
         let received = window.unread().get(..received).unwrap_or_default();
-        let piece = self.edit_piece(received, out, &mut |field: &mut Field<'_, '_>| {
+        // Editing moves a copy, so that an error changes nothing.
+        let mut select = self.select.clone();
+        let piece = self.edit_piece(&mut select, received, out, &mut |field: &mut Field<'_, '_>| {
             if verdict.is_ok() {
                 verdict = edit(field);
             }
@@ -158,20 +160,22 @@ impl PaddedRewrite {
         verdict?;
         let piece = piece?;
         let taken = piece.taken;
-        let len = self.commit(piece, out, &max_growth)?;
+        let len = self.commit(piece, &select, out, &max_growth)?;
+        self.select = select;
         window.consume(taken);
         Ok(Piece::Send(out.get(..len).unwrap_or_default()))
     }
 
-    /// Changes as much of `received` as fits into `out`.
+    /// Changes as much of `received` as fits into `out`, and moves `select` to the place where editing continues. The bytes between the
+    /// piece and that place pass unchanged.
     fn edit_piece(
         &self,
+        select: &mut ChunkedSelect,
         received: &[u8],
         out: &mut [u8],
         editor: &mut dyn Editor,
     ) -> Result<EditedPiece, RewriteError> {
         let capacity = out.len();
-        let mut select = self.select.clone();
         let mut draft = Draft::new(received, Buffer::Fixed(out), 0);
         let mut pass = Pass::new(editor, &mut draft, self.head.known_schema()?, self.head.version, self.entities);
         let mut cut = Cut::new(received.len(), capacity);
@@ -179,7 +183,7 @@ impl PaddedRewrite {
         result.map_err(|error| self.head.in_frame(error))?;
         if cut.position < self.left - select.unread() {
             // The selector has read past the cut, so it starts over and stops there.
-            select = self.select.clone();
+            self.rewind(select);
             select.resume(received, self.left, &mut |selector, source| cut.return_to(selector, source))?;
         }
         let tag_section = pass.tag_section().filter(|_| select.is_complete());
@@ -191,23 +195,30 @@ impl PaddedRewrite {
                 _ => RewriteError::WindowTooSmall { needed: self.left },
             });
         }
-        Ok(EditedPiece { len, taken, select, tag_section })
+        Ok(EditedPiece { len, taken, tag_section })
+    }
+
+    /// Moves `select` back to the start of the piece.
+    #[inline(never)] // Otherwise, the copy stays on the stack during editing.
+    fn rewind(&self, select: &mut ChunkedSelect) {
+        *select = self.select.clone();
     }
 
     /// Adds the frame's length to the first piece, and the padding to the last one. Returns the length of the piece.
     fn commit(
         &mut self,
         piece: EditedPiece,
+        select: &ChunkedSelect,
         out: &mut [u8],
         max_growth: &dyn Fn(&ChunkedSelect) -> isize,
     ) -> Result<usize, RewriteError> {
-        let EditedPiece { mut len, taken, select, tag_section } = piece;
+        let EditedPiece { mut len, taken, tag_section } = piece;
         let passing = self.left - taken - select.unread();
         let unsent = match self.length {
             FrameLength::Announced { unsent } => unsent,
             FrameLength::Open { limit } if select.is_complete() => announce(len + passing, limit, out)?,
             FrameLength::Open { limit } => {
-                let rest = select.unread().saturating_add_signed(max_growth(&select));
+                let rest = select.unread().saturating_add_signed(max_growth(select));
                 announce(rest.saturating_add(len + passing), limit, out)?
             }
         };
@@ -220,7 +231,6 @@ impl PaddedRewrite {
             len = begin_padding(out, start..len, gap).map_err(|error| error.shifted(self.head.len - self.left))?;
         }
         debug_assert!(len + passing <= unsent, "the padding exceeds the gap");
-        self.select = select;
         self.left -= taken;
         self.length = FrameLength::Announced { unsent: unsent - len };
         Ok(len)
@@ -253,8 +263,6 @@ struct EditedPiece {
     /// The length of the changed bytes, and of their original.
     len: usize,
     taken: usize,
-    /// The place where editing continues. The bytes between the piece and that place pass unchanged.
-    select: ChunkedSelect,
     /// Where the message's own tag section starts in the output, if the piece has it.
     tag_section: Option<usize>,
 }
