@@ -40,6 +40,7 @@
 //!
 //! ```
 //! use kafka_view::relay::{Memory, Relay, RequestStep, ResponseStep};
+//! use kafka_view::rewrite::Address;
 //! use std::io::{Read, Write};
 //! use std::net::{Shutdown, TcpStream};
 //! use std::sync::{Mutex, mpsc};
@@ -50,7 +51,8 @@
 //!     client.set_nodelay(true)?;
 //!     broker.set_nodelay(true)?;
 //!     let mut memory = Memory::new();
-//!     let relay = Relay::new(&mut memory, |_| Some(("localhost", 19092)), |report| println!("{report:?}"));
+//!     let advertise = |broker: Address<'_>| (broker.broker_id == Some(1)).then_some(("localhost", 19092));
+//!     let relay = Relay::new(&mut memory, advertise, |report| println!("{report:?}"));
 //!     let (mut requests, mut responses, in_flight) = relay.split();
 //!     let in_flight = &Mutex::new(in_flight);
 //!     let (wake, woken) = mpsc::sync_channel(1);
@@ -125,7 +127,7 @@
 //!
 //! A slot of static memory keeps its halves for good, and [`reset`] prepares them for each connection. To name their types in a struct,
 //! pass a function pointer or a `&dyn Fn` as `advertise`, and implement [`Observer`] for a type of your own. The manual's
-//! `docs/proxies.md` has such a loop on smoltcp.
+//! `docs/relay-firmware.md` has such a loop on smoltcp.
 
 mod addresses;
 mod error;
@@ -143,7 +145,7 @@ mod run;
 
 pub use error::{Peer, RelayError};
 pub use memory::Memory;
-pub use observer::RequestObserver;
+pub use observer::{ObservesRequests, RequestObserver};
 pub use report::{AcknowledgedRange, MissCause, Observer, Report};
 pub use requests::{RequestStep, Requests};
 pub use requests_in_flight::RequestsInFlight;
@@ -153,7 +155,6 @@ pub use responses::{ResponseStep, Responses};
 pub use run::RunError;
 
 use crate::rewrite::Address;
-use observer::ObservesRequests;
 
 /// Relays one connection. The [module](self) has examples.
 ///
@@ -225,7 +226,8 @@ where
     ///         rejected = rejected.saturating_add(range.offset_count());
     ///     }
     /// };
-    /// let relay = Relay::new(&mut memory, |_| Some(("gateway", 9092)), |_| {}).observe_requests(&mut buffer, count);
+    /// # fn advertise(_: kafka_view::rewrite::Address<'_>) -> Option<(&'static str, u16)> { None }
+    /// let relay = Relay::new(&mut memory, advertise, |_| {}).observe_requests(&mut buffer, count);
     /// ```
     pub fn observe_requests<P: Observer>(
         self,

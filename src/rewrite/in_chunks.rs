@@ -95,12 +95,17 @@ enum Phase {
 /// The result of editing the start of a frame.
 enum Start {
     /// The length is still unknown. The next attempt needs this many bytes.
-    Incomplete { wanted: usize },
+    Incomplete {
+        wanted: usize,
+    },
     /// The frame keeps its length, because only the addresses of new leaders can change.
     OnlyHintsFollow,
     Unchanged,
     /// The first `len` bytes of the output replace `taken` bytes.
-    Changed { taken: usize, len: usize },
+    Changed {
+        taken: usize,
+        len: usize,
+    },
 }
 
 /// The result of [`ChunkedRewrite::next`] and [`PaddedRewrite::next`](super::PaddedRewrite::next).

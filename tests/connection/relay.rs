@@ -1,6 +1,9 @@
 //! The relay forwards conversations, and reports what passes. `messages::models` compares it with the views on generated ones.
 
+mod acknowledgements;
+mod halves;
 mod pipelining;
+mod sockets;
 mod threads;
 
 use embedded_io_async::{ErrorType, Read, Write};
@@ -8,7 +11,9 @@ use kafka_view::in_flight::CorrelationError;
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
-use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
+use kafka_view::messages::metadata::{
+    MetadataRequest, MetadataResponse, MetadataResponseBroker, MetadataResponseTopic,
+};
 use kafka_view::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchResponse, OffsetFetchResponseGroup, OffsetFetchResponsePartition,
     OffsetFetchResponsePartitions, OffsetFetchResponseTopic, OffsetFetchResponseTopics,
@@ -111,6 +116,11 @@ fn summary(report: Report<'_>) -> String {
             format!("group of {}, metadata of {}", group.len(), metadata.len())
         }
         Report::AcknowledgementFailed { code, .. } => format!("not acknowledged: {code}"),
+        Report::ShareAcknowledgeFailed { code } => format!("nothing acknowledged: {code}"),
+        Report::Acknowledged { topic_id, partition_index, range } => {
+            let kind = range.acknowledge_type.0;
+            format!("{topic_id}-{partition_index}, {} to {} as {kind}", range.first_offset, range.last_offset)
+        }
         Report::OffsetFetchFailed { group_id, code } => format!("{group_id}: {code}"),
         other => format!("{other:?}"),
     }
@@ -183,17 +193,38 @@ fn clients_see_no_address_of_a_broker() {
 }
 
 #[test]
-fn about_200_coordinators_fit() {
-    let host = "broker.example.org".into();
-    let coordinator = Coordinator { key: "billing-service-1".into(), host, port: 9092, ..Default::default() };
-    let find = |count| {
+fn any_number_of_coordinators_passes() {
+    let key = "billing-service-1".into();
+    // The first response fits, the second one only before the change, and the third one not at all.
+    for (count, host) in [(100, "b"), (250, "b"), (5000, "broker.example.org")] {
+        let coordinator = Coordinator { key, node_id: 1, host: host.into(), port: 9092, ..Default::default() };
         let coordinators = vec![coordinator; count];
         let found = FindCoordinatorResponse { coordinators: (&coordinators).into(), ..Default::default() };
-        exchange(&request(&FindCoordinatorRequest::default(), 4), &response(&found, 4)).result
-    };
-    assert_eq!(find(200), Ok(()));
-    let expected = "the relay's buffer RESPONSES of 10240 bytes is too small for this FindCoordinator response";
-    assert_eq!(find(220).unwrap_err().to_string(), expected);
+        let relayed = exchange(&request(&FindCoordinatorRequest::default(), 4), &response(&found, 4));
+        assert_eq!(relayed.result, Ok(()));
+        let (content, rest) = frame::split(&relayed.to_client, frame::FrameKind::Response, usize::MAX).unwrap();
+        let (_, received) = frame::decode_response::<FindCoordinatorRequest>(content, 4).unwrap();
+        let advertised = Coordinator { host: "gateway".into(), port: 101, ..coordinator };
+        assert!(received.coordinators.iter().map(Coordinator::from).eq(vec![advertised; count]) && rest.is_empty());
+        assert_eq!(received.unknown_tagged_fields().is_empty(), count == 100, "padding");
+    }
+}
+
+#[test]
+fn about_140_brokers_pass_without_padding() {
+    let host = "b".repeat(40);
+    let broker = MetadataResponseBroker { node_id: 1, host: host[..].into(), port: 9092, ..Default::default() };
+    let topics = vec![MetadataResponseTopic { name: Some("jobs".into()), ..Default::default() }; 300];
+    for count in [140, 170] {
+        let brokers = vec![broker; count];
+        let (brokers, topics) = (brokers[..].into(), topics[..].into());
+        let metadata = response(&MetadataResponse { brokers, topics, ..Default::default() }, 12);
+        let relayed = exchange(&request(&MetadataRequest::all_topics(), 12), &metadata);
+        let (_, received) = frame::decode_response::<MetadataRequest>(&relayed.to_client[4..], 12).unwrap();
+        assert_eq!(received.brokers.iter().filter(|broker| broker.host == "gateway").count(), count);
+        assert_eq!(received.unknown_tagged_fields().is_empty(), count == 140);
+        assert_eq!(relayed.reports, vec![r#"Topic { topic_name: Some("jobs"), topic_id: None }"#; 300]);
+    }
 }
 
 #[test]
@@ -216,7 +247,7 @@ fn a_newer_broker_offers_only_what_the_relay_can_read() {
     let newest = *ApiKey::SHARE_FETCH.versions().unwrap().end();
     let relayed = exchange(&asked, &offer(&[(ApiKey::SHARE_FETCH, 99), (ApiKey(999), 1)]));
     assert_eq!(relayed.to_client, offer(&[(ApiKey::SHARE_FETCH, newest)]));
-    let too_small = RelayError::ResponseBufferTooSmall { api_key: ApiKey::API_VERSIONS, size: 10_240 };
+    let too_small = RelayError::ResponseBufferTooSmall { api_key: ApiKey::API_VERSIONS, size: 8192 };
     assert_eq!(exchange(&asked, &offer(&[(ApiKey::FETCH, 4); 1500])).result, Err(too_small));
 }
 
@@ -232,8 +263,11 @@ fn a_request_in_an_unknown_version_is_not_forwarded() {
 
 #[test]
 fn other_protocols_are_refused_at_once() {
-    let client_hello = b"\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03\x5a\x17";
-    assert_eq!(exchange(client_hello, &[]).result, Err(RelayError::TlsClient));
+    let from_openssl = b"\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03\x5a\x17";
+    let from_java = b"\x16\x03\x03\x01\x83\x01\0\x01\x7f\x03\x03\x5a\x17";
+    for client_hello in [from_openssl, from_java] {
+        assert_eq!(exchange(client_hello, &[]).result, Err(RelayError::TlsClient));
+    }
     let result = exchange(b"GET / HTTP/1.1\r\n\r\n", &[]).result;
     assert!(matches!(result, Err(RelayError::UnsupportedRequest { .. })), "{result:?}");
 }
@@ -292,11 +326,26 @@ fn a_request_in_an_unknown_version_does_not_pass_for_a_sasl_token() {
 }
 
 #[test]
-fn the_ninth_request_waits_for_a_response() {
+fn the_257th_request_waits_for_a_response() {
     let (asked, answer) = (request(&HeartbeatRequest::default(), 4), response(&HeartbeatResponse::default(), 4));
     for answered in 0..3 {
-        let relayed = exchange(&asked.repeat(20), &answer.repeat(answered));
-        assert_eq!(relayed.to_broker, asked.repeat(8 + answered));
+        let relayed = exchange(&asked.repeat(300), &answer.repeat(answered));
+        assert_eq!(relayed.to_broker, asked.repeat(256 + answered));
+    }
+}
+
+#[test]
+fn the_answer_to_a_produce_request_with_acks_0_is_dropped() {
+    let mut asked = Vec::new();
+    frame::append_request(&ProduceRequest { acks: 0, ..Default::default() }, 9, 4, None, &mut asked).unwrap();
+    asked.extend(request(&HeartbeatRequest::default(), 4));
+    let wanted = response(&HeartbeatResponse::default(), 4);
+    for len in [4, 100, 8188, 8189, 100_000_u32] {
+        let unwanted = [&len.to_be_bytes()[..], &4_i32.to_be_bytes(), &vec![0; len as usize - 4]].concat();
+        let relayed = exchange(&asked, &[&unwanted[..], &wanted, &unwanted].concat());
+        assert_eq!((relayed.result, &relayed.to_client), (Ok(()), &wanted), "{len}");
+        let cut = exchange(&asked, &unwanted[..unwanted.len() - 1]);
+        assert_eq!(cut.result, Err(RelayError::Truncated(Peer::Broker)));
     }
 }
 
@@ -322,7 +371,7 @@ fn a_connection_that_ends_inside_a_message_is_an_error() {
         let result = converse(&[(Peer::Client, &asked[..len])], Peer::Client).result;
         assert_eq!(result, Err(RelayError::Truncated(Peer::Client)), "{len}");
     }
-    for len in [1, 4, 10_240, answer.len() - 1] {
+    for len in [1, 4, 8192, answer.len() - 1] {
         assert_eq!(exchange(&asked, &answer[..len]).result, Err(RelayError::Truncated(Peer::Broker)), "{len}");
     }
 }
@@ -386,14 +435,14 @@ fn a_megabyte_of_offsets_is_reported_with_the_longest_metadata() {
 
 #[test]
 fn a_large_value_costs_the_observer_only_the_rest_of_its_response() {
-    let exchanges = [offset_fetch(1, &[10, 4200, 20]), offset_fetch(256, &[30]), offset_fetch(2, &[40])];
+    let exchanges = [offset_fetch(1, &[10, 4200, 20]), offset_fetch(256, &[30]), offset_fetch(1, &[40])];
     let (asked, answers): (Vec<_>, Vec<_>) = exchanges.into_iter().unzip();
     let missed = |cause| format!("Missed {{ api_key: ApiKey(9 OffsetFetch), cause: {cause} }}");
     let expected = [
         "group of 1, metadata of 10",
         &missed("ObserverBufferTooSmall { size: 4160 }"),
         &missed("NameTooLong"),
-        "group of 2, metadata of 40",
+        "group of 1, metadata of 40",
     ];
     assert_eq!(reports(&asked.concat(), &answers.concat()), expected);
 }

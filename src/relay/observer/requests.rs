@@ -24,12 +24,14 @@ impl<'m, O> RequestObserver<'m, O> {
 
 show!([O] RequestObserver<'_, O>, |observer| { window: observer.observation.window });
 
-/// A [`RequestObserver`], or `()` for none. Other crates cannot name this trait.
+/// A [`RequestObserver`], or `()` for none. Use it as a bound in code that takes both, and do not implement it.
 pub trait ObservesRequests {
     /// Starts on a request. It calls no code of the user's, because the table may be locked.
+    #[doc(hidden)]
     fn begin(&mut self, request: RequestPreamble, group_id: Option<Str<'_>>);
 
     /// Reads the next piece of the request's frame.
+    #[doc(hidden)]
     fn read(&mut self, piece: &[u8]);
 }
 

@@ -62,7 +62,8 @@ fn expect(mut socket: &TcpStream, expected: &[u8]) {
 fn two_blocking_threads_do_not_stall() {
     pipeline(|client, broker| {
         let mut acquired = 0;
-        threads::relay(&client, &broker, |report| acquired += usize::from(matches!(report, Report::Acquired { .. })));
+        let observe = |report: Report<'_>| acquired += usize::from(matches!(report, Report::Acquired { .. }));
+        threads::relay(&client, &broker, Relay::new(&mut Memory::new(), advertise, observe));
         acquired
     });
 }

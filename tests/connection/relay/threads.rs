@@ -1,6 +1,7 @@
 //! Drives a relay with a blocking thread for each direction. `benches/relay.rs` includes this file too.
 
-use kafka_view::relay::{Memory, Relay, Report, RequestStep, ResponseStep};
+use kafka_view::relay::{Observer, ObservesRequests, Relay, RequestStep, ResponseStep};
+use kafka_view::rewrite::Address;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::{Mutex, mpsc};
@@ -16,9 +17,14 @@ pub fn connected() -> (TcpStream, TcpStream) {
 }
 
 /// Relays until both peers have closed their connections.
-pub fn relay(mut client: &TcpStream, mut broker: &TcpStream, observe: impl FnMut(Report<'_>)) {
-    let mut memory = Memory::new();
-    let (mut requests, mut responses, in_flight) = Relay::new(&mut memory, |_| Some(("gateway", 1)), observe).split();
+pub fn relay<A>(
+    mut client: &TcpStream,
+    mut broker: &TcpStream,
+    relay: Relay<'_, A, impl Observer, impl ObservesRequests + Send>,
+) where
+    A: FnMut(Address<'_>) -> Option<(&'static str, u16)>,
+{
+    let (mut requests, mut responses, in_flight) = relay.split();
     let in_flight = &Mutex::new(in_flight);
     let (wake, woken) = mpsc::sync_channel(1);
     std::thread::scope(move |scope| {
