@@ -424,6 +424,7 @@ mod heap {
 mod types {
     use kafka_view::messages::share_fetch::ShareFetchResponseView;
     use kafka_view::records::{Record, RecordBatchBuilder, RecordReader};
+    use kafka_view::relay::{Memory, RequestObserver, Requests, RequestsInFlight, Responses};
     use kafka_view::{ChunkedEvents, DecodeError, Events};
     use kafka_view::{compression::Decompressor, in_flight::InFlight, schema::Walk};
 
@@ -442,9 +443,15 @@ mod types {
             Decompressor_: Decompressor<'static>,
             Events_: Events<'static, ShareFetchResponseView<'static>>,
             InFlight_16: InFlight<16>,
+            Memory_: Memory,
             Record_: Record<'static>,
             RecordBatchBuilder_: RecordBatchBuilder<'static>,
             RecordReader_: RecordReader<'static, 'static>,
+            RequestObserver_: RequestObserver<'static, fn()>,
+            Requests_: Requests<'static>,
+            RequestsInFlight_16: RequestsInFlight<16>,
+            RequestsInFlight_256: RequestsInFlight<256>,
+            Responses_: Responses<'static, fn(), fn()>,
             ShareFetchResponseView_: ShareFetchResponseView<'static>,
             Walk_: Walk<'static>,
         }
