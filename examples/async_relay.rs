@@ -1,4 +1,4 @@
-//! A gateway with 32 KB per connection that prints the acquired records and committed offsets that pass.
+//! A gateway with 32 KiB of RAM per connection. It prints the acquired records, and the committed offsets that clients fetch.
 //!
 //! It takes a port, and the ID and the address of each broker. Clients reach broker N at that port plus N:
 //!
@@ -12,7 +12,13 @@ use kafka_view::messages::offset_fetch::CommittedOffset;
 use kafka_view::messages::share_fetch::AcquiredRecordsView;
 use kafka_view::relay::{Memory, Relay, Report};
 use kafka_view::rewrite::Address;
-use tokio::net::tcp::{ReadHalf, WriteHalf};
+use socket2::{SockRef, TcpKeepalive};
+use std::collections::BTreeSet;
+use std::io::{Write, stderr, stdout};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{LazyLock, Mutex};
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Duration, sleep};
@@ -22,62 +28,116 @@ type Outcome = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 const HOST: &str = "127.0.0.1";
 const USAGE: &str = "usage: async_relay PORT ID=HOST:PORT...";
 
+static REPORTS: LazyLock<Log> = LazyLock::new(|| Log::new(stdout()));
+static ERRORS: LazyLock<Log> = LazyLock::new(|| Log::new(stderr()));
+
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Outcome {
     let mut args = std::env::args().skip(1);
     let base_port = args.next().ok_or(USAGE)?.parse()?;
-    let mut listeners = JoinSet::new();
+    let mut brokers = Vec::new();
     for arg in args {
-        let (id, broker) = arg.split_once('=').ok_or(USAGE)?;
-        let port = port_of(id.parse()?, base_port).ok_or("a broker's ID is too large for a port")?;
-        listeners.spawn(listen(TcpListener::bind((HOST, port)).await?, broker.to_owned(), base_port));
+        let (id, address) = arg.split_once('=').ok_or(USAGE)?;
+        let id = id.parse()?;
+        let port = port_of(id, base_port).ok_or("a broker's ID is too large for a port")?;
+        brokers.push(Broker { id, address: address.to_owned(), port });
+    }
+    let brokers: &'static [Broker] = brokers.leak();
+    let mut listeners = JoinSet::new();
+    for broker in brokers {
+        listeners.spawn(listen(TcpListener::bind((HOST, broker.port)).await?, &broker.address, brokers));
     }
     Ok(listeners.join_next().await.ok_or(USAGE)??)
+}
+
+struct Broker {
+    id: i32,
+    address: String,
+    /// The gateway's port for this broker.
+    port: u16,
 }
 
 fn port_of(broker_id: i32, base_port: u16) -> Option<u16> {
     base_port.checked_add(broker_id.try_into().ok()?)
 }
 
-async fn listen(listener: TcpListener, broker: String, base_port: u16) {
+async fn listen(listener: TcpListener, address: &'static str, brokers: &'static [Broker]) {
     loop {
         match listener.accept().await {
             Ok((client, _)) => {
-                let connection = serve(client, broker.clone(), base_port);
-                tokio::spawn(async { connection.await.inspect_err(|error| eprintln!("{error}")) });
+                let connection = serve(client, address, brokers);
+                tokio::spawn(async { connection.await.inspect_err(|error| ERRORS.print(error.to_string())) });
             }
             // The process may be out of file descriptors. Ending it would drop the responses of all open connections.
             Err(error) => {
-                eprintln!("{error}");
+                ERRORS.print(error.to_string());
                 sleep(Duration::from_millis(100)).await;
             }
         }
     }
 }
 
-async fn serve(mut client: TcpStream, broker: String, base_port: u16) -> Outcome {
-    let mut broker = TcpStream::connect(broker).await?;
-    let advertise = |broker: Address<'_>| Some((HOST, port_of(broker.broker_id?, base_port)?));
+async fn serve(client: TcpStream, address: &str, brokers: &[Broker]) -> Outcome {
+    let broker = TcpStream::connect(address).await?;
     let mut memory = Memory::new();
-    Ok(Relay::new(&mut memory, advertise, print).run(halves(&mut client)?, halves(&mut broker)?).await?)
+    let relay =
+        Relay::new(&mut memory, |address| advertise(address, brokers), |report| REPORTS.print(describe(report)));
+    Ok(relay.run(halves(client)?, halves(broker)?).await?)
 }
 
-fn halves(socket: &mut TcpStream) -> std::io::Result<(FromTokio<ReadHalf<'_>>, FromTokio<WriteHalf<'_>>)> {
+/// Dropping an owned half tells the peer that no more bytes follow. Keepalive ends the connection if the peer has vanished.
+fn halves(socket: TcpStream) -> std::io::Result<(FromTokio<OwnedReadHalf>, FromTokio<OwnedWriteHalf>)> {
     socket.set_nodelay(true)?;
-    let (reader, writer) = socket.split();
+    SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(Duration::from_secs(60)))?;
+    let (reader, writer) = socket.into_split();
     Ok((FromTokio::new(reader), FromTokio::new(writer)))
 }
 
-fn print(report: Report<'_>) {
+fn advertise(address: Address<'_>, brokers: &[Broker]) -> Option<(&'static str, u16)> {
+    static UNSERVED: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
+    let id = address.broker_id?;
+    let broker = brokers.iter().find(|broker| broker.id == id);
+    if broker.is_none() && UNSERVED.lock().unwrap().insert(id) {
+        let Address { host, port, .. } = address;
+        ERRORS.print(format!("clients cannot reach broker {id}: add the argument {id}={host}:{port}"));
+    }
+    Some((HOST, broker?.port))
+}
+
+fn describe(report: Report<'_>) -> String {
     match report {
         Report::Acquired { topic_id, partition_index, range } => {
             let AcquiredRecordsView { first_offset: first, last_offset: last, delivery_count: delivery, .. } = range;
-            println!("acquired {topic_id}-{partition_index}: offsets {first} to {last}, delivery {delivery}");
+            format!("acquired {topic_id}-{partition_index}: offsets {first} to {last}, delivery {delivery}")
         }
         Report::Committed(CommittedOffset { group_id, topic_name, topic_id, partition_index, offset, .. }) => {
             let topic = topic_name.map_or_else(|| topic_id.unwrap_or_default().to_string(), |name| name.to_string());
-            println!("committed {topic}-{partition_index}: group {}, offset {offset:?}", group_id.unwrap_or_default());
+            format!("committed {topic}-{partition_index}: group {}, offset {offset:?}", group_id.unwrap_or_default())
         }
-        other => println!("{other:?}"),
+        other => format!("{other:?}"),
+    }
+}
+
+/// Prints from another thread, so that an output that is closed or not read cannot stop the traffic.
+struct Log {
+    lines: SyncSender<String>,
+    dropped: AtomicUsize,
+}
+
+impl Log {
+    fn new(mut output: impl Write + Send + 'static) -> Self {
+        let (lines, queue) = sync_channel(100_000);
+        std::thread::spawn(move || queue.iter().try_for_each(|line| writeln!(output, "{line}")));
+        Log { lines, dropped: AtomicUsize::new(0) }
+    }
+
+    fn print(&self, mut line: String) {
+        let dropped = self.dropped.swap(0, Relaxed);
+        if dropped > 0 {
+            line = format!("({dropped} lines were dropped)\n{line}");
+        }
+        if self.lines.try_send(line).is_err() {
+            self.dropped.fetch_add(dropped + 1, Relaxed);
+        }
     }
 }
