@@ -85,8 +85,8 @@ impl Session<'_> {
             false => timeout(self.listener.limits().stall(), client.wait()).await.unwrap_or(Ok(false))?,
         };
         if has_more {
-            // The gateway may ask something itself before it sends the request on.
-            self.wait_for_responses(IN_FLIGHT - 2, self.listener.limits().stall()).await?;
+            // If the gateway asks something itself first, its response frees the same slot again.
+            self.wait_for_responses(IN_FLIGHT - 1, self.listener.limits().stall()).await?;
             self.pause.end().await;
         }
         Ok(has_more)

@@ -10,11 +10,14 @@ use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
 use crate::upstream::cache::{Cached, Key};
 use kafka_view::frame::{self, PREFIX};
-use kafka_view::in_flight::{Received, Response, Sent, gets_response};
+use kafka_view::in_flight::{CorrelationError, Received, Sent, gets_response};
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::rewrite::refuse_api_versions;
 use kafka_view::{ApiKey, ErrorCode};
 use tracing::{debug, warn};
+
+/// The most requests in flight whose responses are cached. Each keeps a copy of its body, so a full pipeline would take too much memory.
+pub(super) const MAX_MISSES_IN_FLIGHT: usize = 8;
 
 impl Session<'_> {
     pub(super) async fn route(
@@ -35,7 +38,7 @@ impl Session<'_> {
                     (admitted.request, answer, None)
                 }
                 Cached::Miss(miss) => {
-                    context.miss = miss;
+                    context.miss = miss.filter(|_| self.misses_in_flight() < MAX_MISSES_IN_FLIGHT);
                     return self.forward(frame, admitted, context, broker).await;
                 }
             },
@@ -155,29 +158,33 @@ impl Session<'_> {
         build_answer(frame, |_, out| refusal.write(request, code, &reason, out)).await
     }
 
-    /// Matches a frame to the client's request. Consumes it instead if it is a SASL token, or answers the gateway.
+    /// Matches a frame to the client's request. Consumes it instead if it is a SASL token, answers the gateway, or is unwanted.
     pub(super) async fn route_response(
         &self,
         frame: &mut Frame<'_>,
         to: &mut Writer<'_>,
     ) -> Result<Option<Matched>, Failure> {
-        let received = lock(&self.in_flight).response(frame.content())?;
-        match received {
-            Received::Token if self.withholds_login(frame, None) => frame.skip().await?,
-            Received::Token => frame.copy(to).await?,
-            Received::Response(Response { request, version, context: Pending::Client(context), .. }) => {
-                return Ok(Some(Matched { api: request.api_key, version, context }));
-            }
-            Received::Response(Response { version, context: Pending::Owners(mut lookup, answer), .. }) => {
+        let received = lock(&self.in_flight).response(frame.content());
+        let response = match received {
+            Ok(Received::Response(response)) => response,
+            Ok(Received::Token) if self.withholds_login(frame, None) => return frame.skip().await.map(|()| None),
+            Ok(Received::Token) => return frame.copy(to).await.map(|()| None),
+            Err(CorrelationError::UnwantedResponse(_)) => return frame.skip().await.map(|()| None),
+            Err(error) => return Err(error.into()),
+        };
+        let version = response.version;
+        match *response.context {
+            Pending::Client(context) => Ok(Some(Matched { api: response.request.api_key, version, context })),
+            Pending::Owners(mut lookup, answer) => {
                 let start = frame::response_preamble(frame.bytes(), ApiKey::METADATA, version, frame.len())?;
                 if let Some(tenant) = &self.tenant {
                     let mut read = lookup.reader(tenant, start.body_len)?;
                     frame.read(start.size, |window| Ok(read(window)?)).await?;
                 }
                 let _ = answer.send(lookup);
+                Ok(None)
             }
         }
-        Ok(None)
     }
 }
 

@@ -18,8 +18,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::{Notify, oneshot};
 
-/// The requests that can wait for a response. Kafka's clients send at most 5 at once.
-pub const IN_FLIGHT: usize = 32;
+/// The requests that can wait for a response. librdkafka sends one for each partition without waiting.
+pub const IN_FLIGHT: usize = 256;
 
 pub struct Session<'l> {
     pub listener: &'l Arc<Listener>,
@@ -30,7 +30,8 @@ pub struct Session<'l> {
     pub departure: Arc<Departure>,
     /// The requests' direction opens the broker connection, and lends this half to the other direction.
     pub from_broker: Loan<(Input, Arc<Link>)>,
-    pub in_flight: Mutex<InFlight<IN_FLIGHT, Pending>>,
+    /// The contexts are boxed, so that an empty slot is small.
+    pub in_flight: Mutex<InFlight<IN_FLIGHT, Box<Pending>>>,
     /// A response has left `in_flight`.
     pub answered: Notify,
     pub pause: Pause,
@@ -142,7 +143,13 @@ impl<'l> Session<'l> {
 
     /// Remembers a request until its response comes.
     pub fn register(&self, content: &[u8], pending: Pending) -> Result<Sent, Failure> {
-        Ok(lock(&self.in_flight).request_with(content, pending)?)
+        Ok(lock(&self.in_flight).request_with(content, Box::new(pending))?)
+    }
+
+    /// The number of requests in flight whose response is meant for the cache.
+    pub fn misses_in_flight(&self) -> usize {
+        let is_miss = |pending: &Pending| matches!(pending, Pending::Client(Context { miss: Some(_), .. }));
+        lock(&self.in_flight).iter().filter(|(_, pending)| is_miss(pending)).count()
     }
 
     /// Waits until at most this many requests wait for a response.

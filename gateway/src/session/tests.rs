@@ -6,13 +6,15 @@ use crate::failure::Violation;
 use crate::sync::TURN_WITH_WORKERS;
 use crate::transport::connection::wrapped;
 use kafka_view::frame::{self, PREFIX};
+use kafka_view::in_flight::CorrelationError;
 use kafka_view::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
-use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
+use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchTopic, FetchableTopicResponse, PartitionData};
+use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
 use kafka_view::messages::share_fetch::{self, ShareFetchRequest, ShareFetchResponse, ShareFetchableTopicResponse};
-use kafka_view::{ErrorCode, Request, Response};
+use kafka_view::{ApiKey, ErrorCode, Request, Response, Uuid};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -67,6 +69,16 @@ fn response(response: &impl Response, version: i16) -> Vec<u8> {
     frame
 }
 
+fn request_with_id(id: i32, mut frame: Vec<u8>) -> Vec<u8> {
+    frame[PREFIX + 4..][..4].copy_from_slice(&id.to_be_bytes());
+    frame
+}
+
+fn response_with_id(id: i32, mut frame: Vec<u8>) -> Vec<u8> {
+    frame[PREFIX..][..4].copy_from_slice(&id.to_be_bytes());
+    frame
+}
+
 fn heartbeat() -> [Vec<u8>; 2] {
     [request(&HeartbeatRequest::default(), 4), response(&HeartbeatResponse::default(), 4)]
 }
@@ -94,7 +106,7 @@ async fn a_refused_one_way_request_closes_the_connection_after_earlier_responses
 async fn the_backlog_of_a_client_that_is_gone_loses_only_its_reads() {
     let ((mut client, mut broker, _session), records) = (start(&listener("")), produce(0, 1, 10));
     let (fetch, mut fetches) = (request(&FetchRequest::default(), 17), 0);
-    client.send(&[fetch.repeat(200), records.clone()].concat()).await;
+    client.send(&[fetch.repeat(4 * state::IN_FLIGHT), records.clone()].concat()).await;
     drop(client);
     loop {
         let arrived = broker.receive().await.unwrap();
@@ -340,6 +352,96 @@ async fn a_full_pipeline_does_not_wait_forever_for_a_silent_broker() {
     drop(client);
     let error = timeout(Duration::from_secs(3600), session).await.unwrap().unwrap().unwrap_err();
     assert!(matches!(error.failure, Failure::Stalled(Side::Cluster)));
+}
+
+/// The number of frames that arrive before the peer pauses.
+async fn count_frames(peer: &mut Peer) -> usize {
+    let mut count = 0;
+    while peer.receive().await.is_some() {
+        count += 1;
+    }
+    count
+}
+
+/// librdkafka sends one request for each partition without waiting.
+#[tokio::test(start_paused = true)]
+async fn a_pipeline_holds_256_requests() {
+    for settings in ["", "prefix = 'a.'"] {
+        let (mut client, mut broker, _session) = start(&listener(settings));
+        client.send(&produce(1, 1, 10).repeat(300)).await;
+        assert_eq!(count_frames(&mut broker).await, 256);
+        broker.send(&response(&ProduceResponse::default(), 9).repeat(10)).await;
+        assert_eq!(count_frames(&mut client).await, 10);
+        assert_eq!(count_frames(&mut broker).await, 10);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_slot_of_a_pipeline_is_enough_to_look_up_a_topic_id() {
+    let api_of = |frame: Vec<u8>| RequestHeaderView::preamble(&frame[PREFIX..]).unwrap().api_key;
+    let (mut client, mut broker, _session) = start(&listener("prefix = 'a.'"));
+    client.send(&produce(1, 1, 10).repeat(state::IN_FLIGHT - 1)).await;
+    assert_eq!(count_frames(&mut broker).await, state::IN_FLIGHT - 1);
+    let topics = [FetchTopic { topic_id: Uuid([7; 16]), ..Default::default() }];
+    client
+        .send(&request_with_id(8, request(&FetchRequest { topics: (&topics).into(), ..Default::default() }, 17)))
+        .await;
+    assert_eq!(broker.receive().await.map(api_of), Some(ApiKey::METADATA));
+    broker.send(&response_with_id(8, response(&MetadataResponse::default(), 12))).await;
+    assert_eq!(broker.receive().await.map(api_of), Some(ApiKey::FETCH));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_few_requests_of_a_pipeline_keep_their_bodies_for_the_cache() {
+    let asking = |index: usize| {
+        let name = index.to_string();
+        request(&MetadataRequest::new(&[MetadataRequestTopic::by_name(name.as_str())]), 12)
+    };
+    let requests: Vec<_> = (0..100).flat_map(asking).collect();
+    let (mut client, mut broker, _session) = start(&listener("cache_seconds = 600"));
+    client.send(&requests).await;
+    assert_eq!(count_frames(&mut broker).await, 100);
+    broker.send(&response(&MetadataResponse::default(), 12).repeat(100)).await;
+    assert_eq!(count_frames(&mut client).await, 100);
+    client.send(&requests).await;
+    assert_eq!(count_frames(&mut client).await, route::MAX_MISSES_IN_FLIGHT);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_answer_to_a_one_way_request_is_dropped_at_any_size() {
+    let (records, [asked, answer]) = (request_with_id(8, produce(0, 1, 10)), heartbeat());
+    for settings in ["", "prefix = 'a.'"] {
+        let (mut client, mut broker, _session) = start(&listener(settings));
+        // The last one exceeds `limits.buffer`.
+        for len in [0, 100, 100_000, 5 << 20] {
+            client.send(&[records.clone(), asked.clone()].concat()).await;
+            assert_eq!(count_frames(&mut broker).await, 2);
+            let unwanted = [&(4 + len as i32).to_be_bytes()[..], &8_i32.to_be_bytes(), &vec![0; len]].concat();
+            broker.send(&[unwanted, answer.clone()].concat()).await;
+            assert_eq!(client.receive().await.as_ref(), Some(&answer));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_in_flight_gets_the_response_although_a_one_way_request_has_its_id() {
+    let ((mut client, mut broker, _session), [asked, answer]) = (start(&listener("")), heartbeat());
+    client.send(&[produce(0, 1, 10), asked].concat()).await;
+    assert_eq!(count_frames(&mut broker).await, 2);
+    broker.send(&answer).await;
+    assert_eq!(client.receive().await, Some(answer));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unknown_correlation_id_is_fatal_without_a_one_way_request() {
+    let (mut client, mut broker, session) = start(&listener(""));
+    client.send(&produce(1, 1, 10)).await;
+    broker.receive().await.unwrap();
+    broker.send(&response_with_id(8, response(&ProduceResponse::default(), 9))).await;
+    assert_eq!(client.receive().await, None);
+    assert!(session.is_finished());
+    let error = session.await.unwrap().unwrap_err();
+    assert!(matches!(error.failure, Failure::Correlation(CorrelationError::UnknownCorrelationId(8))), "{error:?}");
 }
 
 /// The seconds after which a frame starts to arrive.

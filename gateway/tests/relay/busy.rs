@@ -18,8 +18,8 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::version::TLS13;
 
 /// The manual's limits for a connection, in KB. They leave room for the resident set to vary between runs.
-const PLAINTEXT_KB: u32 = 110;
-const TLS_KB: u32 = 150;
+const PLAINTEXT_KB: u32 = 140;
+const TLS_KB: u32 = 180;
 
 const TENANT: &str = "prefix = 'a.'";
 
@@ -27,7 +27,7 @@ const TENANT: &str = "prefix = 'a.'";
 const VERSION: i16 = 12;
 
 /// Nearly as many requests as the gateway keeps in flight.
-const FETCHES: usize = 29;
+const FETCHES: usize = 255;
 
 /// Marks the last Fetch for the broker.
 const LAST_MIN_BYTES: i32 = 7;
