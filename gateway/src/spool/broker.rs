@@ -20,7 +20,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream, WriteHalf, duplex, split};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tracing::{Instrument, warn};
 
 const NODE_ID: i32 = 1;
@@ -35,8 +35,11 @@ const CONTROLLERS: i8 = 2;
 /// The capacity of the pipe between the session and the broker, in each direction.
 const PIPE_LEN: usize = 32 << 10;
 
-/// The most requests that may wait for their sync. Kafka's clients send at most 5 at once.
-const MAX_PENDING_RESPONSES: usize = 16;
+/// The most requests that may wait for their sync. librdkafka sends one for each partition without waiting.
+const MAX_PENDING_RESPONSES: usize = 256;
+
+/// A connection's own memory for the responses that wait. It is enough for that many requests with one partition each.
+const PENDING_RESPONSES_LEN: usize = 128 << 10;
 
 /// A response above this size reserves its memory in the pool until it has been sent.
 const SMALL_RESPONSE_LEN: usize = 8 << 10;
@@ -61,6 +64,41 @@ enum PendingResponse {
     Produce(PendingProduceResponse),
 }
 
+/// A response with the memory that it holds until it has been sent.
+struct QueuedResponse<'m> {
+    response: PendingResponse,
+    _own_memory: SemaphorePermit<'m>,
+    share: Option<Share>,
+}
+
+/// The requests' end of the queue of responses, which is limited by their number and by their bytes.
+struct ResponseSender<'m> {
+    responses: mpsc::Sender<QueuedResponse<'m>>,
+    /// A permit for each free byte of the connection's own memory.
+    free_bytes: &'m Semaphore,
+    pool: Arc<Pool>,
+}
+
+impl<'m> ResponseSender<'m> {
+    fn new(free_bytes: &'m Semaphore, pool: Arc<Pool>) -> (Self, mpsc::Receiver<QueuedResponse<'m>>) {
+        let (responses, queue) = mpsc::channel(MAX_PENDING_RESPONSES);
+        (ResponseSender { responses, free_bytes, pool }, queue)
+    }
+
+    /// Queues a response as soon as there is room.
+    async fn send(&self, response: PendingResponse) -> Result<(), Failure> {
+        let len = match &response {
+            PendingResponse::Frame(frame) => frame.len(),
+            PendingResponse::Produce(pending) => pending.estimated_memory_len,
+        };
+        let own_memory = self.free_bytes.acquire_many(len.min(SMALL_RESPONSE_LEN) as u32).await;
+        let own_memory = own_memory.map_err(|_| Failure::Cut(Side::Client))?;
+        let share = if len > SMALL_RESPONSE_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
+        let queued = QueuedResponse { response, _own_memory: own_memory, share };
+        self.responses.send(queued).await.map_err(|_| Failure::Cut(Side::Client))
+    }
+}
+
 impl LocalBroker {
     /// Starts the broker in a task, and returns a connection to it. The task ends when that connection is closed.
     pub fn connect(self) -> Connection {
@@ -71,7 +109,8 @@ impl LocalBroker {
 
     async fn serve(self, stream: DuplexStream) {
         let (from, to) = split(stream);
-        let (responses, queue) = mpsc::channel(MAX_PENDING_RESPONSES);
+        let free_bytes = Semaphore::new(PENDING_RESPONSES_LEN);
+        let (responses, queue) = ResponseSender::new(&free_bytes, self.pool.clone());
         let mut memory = vec![0; WINDOW_LEN];
         let requests = RequestReader::new(from, &mut memory, self.limits, self.pool.clone());
         // Requests that have been read get their responses, even if a later one is invalid.
@@ -96,7 +135,7 @@ impl LocalBroker {
     async fn read_requests(
         &self,
         mut requests: RequestReader<'_>,
-        responses: mpsc::Sender<(PendingResponse, Option<Share>)>,
+        responses: ResponseSender<'_>,
     ) -> Result<(), Failure> {
         let mut described_topics = BTreeSet::new();
         while let Some(request) = requests.read_next_header().await? {
@@ -117,15 +156,7 @@ impl LocalBroker {
                 }
                 _ => return Err(Violation::Version(request).into()),
             };
-            let len = match &response {
-                PendingResponse::Frame(frame) => frame.len(),
-                PendingResponse::Produce(pending) => pending.estimated_memory_len,
-            };
-            let share =
-                if len > SMALL_RESPONSE_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
-            if responses.send((response, share)).await.is_err() {
-                break;
-            }
+            responses.send(response).await?;
         }
         Ok(())
     }
@@ -234,16 +265,16 @@ async fn refresh_new_topics(names: &[Option<Str<'_>>], topics: &ListenerTopics, 
 
 /// Sends the responses in the order of their requests.
 async fn write_responses(
-    mut responses: mpsc::Receiver<(PendingResponse, Option<Share>)>,
+    mut responses: mpsc::Receiver<QueuedResponse<'_>>,
     mut to: WriteHalf<DuplexStream>,
     stall_timeout: Duration,
 ) -> Result<(), Failure> {
-    while let Some((response, share)) = responses.recv().await {
-        let frame = match response {
+    while let Some(queued) = responses.recv().await {
+        let frame = match queued.response {
             PendingResponse::Frame(frame) => frame,
             PendingResponse::Produce(pending) => pending.into_frame().await?,
         };
-        transfer(Side::Client, stall_timeout, share.as_ref(), to.write_all(&frame)).await?;
+        transfer(Side::Client, stall_timeout, queued.share.as_ref(), to.write_all(&frame)).await?;
     }
     Ok(())
 }
@@ -288,4 +319,29 @@ fn encode_response(request: RequestPreamble, response: &impl Response) -> Result
     let mut bytes = Vec::new();
     frame::append_response(response, request.api_version, request.correlation_id, &mut bytes)?;
     Ok(PendingResponse::Frame(bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::time::timeout;
+
+    /// How many responses of this length can wait.
+    async fn capacity(len: usize) -> usize {
+        let free_bytes = Semaphore::new(PENDING_RESPONSES_LEN);
+        let (responses, _queue) = ResponseSender::new(&free_bytes, Pool::new(1 << 20));
+        let mut count = 0;
+        while timeout(Duration::from_secs(1), responses.send(PendingResponse::Frame(vec![0; len]))).await.is_ok() {
+            count += 1;
+        }
+        count
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_small_responses_can_wait_but_few_large_ones() {
+        // This is the estimate for one partition of a topic with the longest name.
+        assert_eq!(capacity(505).await, 256);
+        assert_eq!(capacity(0).await, 256);
+        assert_eq!(capacity(SMALL_RESPONSE_LEN).await, 16);
+    }
 }
