@@ -86,6 +86,21 @@ impl<'m> IncomingResponses<'m> {
         self.body_len = None;
     }
 
+    /// Drops the responses with other correlation IDs. Returns whether [`read_header`](Self::read_header) can go on.
+    pub fn skip_to_response(&mut self, correlation_id: i32) -> bool {
+        while self.skip_body() {
+            // The header of ApiVersions is the correlation ID alone, with which every header starts.
+            match frame::response_preamble(self.window.unread(), ApiKey::API_VERSIONS, 0, usize::MAX) {
+                Ok(other) if other.correlation_id != correlation_id => {
+                    self.response_end = self.response_end.wrapping_add(other.size + other.body_len);
+                }
+                Err(error) if error.is_incomplete() => return false,
+                _ => return true,
+            }
+        }
+        false
+    }
+
     /// Starts the next response, if its header has arrived.
     pub fn read_header(&mut self, api: ApiKey, version: i16, correlation_id: i32) -> Result<(), Error> {
         match frame::response_preamble(self.window.unread(), api, version, usize::MAX) {
@@ -132,6 +147,24 @@ mod tests {
         receive(&mut incoming, &[0; 10]);
         assert!(incoming.is_waiting_for_reader());
         assert!(incoming.skip_body());
+    }
+
+    #[test]
+    fn the_responses_before_a_wanted_one_are_skipped_in_chunks_of_any_size() {
+        let others = [&[0, 0, 0, 4, 0, 0, 0, 5][..], &[0, 0, 0, 34, 0, 0, 0, 6], &[7; 30]].concat();
+        let stream = [&others[..], &[0, 0, 0, 5, 0, 0, 0, 7, 9]].concat();
+        for chunk_len in 1..=12 {
+            let mut memory = [0; 20];
+            let mut incoming = IncomingResponses::new(&mut memory);
+            let mut received = 0;
+            for chunk in stream.chunks(chunk_len) {
+                receive(&mut incoming, chunk);
+                received += chunk.len();
+                assert_eq!(incoming.skip_to_response(7), received >= others.len() + 8);
+            }
+            incoming.read_header(ApiKey::METADATA, 4, 7).unwrap();
+            assert_eq!(incoming.body(), Ok(Some(&[9][..])));
+        }
     }
 
     #[test]

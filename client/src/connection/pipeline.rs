@@ -11,7 +11,7 @@ use super::timers::ConnectionTimers;
 use crate::bytes::split_off_front;
 use crate::config::Config;
 use crate::error::{Error, NetworkError, ProtocolError};
-use crate::platform::IS_HOST;
+use crate::platform::{HostOnly, IS_HOST};
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ChunkedEvents, Decode, EncodeError, Request, WithLifetime, frame};
 
@@ -35,6 +35,8 @@ pub(super) struct RequestPipeline<'m> {
     write_progress: WriteProgress,
     /// Whether the connection last closed before the network had the last byte of its latest request.
     was_closed_mid_request: bool,
+    /// Whether responses to the socket's previous user may still arrive.
+    expects_foreign_responses: HostOnly<bool>,
     in_flight: InFlightRequests,
     pub incoming: IncomingResponses<'m>,
     pub timers: ConnectionTimers,
@@ -101,6 +103,7 @@ impl<'m> RequestPipeline<'m> {
             outgoing: OutgoingRequest::new(&mut []),
             write_progress: WriteProgress::Uncertain,
             was_closed_mid_request: false,
+            expects_foreign_responses: HostOnly::new(|| false),
             in_flight: InFlightRequests::EMPTY,
             incoming: IncomingResponses::new(&mut []),
             timers: ConnectionTimers::NEW,
@@ -147,6 +150,7 @@ impl<'m> RequestPipeline<'m> {
         self.login_progress = LoginProgress::NoResponse;
         self.error = None;
         self.has_answered = false;
+        self.expects_foreign_responses = HostOnly::new(|| false);
         self.incoming.clear();
         self.timers.on_open();
         self.restart_timeout();
@@ -155,6 +159,11 @@ impl<'m> RequestPipeline<'m> {
     /// Stops blaming a close on wrong TLS or SASL settings, because this socket has worked before.
     pub fn disable_login_hints(&mut self) {
         self.login_progress = LoginProgress::NothingToExplain;
+    }
+
+    /// Drops the responses that come before the one to the first request, because the socket has had another user.
+    pub fn expect_foreign_responses(&mut self) {
+        self.expects_foreign_responses = HostOnly::new(|| true);
     }
 
     /// Notes that the new connection's first request will not be ApiVersions.
@@ -434,6 +443,12 @@ impl<'m> RequestPipeline<'m> {
         // being written.
         if self.in_flight.len() == 1 && self.is_writing() {
             return Ok(());
+        }
+        if let Some(expects_foreign_responses @ true) = self.expects_foreign_responses.get_mut() {
+            if !self.incoming.skip_to_response(self.in_flight.oldest_id()) {
+                return Ok(());
+            }
+            *expects_foreign_responses = false;
         }
         let InFlightEntry { api, version, .. } = *self.in_flight.oldest();
         self.incoming.read_header(api, version, self.in_flight.oldest_id())

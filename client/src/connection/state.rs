@@ -58,10 +58,14 @@ impl<'m> Connection<'m> {
     ///
     /// The connection skips ApiVersions, because a broker refuses that request once the login has expired. It therefore does
     /// not learn the broker's versions, and is of no use for other requests.
+    ///
+    /// Except on a microcontroller, it drops the responses that come before its own first one. Some brokers answer a Produce
+    /// request with `acks=0`, and the proxy cannot know whether such an answer is on its way.
     pub fn resume(&mut self) {
         if self.phase() == ConnectionPhase::Connecting && self.config().sasl.is_some() {
             self.login.skip_api_versions();
             self.pipeline.disable_login_hints();
+            self.pipeline.expect_foreign_responses();
         }
     }
 

@@ -1,6 +1,6 @@
 //! When a session needs its broker, and what happens to records with acks=0 meanwhile.
 
-use crate::support::{Broker, Client, Gateway, NONE, PASSWORD, eventually, free_ports, read_frame, retry};
+use crate::support::{Broker, Client, Gateway, NONE, PASSWORD, eventually, framed, free_ports, read_frame, retry};
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
@@ -52,6 +52,26 @@ fn an_expired_login_is_renewed_before_the_next_request() {
     broker.release();
     client.call(&HeartbeatRequest::default(), 4, |_| ());
     assert_eq!(broker.count(ApiKey::PRODUCE), 5);
+}
+
+#[test]
+fn a_login_is_renewed_although_the_answer_to_acks_0_is_on_its_way() {
+    const LIFETIME: Duration = Duration::from_millis(1200);
+    let broker = Broker::start();
+    broker.state().secret = Some(PASSWORD);
+    broker.state().session_lifetime_ms = LIFETIME.as_millis().try_into().unwrap();
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'PASSWORD'";
+    let gateway = Gateway::start(&broker.address, login);
+    let mut client = gateway.client();
+    let id = client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    eventually(|| broker.count(ApiKey::PRODUCE) == 1);
+    broker.state().late_answer = Some(framed(&[&id.to_be_bytes()[..], &[0; 100_000]].concat()));
+    thread::sleep(LIFETIME);
+    broker.state().session_epoch += 1;
+    client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    assert_eq!(client.call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
+    assert_eq!(broker.count(ApiKey::PRODUCE), 2);
+    assert!(broker.state().late_answer.is_none());
 }
 
 #[test]

@@ -40,6 +40,8 @@ pub struct State {
     pub delay: Duration,
     /// The body of the next response to a client.
     pub next_body: Option<Vec<u8>>,
+    /// A frame that comes before the next response on a connection that has carried a Produce request.
+    pub late_answer: Option<Vec<u8>>,
     /// Keeps `requests` empty, for a load that would fill the memory.
     pub forgets_requests: bool,
 
@@ -163,7 +165,11 @@ impl Broker {
         while let Some(content) = read_frame(&mut wire) {
             has_produced |= content.starts_with(&ApiKey::PRODUCE.0.to_be_bytes());
             match self.receive(&content, &mut session) {
-                Reply::Body(body) => wire.write_all(&respond(&content, &body))?,
+                Reply::Body(body) => {
+                    let late_answer = self.state().late_answer.take_if(|_| has_produced);
+                    wire.write_all(&late_answer.unwrap_or_default())?;
+                    wire.write_all(&respond(&content, &body))?;
+                }
                 Reply::Nothing => {}
                 Reply::HangUp => break,
                 Reply::HandOver(take) => {
