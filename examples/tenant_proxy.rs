@@ -12,7 +12,7 @@
 //! proxy its own user with ACLs for the prefix.
 
 use kafka_view::frame::{self, FrameKind};
-use kafka_view::in_flight::{InFlight, Received, Sent};
+use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::rewrite::{Editor, Rewriter, mask_api_versions, narrow_api_versions};
 use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, Str};
@@ -144,7 +144,11 @@ impl Connection<'_> {
         let (mut frame, mut changed) = (Vec::new(), Vec::new());
         while read_frame(&mut broker, &mut frame)? {
             let response = &frame[frame::PREFIX..];
-            let received = self.in_flight.lock().unwrap().response(response)?;
+            let received = match self.in_flight.lock().unwrap().response(response) {
+                // Some brokers answer a Produce request with acks=0.
+                Err(CorrelationError::UnwantedResponse(_)) => continue,
+                received => received?,
+            };
             self.answered.notify_one();
             changed.clear();
             if let Received::Response(answer) = received {
@@ -227,4 +231,52 @@ impl Tenant {
 /// use Metadata instead.
 fn allowed_versions(api_key: ApiKey) -> Option<RangeInclusive<i16>> {
     api_key.versions().filter(|_| api_key != ApiKey::DESCRIBE_TOPIC_PARTITIONS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka_view::messages::produce::{ProduceRequest, ProduceResponse};
+
+    /// Sends a Produce request with each of these `acks` through the proxy, to a broker that then answers these correlation IDs.
+    /// Returns the IDs that reach the client, and whether the connection ends without an error.
+    fn converse(acks: &[i16], answers: &[i32]) -> (Vec<i32>, bool) {
+        let [proxy, cluster] = [(); 2].map(|()| TcpListener::bind((HOST, 0)).unwrap());
+        let client = TcpStream::connect(proxy.local_addr().unwrap()).unwrap();
+        let address = cluster.local_addr().unwrap().to_string();
+        let tenant = Tenant { prefix: "a.".into(), port: 9000 };
+        let proxy = thread::spawn(move || connect(&tenant, Ok(proxy.accept().unwrap().0), &address).is_ok());
+        let mut broker = BufReader::new(cluster.accept().unwrap().0);
+        broker.get_ref().set_read_timeout(Some(std::time::Duration::from_secs(60))).unwrap();
+
+        let mut frame = Vec::new();
+        for (id, &acks) in (0..).zip(acks) {
+            frame.clear();
+            frame::append_request(&ProduceRequest { acks, ..Default::default() }, 9, id, None, &mut frame).unwrap();
+            (&client).write_all(&frame).unwrap();
+            assert!(read_frame(&mut broker, &mut frame).unwrap());
+        }
+        frame.clear();
+        for &id in answers {
+            frame::append_response(&ProduceResponse::default(), 9, id, &mut frame).unwrap();
+        }
+        broker.into_inner().write_all(&frame).unwrap();
+
+        let mut client = BufReader::new(client);
+        let mut ids = Vec::new();
+        while read_frame(&mut client, &mut frame).unwrap() {
+            ids.push(frame::decode_response::<ProduceRequest>(&frame[frame::PREFIX..], 9).unwrap().0);
+        }
+        (ids, proxy.join().unwrap())
+    }
+
+    #[test]
+    fn drops_the_answer_to_acks_0() {
+        assert_eq!(converse(&[0, 1], &[0, 1]), (vec![1], true));
+    }
+
+    #[test]
+    fn closes_the_connection_at_any_other_unknown_correlation_id() {
+        assert_eq!(converse(&[1], &[5]), (vec![], false));
+    }
 }
