@@ -449,13 +449,15 @@ fn other_files() {
     let packets: Vec<_> = all.iter().map(|segment| (segment.time, segment.packet(Link::Raw, false))).collect();
     let mut damaged = pcapng(Link::Raw, &packets);
     damaged[2000..3000].fill(0);
-    let cases: [(&[u8], &str); 9] = [
+    let cases: [(&[u8], &str); 10] = [
         (b"", " is empty"),
         (b"\xfd7zXZ\0 and so on, long enough for a header", " is compressed with xz: decompress it first"),
         (b"not a capture, but long enough for its header", " is not a pcap or pcapng file"),
         (&good[..24], "it has no TCP connections with data"),
         (&unknown_link, "its link type, 147, is not supported"),
         (&with(b"\x16\x03\x01\x02\0\x01\0"), "encrypted with TLS"),
+        // Java's ClientHello
+        (&with(b"\x16\x03\x03\x01\x83\x01\0"), "encrypted with TLS"),
         (&with(b"GET / HTTP/1.1\r\nHost: example\r\n\r\n"), "it has 4 TCP connections with other protocols"),
         (&good[..good.len() - 1], "is truncated or damaged: it ends inside packet"),
         (&damaged, "is damaged at byte 1904, after packet 11"),

@@ -8,7 +8,7 @@ use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicRes
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
-use kafka_view::messages::produce::ProduceRequest;
+use kafka_view::messages::produce::{ProduceRequest, ProduceResponse};
 use kafka_view::{ApiKey, Request, frame};
 use kafka_view_cli::testing::Text;
 use kafka_view_cli::testing::tap::{self, Connection, Dir, Entry, Peers, Room, Traffic, View};
@@ -396,7 +396,8 @@ fn errors() {
     fails(&["--upstream", &closed], 1, &format!("kafka-view: cannot reach the broker {closed}: "));
 
     let tap = Tap::start(&listener, &[]);
-    for (hello, dir) in [(b"\x16\x03\x01\x02\0\x01\0", 0), (b"\x15\x03\x03\0\x02\x02\x50", 1)] {
+    let java = b"\x16\x03\x03\x01\x83\x01\0";
+    for (hello, dir) in [(b"\x16\x03\x01\x02\0\x01\0", 0), (java, 0), (b"\x15\x03\x03\0\x02\x02\x50", 1)] {
         let ends = tap.connect(&listener);
         (&ends[dir]).write_all(hello).unwrap();
         // Nothing passes, and the tap closes the connection.
@@ -450,6 +451,30 @@ fn a_broker_closes_after_acks_0() {
     }
     let rows = lines(&tap.end());
     assert_eq!(rows.iter().map(|row| &row["failure"]["cause"]).collect::<Vec<_>>(), ["produce_refused"]);
+}
+
+#[test]
+fn the_answer_to_acks_0_is_shown_but_dropped() {
+    let listener = broker();
+    let tap = Tap::start(&listener, &["--json"]);
+    let [client, server] = tap.connect(&listener);
+    let mut records = Vec::new();
+    frame::append_request(&ProduceRequest { acks: 0, ..Default::default() }, 9, 6, None, &mut records).unwrap();
+    let answer = response(&HeartbeatResponse::default(), 4);
+    // The second one is larger than the tap's window.
+    for padding in [0, 1 << 20] {
+        pass(&client, &server, &[records.clone(), request(&HeartbeatRequest::default(), 4)].concat());
+        let mut unwanted = Vec::new();
+        frame::append_response(&ProduceResponse::default(), 9, 6, &mut unwanted).unwrap();
+        unwanted.resize(unwanted.len() + padding, 0);
+        let len = u32::try_from(unwanted.len() - frame::PREFIX).unwrap();
+        unwanted[..frame::PREFIX].copy_from_slice(&len.to_be_bytes());
+        (&server).write_all(&[unwanted, answer.clone()].concat()).unwrap();
+        assert!(read_frame(&client) == answer[frame::PREFIX..]);
+    }
+    let rows = of_dir(&tap.end(), "s2c");
+    let notes: Vec<_> = rows.iter().map(|row| row["note"].as_str()).collect();
+    assert_eq!(notes, [Some("seems to answer a Produce with acks 0"), None].repeat(2));
 }
 
 /// A view with the messages of recorded connections.

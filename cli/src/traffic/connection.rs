@@ -477,7 +477,7 @@ impl Connection {
             Dir::S2c => self.exchange.response(content),
         };
         // It may answer a request whose last packet is missing.
-        if matches!(what, What::Unmatched { .. }) && !self.c2s.buffer.is_empty() {
+        if matches!(what, What::Unmatched { is_unwanted: false, .. }) && !self.c2s.buffer.is_empty() {
             self.excuse(dir);
         }
         if let (What::Request { preamble, .. }, 0) = (&what, missing) {

@@ -123,6 +123,9 @@ impl<'a> Contents<'a> {
                 let size = count(entry.content().len(), "byte", "bytes");
                 contents.notes.push(format!("{size} without a Kafka header"));
             }
+            What::Unmatched { is_unwanted: true, .. } => {
+                contents.notes.push("seems to answer a Produce with acks 0".to_owned());
+            }
             What::Unmatched { .. } => contents.notes.push("no request with this id".to_owned()),
             What::Fragment => {}
             What::Skipped { reason } => {

@@ -92,6 +92,8 @@ pub enum What {
     Unmatched {
         /// Its correlation id.
         id: i32,
+        /// Whether the id lies among those of the Produce requests with acks=0, which some brokers answer.
+        is_unwanted: bool,
     },
     /// A SASL token without a Kafka header.
     Token,

@@ -66,7 +66,7 @@ fn place_and_header<'a>(entry: &'a Entry<'_>, contents: &'a Contents<'_>) -> Obj
         line.put("header_version", Json::of(contents.header_version));
         line.put("header_len", Json::of(contents.header.len()));
     }
-    if let What::Unmatched { id } = entry.what {
+    if let What::Unmatched { id, .. } = entry.what {
         line.put("correlation_id", Json::of(id));
     }
     if let Some(time) = entry.time {

@@ -58,6 +58,8 @@ pub(super) struct Exchange {
     excused: usize,
     /// The requests without a response since the last one that expects a response.
     one_way: Option<OneWay>,
+    /// The lowest and the highest correlation ID of all requests without a response.
+    one_way_ids: Option<(i32, i32)>,
     /// The versions in the broker's ApiVersions response.
     supported: Vec<(ApiKey, RangeInclusive<i16>)>,
     pub(super) has_requests: bool,
@@ -145,6 +147,9 @@ impl Exchange {
     }
 
     fn add_one_way(&mut self, request: RequestPreamble, time: u64) {
+        let id = request.correlation_id;
+        let (lowest, highest) = self.one_way_ids.unwrap_or((id, id));
+        self.one_way_ids = Some((lowest.min(id), highest.max(id)));
         let earlier = self.one_way.take().filter(|earlier| time.saturating_sub(earlier.times.1) <= MAX_REFUSAL_DELAY);
         let times = (earlier.as_ref().map_or(time, |earlier| earlier.times.0), time);
         let invalid = earlier.filter(|earlier| earlier.is_invalid).map(|earlier| earlier.request);
@@ -249,7 +254,8 @@ impl Exchange {
         }
         let oldest = self.oldest();
         let Some(Pending { request, context, .. }) = at.and_then(|at| self.remove(at)) else {
-            return if is_sasl_token(content) { What::Token } else { What::Unmatched { id } };
+            let is_unwanted = self.one_way_ids.is_some_and(|(lowest, highest)| (lowest..=highest).contains(&id));
+            return if is_sasl_token(content) { What::Token } else { What::Unmatched { id, is_unwanted } };
         };
         // This is the body only for ApiVersions, whose header is the correlation ID alone.
         let rest = content.get(size_of_val(&id)..).unwrap_or_default();

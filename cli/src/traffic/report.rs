@@ -188,7 +188,7 @@ pub(super) const fn arrow(dir: Dir) -> (&'static str, Style) {
 pub(super) fn name_and_id(entry: &Entry<'_>, contents: &Contents<'_>) -> (String, String) {
     let (name, id) = match (contents.preamble, &entry.what) {
         (Some(of), _) => (api_and_version(of.api_key, of.api_version), Some(of.correlation_id)),
-        (None, What::Unmatched { id }) => ("(response)".to_owned(), Some(*id)),
+        (None, What::Unmatched { id, .. }) => ("(response)".to_owned(), Some(*id)),
         (None, What::Token) => ("(SASL token)".to_owned(), None),
         (None, What::Skipped { .. }) => ("(skipped)".to_owned(), None),
         (None, _) => ("(incomplete)".to_owned(), None),

@@ -1,12 +1,12 @@
 //! Relays a connection between a client and a broker, and replaces the addresses of brokers.
 //!
-//! Only responses with addresses, and those of ApiVersions, are changed. Everything else passes as it arrives, whether it
-//! is understood or not.
+//! Only responses with addresses, and those of ApiVersions, are changed. The answer to a Produce with acks=0 is dropped.
+//! Everything else passes as it arrives, whether it is understood or not.
 
 use crate::names::api_and_version;
 use crate::traffic::{Connection, Dir, judge::MAX_LENGTH};
 use kafka_view::frame::{self, FrameKind, PREFIX};
-use kafka_view::in_flight::{InFlight, Received, Response};
+use kafka_view::in_flight::{CorrelationError, InFlight, Received, Response};
 use kafka_view::messages::Message;
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::rewrite::{
@@ -192,15 +192,17 @@ impl<'r> Relay<'r> {
             let size = PREFIX.saturating_add(length);
             let start = window.unread();
             let start = start.get(PREFIX..size.min(start.len())).unwrap_or_default();
-            let received = self.table().as_mut().and_then(|in_flight| in_flight.response(start).ok());
+            let received = self.table().as_mut().map(|in_flight| in_flight.response(start));
             self.answered.notify_one();
             let has_more = match received {
-                Some(Received::Response(response)) if response.request.api_key == ApiKey::API_VERSIONS => {
+                Some(Ok(Received::Response(response))) if response.request.api_key == ApiKey::API_VERSIONS => {
                     pass_api_versions(&stream, response.version, size, &mut window)?
                 }
-                Some(Received::Response(response)) if has_address(response.request.api_key, response.version) => {
+                Some(Ok(Received::Response(response))) if has_address(response.request.api_key, response.version) => {
                     changes.pass(&response, size, &mut window)?
                 }
+                // It may contain the addresses of brokers.
+                Some(Err(CorrelationError::UnwantedResponse(_))) => stream.copy(size, &mut window, io::sink())?,
                 _ => stream.pass(size, &mut window)?,
             };
             if !has_more {
@@ -288,14 +290,19 @@ impl Stream<'_> {
     }
 
     /// Forwards this many bytes as they arrive. Returns `false` if the stream ends before.
-    fn pass(&self, mut count: usize, window: &mut Window<'_>) -> io::Result<bool> {
+    fn pass(&self, count: usize, window: &mut Window<'_>) -> io::Result<bool> {
+        self.copy(count, window, self.to)
+    }
+
+    /// The same with any destination.
+    fn copy(&self, mut count: usize, window: &mut Window<'_>, mut to: impl Write) -> io::Result<bool> {
         while count > 0 {
             if window.unread().is_empty() && !self.receive(window)? {
                 return Ok(false);
             }
             let unread = window.unread();
             let bytes = unread.get(..count).unwrap_or(unread);
-            { self.to }.write_all(bytes)?;
+            to.write_all(bytes)?;
             let passed = bytes.len();
             window.consume(passed);
             count = count.saturating_sub(passed);
