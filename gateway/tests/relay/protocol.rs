@@ -48,7 +48,7 @@ fn refused_requests_are_answered_in_their_order() {
 
     // There can be more requests at once than the gateway remembers.
     broker.state().delay = Duration::from_millis(1);
-    let sent: Vec<_> = (0..100).map(|_| client.send(&HeartbeatRequest::default(), 4)).collect();
+    let sent: Vec<_> = (0..300).map(|_| client.send(&HeartbeatRequest::default(), 4)).collect();
     let answered: Vec<_> = sent.iter().map(|_| i32::from_be_bytes(*client.receive().first_chunk().unwrap())).collect();
     assert_eq!(answered, sent);
 }
@@ -56,12 +56,15 @@ fn refused_requests_are_answered_in_their_order() {
 #[test]
 fn other_protocols_do_not_reach_the_broker() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "");
     for (bytes, reason) in [
         (&b"GET / HTTP/1.1\r\n\r\n"[..], "speaks HTTP"),
         (b"\x16\x03\x01\x02\x00\x01", "speaks TLS"),
+        // Java's ClientHello
+        (b"\x16\x03\x03\x01\x83\x01", "speaks TLS"),
         (b"\x07\0\0\0", "limits.message"),
     ] {
+        // A gateway does not repeat a warning, so each case has its own.
+        let gateway = Gateway::start(&broker.address, "");
         let mut client = gateway.client();
         client.stream.write_all(bytes).unwrap();
         assert!(!matches!(client.stream.read(&mut [0; 8]), Ok(1..)));
