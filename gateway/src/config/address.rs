@@ -35,7 +35,7 @@ pub struct Address {
 impl Address {
     /// Whether the host is known to be this machine without asking DNS.
     pub fn is_loopback(&self) -> bool {
-        self.host.eq_ignore_ascii_case("localhost") || self.host.parse().is_ok_and(is_loopback)
+        is_loopback_host(&self.host)
     }
 }
 
@@ -134,6 +134,11 @@ pub fn socket_address(text: &str) -> Result<SocketAddr, AddressError> {
 /// Whether traffic with this address stays within the machine.
 pub fn is_loopback(ip: IpAddr) -> bool {
     ip.to_canonical().is_loopback()
+}
+
+/// Whether a host is known to be this machine without asking DNS.
+pub fn is_loopback_host(host: &str) -> bool {
+    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(is_loopback)
 }
 
 /// Whether a text is the name or the IP address of a host.

@@ -230,7 +230,9 @@ fn only_loopback_mtls_or_an_explicit_key_lends_the_gateways_identity() {
         parse("", listen, spool).unwrap();
     }
     for listen in ["localhost", "127.0.0.2", "[::1]", "[::ffff:127.0.0.1]"] {
-        parse(login, listen, "").unwrap();
+        Config::parse(&format!("{UPSTREAM}{login}\n[[listener]]\nlisten = '{listen}:9092'")).unwrap();
+        // This one advertises another host.
+        parse(login, listen, "").unwrap_err();
     }
 }
 

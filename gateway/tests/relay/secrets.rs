@@ -148,6 +148,32 @@ fn a_loopback_listener_behind_a_balancer_is_open_to_the_network() {
 }
 
 #[test]
+fn a_loopback_listener_that_advertises_another_host_is_open_to_the_network() {
+    let Site { tls, files, .. } = Site::new();
+    let certificate = tls.replace("[listener.tls]", "[upstream.tls]");
+    for identity in [LOGIN, &certificate] {
+        let check = |settings: &str| files.check(&format!("{settings}\n{identity}"));
+        for host in ["localhost", "LOCALHOST:19092", "127.0.0.2", "[::1]:19092"] {
+            check(&format!("advertise = '{host}'")).unwrap();
+        }
+        for (advertise, node_names) in [
+            ("advertise = 'gateway.test'", ""),
+            ("advertise = '10.0.0.10:9092'", ""),
+            ("advertise = 'localhost.test'", ""),
+            ("", "node_names = 'node-*.gateway.test'"),
+        ] {
+            let error = check(&format!("{advertise}\n{tls}{node_names}")).unwrap_err();
+            assert!(error.contains("127.0.0.1:9092") && error.contains("add `allow_anonymous = true`"), "{error}");
+            check(&format!("{advertise}\nallow_anonymous = true\n{tls}{node_names}")).unwrap();
+            check(&format!("{advertise}\n{tls}client_ca = 'ca.pem'\n{node_names}")).unwrap();
+        }
+    }
+    files.check("advertise = 'gateway.test'").unwrap();
+    let (_, log) = files.check(&format!("advertise = 'gateway.test'\nspool.dir = 'spool'\n{SPOOL}")).unwrap();
+    assert!(log.contains("takes records from anyone"), "{log}");
+}
+
+#[test]
 fn a_refused_start_leaves_the_spool_untouched_and_a_refused_reload_changes_nothing() {
     let (site, scratch) = (Site::new(), Scratch::new());
     let spool = format!("spool.dir = {:?}\n{SPOOL}", scratch.path("spool"));
