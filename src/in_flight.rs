@@ -163,7 +163,6 @@ impl<T> Response<T> {
     }
 
     /// Converts the context.
-    #[cfg(not(test))] // only the relay calls it
     pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Response<U> {
         let Response { request, version, header_version, context } = self;
         Response { request, version, header_version, context: convert(context) }

@@ -93,9 +93,9 @@ use core::ops::RangeInclusive;
 
 /// What the code of a declared struct uses.
 pub(crate) mod emitted {
-    pub(crate) use super::part::{FieldContent, has_field};
+    pub(crate) use super::part::{FieldContent, has_field, is_chunked};
     pub(crate) use super::{
-        CHUNKED, FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, STREAMED, StructId, WHOLE, equal,
+        FieldValue, Fields, MessageStruct, Part, PartEnd, PartReader, STREAMED, StructId, WHOLE, equal,
         has_nested_field,
     };
     pub(crate) use crate::schema::{DefaultValue, Entity, Field, FieldInfo, FieldType, Flags, NONE, StructInfo};

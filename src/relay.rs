@@ -212,6 +212,8 @@ where
     /// `buffer` has to hold the header of a request, and then its group ID and member ID with 32 more bytes. So 512 bytes suit any usual
     /// client, however much it acknowledges at once. If the buffer is too small, the observer gets [`Report::Missed`].
     ///
+    /// If the observer is a closure, state the type of its argument:
+    ///
     /// ```
     /// use kafka_view::relay::{Memory, Relay, Report};
     /// use kafka_view::share::AcknowledgeType;

@@ -229,9 +229,13 @@ impl Schema {
     }
 
     /// Whether any version has the host of a broker or controller.
-    #[cfg(not(test))] // only the relay calls it
     pub(crate) const fn has_host(&self) -> bool {
         self.has_field(Wanted::Entity(Entity::Host))
+    }
+
+    /// Whether the message's first field is a group ID.
+    pub(crate) const fn starts_with_group_id(&self) -> bool {
+        matches!(self.structs, [[first, ..], ..] if first.is(Wanted::Entity(Entity::GroupId)))
     }
 
     const fn has_field(&self, wanted: Wanted) -> bool {

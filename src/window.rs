@@ -64,14 +64,12 @@ impl<'w> Window<'w> {
     }
 
     /// Same as [`space`](Self::space), but keeps the last `n` [released](Self::released) bytes.
-    #[cfg(not(test))] // only the relay calls it
     pub(crate) fn space_keeping(&mut self, n: usize) -> &mut [u8] {
         self.keep(n.saturating_add(self.end - self.start));
         self.memory.get_mut(self.end..).unwrap_or_default()
     }
 
     /// The last `n` bytes that were released, until a call of [`space`](Self::space) overwrites them.
-    #[cfg(not(test))] // only the relay calls it
     #[inline]
     pub(crate) fn released(&self, n: usize) -> &[u8] {
         self.memory.get(self.start.saturating_sub(n)..self.start).unwrap_or_default()

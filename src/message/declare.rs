@@ -472,11 +472,11 @@ macro_rules! read_field {
     };
     ($part:ident $r:ident $v:ident $field:ident (bytes $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field (bytes $nullable $versions [] $default)
-            MODE >= CHUNKED, FieldContent::Bytes, 0, |_| Default::default())
+            const { is_chunked(MODE) }, FieldContent::Bytes, 0, |_| Default::default())
     };
     ($part:ident $r:ident $v:ident $field:ident (records $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field (records $nullable $versions [] $default)
-            MODE >= CHUNKED, FieldContent::Records, 0, |_| Default::default())
+            const { is_chunked(MODE) }, FieldContent::Records, 0, |_| Default::default())
     };
     ($part:ident $r:ident $v:ident $field:ident ([int8] $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field ([int8] $nullable $versions [] $default)

@@ -252,6 +252,11 @@ pub const CHUNKED: u8 = 2;
 /// Also ends a part at an array of `int8`, whose elements then follow as bytes. A member may send thousands of acknowledgement types.
 pub const STREAMED: u8 = 3;
 
+/// Whether a mode reads from a moving window.
+pub(crate) const fn is_chunked(mode: u8) -> bool {
+    matches!(mode, CHUNKED | STREAMED)
+}
+
 /// Where a part of a struct ended, and what comes next.
 #[derive(Clone, Copy, Debug)]
 pub struct PartEnd {
@@ -318,7 +323,7 @@ impl PartReader {
             struct_id: u8,
         ) -> Option<u32> {
             // In chunks, only the beginning of the elements may be in the buffer yet.
-            let count = if MODE >= CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
+            let count = if const { is_chunked(MODE) } { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
             if let Some(count @ 1..) = count {
                 self.next_field = number.wrapping_add(1);
                 self.content = content;

@@ -73,6 +73,7 @@ impl AddressRewrite {
         changed: &mut [u8],
         edit: &mut dyn FnMut(&mut Field<'_, '_>),
     ) -> Result<Progress, RewriteError> {
+        // A piece either starts here, or is what the window has just released.
         let changed_start = changed.as_ptr();
         loop {
             let window = &mut broker.window;
@@ -99,7 +100,10 @@ impl AddressRewrite {
     /// Switches to padding if that avoids the error, and no piece has been sent yet. Otherwise, it returns the error.
     #[inline(never)] // Otherwise, its stack frame adds to those of the rewriters.
     fn start_over_padded(&mut self, error: RewriteError) -> Result<(), RewriteError> {
-        let (Self::Exact(rewrite), true) = (&self, is_lack_of_memory(error)) else { return Err(error) };
+        if !is_lack_of_memory(error) {
+            return Err(error);
+        }
+        let Self::Exact(rewrite) = self else { return Err(error) };
         *self = Self::Padded(PaddedRewrite::in_place_of(rewrite, Entity::ADDRESSES).ok_or(error)?);
         Ok(())
     }

@@ -8,14 +8,17 @@
 /// | buffer | bytes by default | has to hold | otherwise |
 /// |---|--:|---|---|
 /// | `REQUESTS` | 3,072 | the header and the transactional ID of a Produce request | [`RequestBufferTooSmall`](super::RelayError::RequestBufferTooSmall) |
-/// | `RESPONSES`, which exists twice | 8,192 | an ApiVersions response, which has up to 900 bytes from Kafka 4.4; the addresses of new leaders | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
+/// | `RESPONSES`, which exists twice | 8,192 | an ApiVersions response, for which 1,024 bytes are enough; the addresses of new leaders | [`ResponseBufferTooSmall`](super::RelayError::ResponseBufferTooSmall) |
 /// | `OBSERVER` | 4,160 | a partition with its error messages, or with its committed offset's metadata of 4,096 bytes | [`Report::Missed`](super::Report::Missed) |
+///
+/// A request's group ID has to fit into `REQUESTS` with the header, or [the reports lack it](super::Observer#groups).
 ///
 /// `IN_FLIGHT` requests may wait for their responses, and each takes 9 bytes in the [`RequestsInFlight`](super::RequestsInFlight).
 /// librdkafka sends one request for each partition without waiting, so a lower number slows it down if the broker is distant.
 ///
 /// An address takes about 16 bytes plus its host, so the default has room for about 140 brokers with hosts of 40 bytes. Any longer list,
-/// such as the coordinators of 1,000 groups, passes with up to 254 bytes of [padding](crate::rewrite::PaddedRewrite) for each address.
+/// such as the coordinators of 1,000 groups, passes with about 250 bytes of [padding](crate::rewrite::PaddedRewrite) for each address.
+/// Sarama rejects padding in versions without tagged fields.
 ///
 /// Produce, Fetch, ShareFetch and ShareAcknowledge responses can end with the addresses of new leaders. If the changed addresses do not
 /// fit, they are left out, and the client asks for them with a Metadata request.

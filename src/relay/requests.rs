@@ -9,7 +9,7 @@ use super::observer::ObservesRequests;
 use super::requests_in_flight::{RequestsInFlight, group_of};
 use crate::ApiKey;
 use crate::frame::PREFIX;
-use crate::in_flight::{CorrelationError, Sent, gets_response};
+use crate::in_flight::{Sent, gets_response};
 use crate::messages::header::{RequestHeaderView, RequestPreamble};
 use crate::rewrite::mask_api_versions;
 use core::ops::DerefMut;
@@ -91,14 +91,16 @@ impl<R: ObservesRequests> Requests<'_, R> {
         self.step()
     }
 
-    /// The memory for the client's next bytes. It is not empty after [`Receive`](RequestStep::Receive).
+    /// The memory for the client's next bytes. It is not empty after [`Receive`](RequestStep::Receive). After a `Send`, it leaves out
+    /// the bytes that you may [hand back](Self::unsent).
     pub fn space(&mut self) -> &mut [u8] {
         self.client.space()
     }
 
     /// Reports that the first `len` bytes of the [space](Self::space) were received.
     ///
-    /// As with `read`, 0 means that the client has closed the connection. If a non-blocking socket has no bytes yet, do not call this.
+    /// As with `read`, 0 means that the client has closed the connection, unless the space was empty. If a non-blocking socket has no
+    /// bytes yet, do not call this.
     pub fn filled(&mut self, len: usize) {
         self.client.filled(len);
     }
@@ -128,12 +130,12 @@ impl<R: ObservesRequests> Requests<'_, R> {
         let Some(start) = self.client.frame_start()? else { return Ok(false) };
         let group_id = group_of(start.content);
         let request = match in_flight.request(start.content, group_id) {
-            Ok(Sent::Request(request) | Sent::OneWay(request)) => request,
-            Ok(Sent::Token) => {
+            Ok(Some(Sent::Request(request) | Sent::OneWay(request))) => request,
+            Ok(Some(Sent::Token)) => {
                 self.state = State::Token { left: start.size };
                 return Ok(true);
             }
-            Err(CorrelationError::Full) => return Ok(false),
+            Ok(None) => return Ok(false),
             Err(error) => return Err(RelayError::Correlation(Peer::Client, error)),
         };
         if !is_supported(request) {

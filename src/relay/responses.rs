@@ -98,14 +98,16 @@ where
         self.step()
     }
 
-    /// The memory for the broker's next bytes. It is not empty after [`Receive`](ResponseStep::Receive).
+    /// The memory for the broker's next bytes. It is not empty after [`Receive`](ResponseStep::Receive). After a `Send`, it leaves out
+    /// the bytes that you may [hand back](Self::unsent).
     pub fn space(&mut self) -> &mut [u8] {
         self.broker.space()
     }
 
     /// Reports that the first `len` bytes of the [space](Self::space) were received.
     ///
-    /// As with `read`, 0 means that the broker has closed the connection. If a non-blocking socket has no bytes yet, do not call this.
+    /// As with `read`, 0 means that the broker has closed the connection, unless the space was empty. If a non-blocking socket has no
+    /// bytes yet, do not call this.
     pub fn filled(&mut self, len: usize) {
         self.broker.filled(len);
     }

@@ -83,7 +83,8 @@ where
     }
 
     /// Relays until the broker closes its connection, or until the client has closed its own and all of its requests are answered.
-    /// It flushes both writers before it returns `Ok`. Close both connections afterwards.
+    /// If the broker has answered a Produce request with `acks` 0, that includes the other such requests, because closing a socket with
+    /// unread bytes can lose what it has not sent. It flushes both writers before it returns `Ok`. Close both connections afterwards.
     ///
     /// `client` and `broker` are the reading and the writing half of each socket. Turn off Nagle's algorithm on both sockets, or
     /// it delays the ends of messages.
@@ -137,7 +138,7 @@ where
                                 }
                                 next_request.set(forward_request(requests));
                             }
-                            ClientState::Closed if in_flight.is_empty() && !is_in_response => {
+                            ClientState::Closed if !in_flight.expects_response() && !is_in_response => {
                                 return Poll::Ready(Ok(()));
                             }
                             // Closing the broker's socket now would lose the requests that it has not read yet.

@@ -146,7 +146,6 @@ impl ChunkedRewrite {
 
     /// Same as [`response`](Self::response) without a limit, but links no other message's table. Without a schema, the response passes
     /// unchanged.
-    #[cfg(not(test))] // only the relay calls it
     pub(crate) fn response_with_schema(
         schema: Option<&'static Schema>,
         api_key: ApiKey,

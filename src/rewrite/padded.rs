@@ -65,7 +65,6 @@ impl PaddedRewrite {
     }
 
     /// Starts over, without a limit, on the frame of another rewrite. `None` if that one has already returned a piece.
-    #[cfg(not(test))] // only the relay calls it
     pub(crate) fn in_place_of(rewrite: &super::ChunkedRewrite, entities: &[Entity]) -> Option<Self> {
         if rewrite.left() < rewrite.head.len {
             return None;

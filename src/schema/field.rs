@@ -91,7 +91,6 @@ pub(crate) const NONE: u8 = u8::MAX;
 #[derive(Clone, Copy)]
 pub(super) enum Wanted {
     Type(FieldType),
-    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out the relay"))]
     Entity(Entity),
 }
 
@@ -167,14 +166,12 @@ impl Flags {
     pub(crate) const fn replaced_by(self, field: u8) -> Self {
         Flags { when_absent: WhenAbsent::DropIfReplacedBy(field), ..self }
     }
-    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out DeleteTopics"))]
     pub(crate) const fn named_in(self, array: u8) -> Self {
         Flags { when_absent: WhenAbsent::DropIfNamedIn(array), ..self }
     }
     pub(crate) const fn repeated_in(self, (): ()) -> Self {
         Flags { when_absent: WhenAbsent::DropIfFailureRemains, ..self }
     }
-    #[cfg_attr(test, expect(dead_code, reason = "the unit tests leave out UpdateFeatures"))]
     pub(crate) const fn summarized_in(self, (): ()) -> Self {
         Flags { when_absent: WhenAbsent::DropIfFailureRemains, ..self }
     }

@@ -10,7 +10,7 @@ use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
 use crate::upstream::cache::{Cached, Key};
 use kafka_view::frame::{self, PREFIX};
-use kafka_view::in_flight::{CorrelationError, Received, Sent, gets_response};
+use kafka_view::in_flight::{CorrelationError, Received, Response, Sent, gets_response};
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::rewrite::refuse_api_versions;
 use kafka_view::{ApiKey, ErrorCode};
@@ -165,26 +165,24 @@ impl Session<'_> {
         to: &mut Writer<'_>,
     ) -> Result<Option<Matched>, Failure> {
         let received = lock(&self.in_flight).response(frame.content());
-        let response = match received {
-            Ok(Received::Response(response)) => response,
-            Ok(Received::Token) if self.withholds_login(frame, None) => return frame.skip().await.map(|()| None),
-            Ok(Received::Token) => return frame.copy(to).await.map(|()| None),
-            Err(CorrelationError::UnwantedResponse(_)) => return frame.skip().await.map(|()| None),
-            Err(error) => return Err(error.into()),
-        };
-        let version = response.version;
-        match *response.context {
-            Pending::Client(context) => Ok(Some(Matched { api: response.request.api_key, version, context })),
-            Pending::Owners(mut lookup, answer) => {
-                let start = frame::response_preamble(frame.bytes(), ApiKey::METADATA, version, frame.len())?;
-                if let Some(tenant) = &self.tenant {
-                    let mut read = lookup.reader(tenant, start.body_len)?;
-                    frame.read(start.size, |window| Ok(read(window)?)).await?;
+        match received {
+            Ok(Received::Response(Response { request, version, context, .. })) => match *context {
+                Pending::Client(context) => return Ok(Some(Matched { api: request.api_key, version, context })),
+                Pending::Owners(mut lookup, answer) => {
+                    let start = frame::response_preamble(frame.bytes(), ApiKey::METADATA, version, frame.len())?;
+                    if let Some(tenant) = &self.tenant {
+                        let mut read = lookup.reader(tenant, start.body_len)?;
+                        frame.read(start.size, |window| Ok(read(window)?)).await?;
+                    }
+                    let _ = answer.send(lookup);
                 }
-                let _ = answer.send(lookup);
-                Ok(None)
-            }
+            },
+            Ok(Received::Token) if self.withholds_login(frame, None) => frame.skip().await?,
+            Ok(Received::Token) => frame.copy(to).await?,
+            Err(CorrelationError::UnwantedResponse(_)) => frame.skip().await?,
+            Err(error) => return Err(error.into()),
         }
+        Ok(None)
     }
 }
 

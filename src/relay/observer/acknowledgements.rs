@@ -80,6 +80,19 @@ enum Batch {
     InRun(AcknowledgedRange),
 }
 
+impl Batch {
+    /// `whole` has all offsets of the batch, and the first of its types.
+    fn with_first_type(whole: AcknowledgedRange, type_count: usize) -> Self {
+        if type_count == 1 {
+            Batch::InRun(whole)
+        } else if type_count as u64 == whole.offset_count() {
+            Batch::InRun(AcknowledgedRange { last_offset: whole.first_offset, ..whole })
+        } else {
+            Batch::Invalid
+        }
+    }
+}
+
 impl Acknowledgements {
     fn enter_topic(&mut self, topic_id: Option<Uuid>) {
         self.topic_id = topic_id.unwrap_or(self.topic_id);
@@ -101,38 +114,28 @@ impl Acknowledgements {
     /// Reads the next types of the batch, after which `left` more follow.
     fn read_types(&mut self, types: &[u8], left: usize, reports: &mut Reports<'_>) {
         let type_count = types.len().saturating_add(left);
-        for byte in types {
-            self.read_type(AcknowledgeType(byte.cast_signed()), type_count, reports);
+        let mut types = types.iter().map(|byte| AcknowledgeType(byte.cast_signed()));
+        if let Batch::Start { first_offset, last_offset } = self.batch
+            && let Some(acknowledge_type) = types.next()
+        {
+            self.batch =
+                Batch::with_first_type(AcknowledgedRange { first_offset, last_offset, acknowledge_type }, type_count);
         }
-        if let (Batch::InRun(run), 0) = (self.batch, left) {
+        let Batch::InRun(mut run) = self.batch else { return };
+        for acknowledge_type in types {
+            // A batch with several types has an offset for each.
+            let offset = run.last_offset.wrapping_add(1);
+            if acknowledge_type != run.acknowledge_type {
+                self.report(run, reports);
+                run.first_offset = offset;
+                run.acknowledge_type = acknowledge_type;
+            }
+            run.last_offset = offset;
+        }
+        if left == 0 {
             self.report(run, reports);
         }
-    }
-
-    /// `type_count` has to be right only for the first type of a batch.
-    #[expect(clippy::arithmetic_side_effects, reason = "a batch with several types has an offset for each")]
-    fn read_type(&mut self, acknowledge_type: AcknowledgeType, type_count: usize, reports: &mut Reports<'_>) {
-        self.batch = match self.batch {
-            Batch::Invalid => Batch::Invalid,
-            Batch::Start { first_offset, last_offset } => {
-                let whole = AcknowledgedRange { first_offset, last_offset, acknowledge_type };
-                if type_count == 1 {
-                    Batch::InRun(whole)
-                } else if type_count as u64 == whole.offset_count() {
-                    Batch::InRun(AcknowledgedRange { last_offset: first_offset, ..whole })
-                } else {
-                    Batch::Invalid
-                }
-            }
-            Batch::InRun(run) if run.acknowledge_type == acknowledge_type => {
-                Batch::InRun(AcknowledgedRange { last_offset: run.last_offset + 1, ..run })
-            }
-            Batch::InRun(run) => {
-                self.report(run, reports);
-                let offset = run.last_offset + 1;
-                Batch::InRun(AcknowledgedRange { first_offset: offset, last_offset: offset, acknowledge_type })
-            }
-        };
+        self.batch = Batch::InRun(run);
     }
 
     fn report(&self, range: AcknowledgedRange, reports: &mut Reports<'_>) {

@@ -24,8 +24,8 @@ impl<'m, O> RequestObserver<'m, O> {
 
 show!([O] RequestObserver<'_, O>, |observer| { window: observer.observation.window });
 
-/// A [`RequestObserver`], or `()` for none. Use it as a bound in code that takes both, and do not implement it.
-pub trait ObservesRequests {
+/// A [`RequestObserver`], or `()` for none. Use it as a bound in code that takes both. Other types cannot implement it.
+pub trait ObservesRequests: Sealed {
     /// Starts on a request. It calls no code of the user's, because the table may be locked.
     #[doc(hidden)]
     fn begin(&mut self, request: RequestPreamble, group_id: Option<Str<'_>>);
@@ -34,6 +34,11 @@ pub trait ObservesRequests {
     #[doc(hidden)]
     fn read(&mut self, piece: &[u8]);
 }
+
+pub trait Sealed {}
+
+impl Sealed for () {}
+impl<O> Sealed for RequestObserver<'_, O> {}
 
 impl ObservesRequests for () {
     #[inline]

@@ -7,6 +7,7 @@ use super::share_acknowledge::ShareAcknowledge;
 use super::share_fetch::ShareFetch;
 use super::stream::{Reports, Stream};
 use crate::relay::report::MissCause;
+use crate::relay::requests_in_flight::LAST_SINGLE_GROUP_VERSION;
 use crate::window::Window;
 use crate::{ApiKey, DecodeError, frame};
 
@@ -32,7 +33,9 @@ impl Body for ResponseBody {
         Ok(match api_key {
             ApiKey::SHARE_FETCH => Self::ShareFetch(Stream::new(len, version)?),
             ApiKey::SHARE_ACKNOWLEDGE => Self::ShareAcknowledge(Stream::new(len, version)?),
-            ApiKey::OFFSET_FETCH if version <= 7 && !has_group => return Err(MissCause::NameTooLong),
+            ApiKey::OFFSET_FETCH if version <= LAST_SINGLE_GROUP_VERSION && !has_group => {
+                return Err(MissCause::NameTooLong);
+            }
             ApiKey::OFFSET_FETCH => Self::OffsetFetch(Stream::new(len, version)?),
             _ => Self::Metadata(Stream::new(len, version)?),
         })

@@ -62,7 +62,10 @@ impl<R: Reporter> Stream<R> {
         let size = window.capacity();
         loop {
             piece = self.pass_content(piece, reports);
-            let (Some(events), 0) = (&mut self.events, self.content_left) else { return Ok(()) };
+            if self.content_left > 0 {
+                return Ok(());
+            }
+            let Some(events) = &mut self.events else { return Ok(()) };
             if window.unread().is_empty() {
                 piece = copy_some(piece, window);
             }

@@ -3,6 +3,7 @@
 use super::{Socket, advertise, request, response};
 use embedded_io_async::{ErrorType, Write};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::relay::{Memory, Peer, Relay};
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -45,6 +46,7 @@ impl Drop for Writer<'_> {
 
 enum Event {
     Request,
+    OneWayRequest,
     Response,
     Close(Peer),
 }
@@ -62,6 +64,9 @@ fn effects(unbuffered: &[Peer], events: &[Event]) -> Vec<String> {
         assert_eq!(poll, Poll::Pending);
         match event {
             Event::Request => client.unread.borrow_mut().extend(request(&HeartbeatRequest::default(), 4)),
+            Event::OneWayRequest => {
+                client.unread.borrow_mut().extend(request(&ProduceRequest { acks: 0, ..Default::default() }, 9));
+            }
             Event::Response => broker.unread.borrow_mut().extend(response(&HeartbeatResponse::default(), 4)),
             Event::Close(Peer::Client) => _ = client.is_closed.replace(true),
             Event::Close(Peer::Broker) => _ = broker.is_closed.replace(true),
@@ -89,6 +94,19 @@ fn an_unbuffered_writer_is_flushed_only_at_the_end() {
 fn a_silent_broker_learns_that_the_client_has_closed() {
     let events = [Event::Request, Event::Close(Peer::Client), Event::Response];
     let expected = ["write broker", "flush broker, drop broker", "write client, flush client"];
+    assert_eq!(effects(&[Peer::Client, Peer::Broker], &events), expected);
+}
+
+/// Closing a socket with unread bytes resets the connection, which discards the requests that have not been sent.
+#[test]
+fn the_relay_waits_for_acks_0_only_if_the_broker_answers_it() {
+    use Event::{Close, OneWayRequest, Response};
+    assert_eq!(
+        effects(&[Peer::Broker], &[OneWayRequest, Close(Peer::Client)]),
+        ["write broker", "flush broker, flush client"]
+    );
+    let events = [OneWayRequest, OneWayRequest, Response, Close(Peer::Client), Response];
+    let expected = ["write broker", "write broker", "", "flush broker, drop broker", "flush client"];
     assert_eq!(effects(&[Peer::Client, Peer::Broker], &events), expected);
 }
 
