@@ -12,7 +12,7 @@
 //! | read committed, parts of structs | `read_committed_does_not_allocate` |
 //! | records that brokers store: keys, values, `Topic`, `Store` | `stored_records_do_not_allocate` |
 //! | arrays from iterators and closures, `examples/offset_server.rs` | `generated` |
-//! | a relay and its `async` adapter | `relaying` |
+//! | a relay with both observers: partial writes, `reset`, padding, the `async` adapter | `relaying` |
 //! | accessors of values, views and readers | `round_trip` |
 //!
 //! `tests/panic-free` calls every function in a program without an allocator. These tests add what it leaves out: the real
