@@ -1,11 +1,32 @@
 //! ShareFetch, OffsetFetch and the relay agree with the models of their fuzz targets, on the committed seeds and on seeded inputs.
 
-use kafka_view_fuzz_models::{offset_fetch, relay, share_fetch};
+use kafka_view_fuzz_models::relay::{self, Situation};
+use kafka_view_fuzz_models::{offset_fetch, share_fetch};
 use std::panic::catch_unwind;
 use test_support::rng::Rng;
 use test_support::seeds;
 
 const SEEDED_INPUTS: usize = 5000;
+
+/// How often the relay's inputs have to reach each situation.
+const RELAY_SITUATIONS: [(Situation, usize); 16] = [
+    (Situation::StreamedResponse, 300),
+    (Situation::StreamedTypes, 100),
+    (Situation::InvalidBatch, 100),
+    (Situation::FailedShareAcknowledge, 100),
+    (Situation::MissedRequest, 100),
+    (Situation::MissedResponse, 100),
+    (Situation::UnknownGroup, 100),
+    (Situation::WaitForRoom, 100),
+    (Situation::WaitForGroup, 100),
+    (Situation::PaddedAddresses, 100),
+    (Situation::DroppedAnswer, 100),
+    (Situation::RepeatedHandBack, 100),
+    (Situation::ReadBeforeHandBack, 100),
+    (Situation::ResetAfterClose, 100),
+    (Situation::ResetAfterError, 100),
+    (Situation::ResetMidway, 100),
+];
 
 #[test]
 fn share_fetch_agrees_with_its_model() {
@@ -20,16 +41,17 @@ fn offset_fetch_agrees_with_its_model() {
 #[test]
 fn the_relay_agrees_with_the_views_on_whole_frames() {
     let mut rng = Rng::new(1);
-    let (mut streamed, mut missed, mut waits) = (0, 0, 0);
+    let mut coverages = Vec::new();
     for _ in 0..1500 {
         let input = choices(&mut rng, 1000);
         let coverage = catch_unwind(|| relay::check(&input));
-        let coverage = coverage.unwrap_or_else(|_| panic!("relay fails on {}", hex::encode(&input)));
-        streamed += coverage.streamed;
-        missed += coverage.missed;
-        waits += coverage.waits;
+        coverages.push(coverage.unwrap_or_else(|_| panic!("relay fails on {}", hex::encode(&input))));
     }
-    assert!(streamed > 300 && missed > 100 && waits > 100, "{streamed} {missed} {waits}");
+    for (situation, least) in RELAY_SITUATIONS {
+        let count: usize = coverages.iter().map(|coverage| coverage.count(situation)).sum();
+        println!("{situation:?}: {count}");
+        assert!(count >= least, "{situation:?} occurs only {count} times");
+    }
 }
 
 fn check_inputs<T>(target: &str, check: fn(&[u8]) -> T) {

@@ -1,169 +1,74 @@
-//! Generates a request and its response. The response is written without the library, and is sometimes damaged.
+//! Generates a request and its response.
 
-use crate::{Body, BodyWriter, Input, offset_fetch};
-use kafka_view::messages::metadata::MetadataRequest;
-use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
-use kafka_view::messages::share_fetch::ShareFetchRequest;
-use kafka_view::{ApiKey, Request, frame};
+use super::requests::{self, Request};
+use super::responses::{self, Response};
+use super::setup::Setup;
+use crate::{Body, BodyReader, Input};
+use kafka_view::ApiKey;
+use std::ops::RangeInclusive;
 
-/// The size of a response's length prefix and its longest header.
-const MAX_HEAD_LEN: usize = 9;
+/// The relay remembers no longer group ID or topic name.
+pub const MAX_NAME_LEN: usize = 255;
+
+/// The library does not know version 99 of ApiVersions.
+const APIS: [(ApiKey, RangeInclusive<i16>); 8] = [
+    (ApiKey::SHARE_FETCH, 0..=2),
+    (ApiKey::SHARE_ACKNOWLEDGE, 0..=2),
+    (ApiKey::OFFSET_FETCH, 0..=10),
+    (ApiKey::METADATA, 0..=13),
+    (ApiKey::FIND_COORDINATOR, 0..=6),
+    (ApiKey::PRODUCE, 3..=13),
+    (ApiKey::API_VERSIONS, 0..=4),
+    (ApiKey::API_VERSIONS, 99..=99),
+];
+
+/// The number of choices for the body of a request.
+const REQUEST_CHOICES: usize = 32;
 
 pub struct Exchange {
     pub api_key: ApiKey,
     pub version: i16,
-    /// The group of an OffsetFetch request.
-    pub group_id: Vec<u8>,
-    pub request: Vec<u8>,
-    pub response: Vec<u8>,
-    /// How many bytes of the response the relay has to hold at once, at most, to change its addresses.
-    pub addresses_len: usize,
+    /// The group that the relay has to remember for the response.
+    pub group_id: Option<Vec<u8>>,
+    pub request: Request,
+    /// `None` if the broker does not answer a Produce request, whose `acks` is always 0.
+    pub response: Option<Response>,
 }
 
 impl Exchange {
     /// Takes a part of the input. A short part gives a small response, so that some conversations are long.
-    pub fn new(input: &mut Input<'_>, correlation_id: i32) -> Self {
+    pub fn new(input: &mut Input<'_>, correlation_id: i32, setup: &Setup) -> Self {
         let [api, version, len] = input.chunk();
-        let mut input = Input(input.take(len.into()));
-        let (api_key, versions) =
-            [(ApiKey::SHARE_FETCH, 3), (ApiKey::OFFSET_FETCH, 11), (ApiKey::METADATA, 14)][usize::from(api % 3)];
-        let version = i16::from(version % versions);
-        let group_id = input.bytes().unwrap_or(b"group").to_vec();
-        let is_flexible = api_key.response_header_version(version) == Some(1);
-        let mut writer = BodyWriter::new(input, is_flexible);
-        let (request, addresses_len) = match api_key {
-            ApiKey::SHARE_FETCH => {
-                let request = ShareFetchRequest { max_records: 0, batch_size: 0, ..Default::default() };
-                (framed(&request, version, correlation_id), share_fetch(&mut writer, version))
-            }
-            ApiKey::METADATA => {
-                let request = MetadataRequest { allow_auto_topic_creation: true, ..MetadataRequest::new(&[]) };
-                (framed(&request, version, correlation_id), metadata(&mut writer, version))
-            }
-            _ => {
-                offset_fetch::response::fields(&mut writer, version);
-                let groups = [OffsetFetchRequestGroup::new(&group_id[..], &[])];
-                let single = OffsetFetchRequest::single_group(&group_id[..], Some((&[]).into()), version);
-                let request = if version <= 7 { single } else { OffsetFetchRequest::new(&groups) };
-                (framed(&request, version, correlation_id), 0)
-            }
-        };
-        let intact = writer.body.clone();
-        let body = writer.finish();
-        let header = [&correlation_id.to_be_bytes()[..], &[0][..is_flexible.into()]].concat();
-        let len = (header.len() + body.len()) as u32;
-        let response = [&len.to_be_bytes()[..], &header, &body].concat();
-        // Damage may move the addresses.
-        let addresses_len = if body == intact { addresses_len } else { response.len() };
-        Exchange { api_key, version, group_id, request, response, addresses_len }
+        // Adding the correlation ID gives a run of zeros different APIs.
+        let (api_key, versions) = &APIS[(usize::from(api) + correlation_id as usize) % APIS.len()];
+        let api_key = *api_key;
+        let version = versions.start() + i16::from(version) % (versions.end() - versions.start() + 1);
+        let request = requests::generate(Input(input.take(REQUEST_CHOICES)), api_key, version, correlation_id);
+        let response = responses::generate(Input(input.take(len.into())), api_key, version, correlation_id);
+        let mut exchange = Exchange { api_key, version, group_id: None, request, response };
+        exchange.group_id = exchange.group_within(setup.requests);
+        exchange
     }
-}
 
-fn framed(request: &impl Request, version: i16, correlation_id: i32) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    frame::append_request(request, version, correlation_id, None, &mut bytes).unwrap();
-    bytes
-}
+    pub fn is_one_way(&self) -> bool {
+        self.api_key == ApiKey::PRODUCE
+    }
 
-/// Writes a ShareFetch response. Returns the length of its end, from the new leaders on.
-fn share_fetch(body: &mut BodyWriter<'_>, version: i16) -> usize {
-    body.int32();
-    body.error_code();
-    body.nullable_string();
-    if version >= 1 {
-        body.int32();
+    pub fn is_share(&self) -> bool {
+        matches!(self.api_key, ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE)
     }
-    for _ in 0..body.count() {
-        body.uuid();
-        for _ in 0..body.count() {
-            share_partition(body);
-        }
-        body.tags();
-    }
-    let start = body.body.len();
-    brokers(body, true);
-    body.tags();
-    body.body.len() - start
-}
 
-fn share_partition(body: &mut BodyWriter<'_>) {
-    body.int32();
-    // The outcomes of fetching and of acknowledging.
-    for _ in 0..2 {
-        body.error_code();
-        body.nullable_string();
+    /// Whether only the request names the group.
+    pub fn needs_group(&self) -> bool {
+        self.is_share() || self.api_key == ApiKey::OFFSET_FETCH && self.version <= 7
     }
-    // The current leader.
-    body.int32();
-    body.int32();
-    body.tags();
-    // The relay never looks into the records, and a compact string has their layout.
-    body.string();
-    for _ in 0..body.count() {
-        body.int64();
-        body.int64();
-        body.error_code(); // the delivery count has the same size
-        body.tags();
-    }
-    body.tags();
-}
 
-/// Writes a Metadata response. Returns the length of its frame up to the end of the brokers, at most.
-fn metadata(body: &mut BodyWriter<'_>, version: i16) -> usize {
-    let int32_if = |body: &mut BodyWriter<'_>, is_there: bool| is_there.then(|| body.int32());
-    int32_if(body, version >= 3);
-    brokers(body, version >= 1);
-    let addresses_len = MAX_HEAD_LEN + body.body.len();
-    if version >= 2 {
-        body.nullable_string();
-    }
-    int32_if(body, version >= 1);
-    for _ in 0..body.count() {
-        body.error_code();
-        _ = if version >= 12 { body.nullable_string() } else { Some(body.string()) };
-        if version >= 10 {
-            body.uuid();
-        }
-        if version >= 1 {
-            body.bool();
-        }
-        for _ in 0..body.count() {
-            metadata_partition(body, version);
-        }
-        int32_if(body, version >= 8);
-        body.tags();
-    }
-    int32_if(body, (8..=10).contains(&version));
-    if version >= 13 {
-        body.error_code();
-    }
-    body.tags();
-    addresses_len
-}
-
-fn metadata_partition(body: &mut BodyWriter<'_>, version: i16) {
-    body.error_code();
-    for _ in 0..if version >= 7 { 3 } else { 2 } {
-        body.int32();
-    }
-    // The lists of replicas.
-    for _ in 0..if version >= 5 { 3 } else { 2 } {
-        for _ in 0..body.count() {
-            body.int32();
-        }
-    }
-    body.tags();
-}
-
-fn brokers(body: &mut BodyWriter<'_>, has_racks: bool) {
-    for _ in 0..body.count() {
-        body.int32();
-        let host_len = usize::from(body.input.byte() % 24);
-        body.write_string(Some(&b"broker-1.kafka.example.org"[..=host_len]));
-        body.int32();
-        if has_racks {
-            body.write_string(None);
-        }
-        body.tags();
+    /// Reads the group ID from the first `len` bytes of the request, which may be damaged.
+    fn group_within(&self, len: usize) -> Option<Vec<u8>> {
+        let body = self.request.body();
+        let start = &body[..body.len().min(len - self.request.body_start)];
+        let is_flexible = self.api_key.request_header_version(self.version) == Some(2);
+        let group_id = BodyReader::new(start, is_flexible).nullable_string()?;
+        (self.needs_group() && group_id.len() <= MAX_NAME_LEN).then(|| group_id.to_vec())
     }
 }
