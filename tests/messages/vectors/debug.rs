@@ -380,7 +380,9 @@ fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)
     use kafka_view::relay::*;
 
     let mut memory = Memory::new();
+    let mut buffer = payload.to_vec();
     let relay = Relay::new(&mut memory, |_| Some(("gateway", 1)), |_| {});
+    let relay = relay.observe_requests(&mut buffer, |_: Report<'_>| {});
     let mut all = Vec::from(shown! { Relay: relay; });
     let (mut requests, mut responses, mut in_flight) = relay.split();
     requests.space()[..1000].copy_from_slice(&payload[..1000]);
@@ -388,6 +390,7 @@ fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)
     responses.space()[..1000].copy_from_slice(&payload[..1000]);
     responses.filled(1000);
     let error = requests.next(|| &mut in_flight).unwrap_err();
+    let acknowledge_type = share_fetch::AcknowledgeType(i8::MIN);
     all.extend(shown! {
         Requests: requests;
         Responses: responses;
@@ -395,6 +398,7 @@ fn relay_types(text: Str<'_>, payload: &[u8]) -> Vec<(&'static str, Vec<String>)
         RequestStep: RequestStep::Send(payload);
         ResponseStep: ResponseStep::Send(payload);
         Report: Report::Topic { topic_name: Some(text), topic_id: None };
+        AcknowledgedRange: AcknowledgedRange { first_offset: 0, last_offset: i64::MAX, acknowledge_type };
         MissCause: MissCause::NameTooLong;
         Peer: Peer::Client;
         RelayError: error;
@@ -495,6 +499,8 @@ fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
     const INTERNAL: [&str; 8] =
         ["Search", "PreviousPartition", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
+    /// Only a part of `Requests`, whose output leaves it out. Other crates cannot get at one.
+    const OF_RELAYS: &str = "RequestObserver";
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {
@@ -512,7 +518,7 @@ fn public_types() -> BTreeSet<String> {
         let name = line.strip_prefix("pub struct ").or_else(|| line.strip_prefix("pub enum "))?;
         name.split(|c: char| !c.is_alphanumeric()).next().filter(|name| !name.is_empty()).map(str::to_owned)
     });
-    let exempt = [&INTERNAL[..], &[OF_SOCKETS]].concat();
+    let exempt = [&INTERNAL[..], &[OF_RELAYS, OF_SOCKETS]].concat();
     declared.filter(|name| !exempt.contains(&name.as_str())).collect()
 }
 
