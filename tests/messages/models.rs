@@ -42,7 +42,7 @@ fn offset_fetch_agrees_with_its_model() {
 fn the_relay_agrees_with_the_views_on_whole_frames() {
     let mut rng = Rng::new(1);
     let mut coverages = Vec::new();
-    for _ in 0..1500 {
+    for _ in 0..2000 {
         let input = choices(&mut rng, 1000);
         let coverage = catch_unwind(|| relay::check(&input));
         coverages.push(coverage.unwrap_or_else(|_| panic!("relay fails on {}", hex::encode(&input))));

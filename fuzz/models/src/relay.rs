@@ -20,10 +20,11 @@ pub use coverage::{Coverage, Situation};
 
 use crate::Input;
 use connection::Connection;
-use kafka_view::relay::Memory;
+use kafka_view::relay::{Memory, ObservesRequests, Relay};
 use kafka_view::rewrite::Address;
+use seen::Log;
 use setup::Setup;
-use slot::Slot;
+use slot::{Advertise, Slot};
 
 const MAX_CONNECTIONS: usize = 4;
 
@@ -43,14 +44,28 @@ fn check_with<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usi
     mut input: Input<'_>,
 ) -> Coverage {
     let setup = Setup::new(memory, &mut input);
-    let advertise = |address: Address<'_>| setup.advertise(address);
-    let mut buffer = setup.request_observer.map(|len| vec![0; len]);
-    let mut slot = Slot::new(memory, &advertise, buffer.as_deref_mut());
+    let advertise: Advertise<'_> = &|address: Address<'_>| setup.advertise(address);
+    let request_log = Log::default();
+    let response_log = Log::default();
+    let relay = Relay::with_observer(memory, advertise, response_log.clone());
+    let Some(len) = setup.request_observer else {
+        return serve(Slot::new(relay, request_log, response_log), &setup, input);
+    };
+    let mut buffer = vec![0; len];
+    let relay = relay.observe_requests(&mut buffer, request_log.clone());
+    serve(Slot::new(relay, request_log, response_log), &setup, input)
+}
+
+fn serve<R: ObservesRequests, const IN_FLIGHT: usize>(
+    mut slot: Slot<'_, R, IN_FLIGHT>,
+    setup: &Setup,
+    mut input: Input<'_>,
+) -> Coverage {
     let mut coverage = Coverage::default();
     for _ in 0..MAX_CONNECTIONS {
-        let connection = Connection::new(&mut input, &setup);
+        let connection = Connection::new(&mut input, setup);
         let outcome = poll_loop::run(&mut slot, &connection, &mut coverage);
-        verdict::check(&connection, &outcome, &setup, &mut coverage);
+        verdict::check(&connection, &outcome, setup, &mut coverage);
         if input.is_empty() {
             break;
         }

@@ -5,7 +5,7 @@ use super::coverage::{Coverage, Situation};
 use super::exchange::Exchange;
 use super::pipe::Pipe;
 use super::slot::{Slot, Step};
-use kafka_view::relay::RelayError;
+use kafka_view::relay::{ObservesRequests, RelayError};
 use test_support::rng::Rng;
 
 /// No connection needs so many turns, even with one byte in each.
@@ -38,23 +38,23 @@ impl End {
     }
 }
 
-pub fn run<const IN_FLIGHT: usize>(
-    slot: &mut Slot<'_, IN_FLIGHT>,
+pub fn run<R: ObservesRequests, const IN_FLIGHT: usize>(
+    slot: &mut Slot<'_, R, IN_FLIGHT>,
     connection: &Connection,
     coverage: &mut Coverage,
 ) -> Outcome {
-    let mut requests = Pipe::new(slot.request_log.clone(), connection.seed ^ 1 << 32);
+    let mut requests = Pipe::new(slot.request_log.clone(), connection.seed + 1);
     requests.unread = connection.client_bytes().into();
     requests.is_closed = true;
-    let responses = Pipe::new(slot.response_log.clone(), connection.seed ^ 1 << 33);
+    let responses = Pipe::new(slot.response_log.clone(), connection.seed + 2);
     let mut poll_loop =
         PollLoop { slot, connection, coverage, requests, responses, begun: 0, asked: 0, matched: 0, is_waiting: false };
     let end = poll_loop.run();
     Outcome { requests: poll_loop.requests, responses: poll_loop.responses, end }
 }
 
-struct PollLoop<'l, 'm, const IN_FLIGHT: usize> {
-    slot: &'l mut Slot<'m, IN_FLIGHT>,
+struct PollLoop<'l, 'm, R, const IN_FLIGHT: usize> {
+    slot: &'l mut Slot<'m, R, IN_FLIGHT>,
     connection: &'l Connection,
     coverage: &'l mut Coverage,
     requests: Pipe,
@@ -69,7 +69,7 @@ struct PollLoop<'l, 'm, const IN_FLIGHT: usize> {
     is_waiting: bool,
 }
 
-impl<const IN_FLIGHT: usize> PollLoop<'_, '_, IN_FLIGHT> {
+impl<R: ObservesRequests, const IN_FLIGHT: usize> PollLoop<'_, '_, R, IN_FLIGHT> {
     fn run(&mut self) -> End {
         let mut rng = Rng::new(self.connection.seed);
         // Some brokers are slow, so that the table fills.

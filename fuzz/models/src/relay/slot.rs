@@ -2,33 +2,18 @@
 
 use super::seen::Log;
 use kafka_view::relay::{
-    self, Memory, Relay, RelayError, RequestObserver, RequestStep, Requests, RequestsInFlight, ResponseStep, Responses,
+    self, ObservesRequests, Relay, RelayError, RequestStep, Requests, RequestsInFlight, ResponseStep, Responses,
 };
 use kafka_view::rewrite::Address;
 
-type Advertise<'m> = &'m dyn Fn(Address<'_>) -> Option<(&'static str, u16)>;
+pub type Advertise<'m> = &'m dyn Fn(Address<'_>) -> Option<(&'static str, u16)>;
 
-pub struct Slot<'m, const IN_FLIGHT: usize> {
-    pub requests: RequestHalf<'m>,
+pub struct Slot<'m, R, const IN_FLIGHT: usize> {
+    pub requests: Requests<'m, R>,
     pub responses: Responses<'m, Advertise<'m>, Log>,
     in_flight: RequestsInFlight<IN_FLIGHT>,
     pub request_log: Log,
     pub response_log: Log,
-}
-
-pub enum RequestHalf<'m> {
-    Plain(Requests<'m>),
-    Observed(Box<Requests<'m, RequestObserver<'m, Log>>>),
-}
-
-/// Evaluates an expression for either type of the half.
-macro_rules! with_requests {
-    ($half:expr, |$requests:ident| $expression:expr) => {
-        match $half {
-            RequestHalf::Plain($requests) => $expression,
-            RequestHalf::Observed($requests) => $expression,
-        }
-    };
 }
 
 /// A step of either half.
@@ -41,31 +26,19 @@ pub enum Step {
     Closed,
 }
 
-impl<'m, const IN_FLIGHT: usize> Slot<'m, IN_FLIGHT> {
-    /// Observes the requests if there is a buffer for that.
-    pub fn new<const REQUESTS: usize, const RESPONSES: usize, const OBSERVER: usize>(
-        memory: &'m mut Memory<REQUESTS, RESPONSES, OBSERVER, IN_FLIGHT>,
-        advertise: Advertise<'m>,
-        buffer: Option<&'m mut [u8]>,
-    ) -> Self {
-        let request_log = Log::default();
-        let response_log = Log::default();
-        let relay = Relay::with_observer(memory, advertise, response_log.clone());
-        let Some(buffer) = buffer else {
-            let (requests, responses, in_flight) = relay.split();
-            return Slot { requests: RequestHalf::Plain(requests), responses, in_flight, request_log, response_log };
-        };
-        let (requests, responses, in_flight) = relay.observe_requests(buffer, request_log.clone()).split();
-        Slot { requests: RequestHalf::Observed(Box::new(requests)), responses, in_flight, request_log, response_log }
+impl<'m, R: ObservesRequests, const IN_FLIGHT: usize> Slot<'m, R, IN_FLIGHT> {
+    /// The logs are those of the relay's observers.
+    pub fn new(relay: Relay<'m, Advertise<'m>, Log, R, IN_FLIGHT>, request_log: Log, response_log: Log) -> Self {
+        let (requests, responses, in_flight) = relay.split();
+        Slot { requests, responses, in_flight, request_log, response_log }
     }
 
     pub fn reset(&mut self) {
-        with_requests!(&mut self.requests, |half| relay::reset(half, &mut self.responses, &mut self.in_flight));
+        relay::reset(&mut self.requests, &mut self.responses, &mut self.in_flight);
     }
 
     pub fn request_step(&mut self) -> Result<Step, RelayError> {
-        let step = with_requests!(&mut self.requests, |half| half.next(|| &mut self.in_flight))?;
-        Ok(match step {
+        Ok(match self.requests.next(|| &mut self.in_flight)? {
             RequestStep::Receive => Step::Receive,
             RequestStep::Send(bytes) => Step::Send(bytes.to_vec()),
             RequestStep::Flush => Step::Flush,
@@ -96,17 +69,17 @@ pub trait Half {
     fn unsent(&mut self, len: usize);
 }
 
-impl Half for RequestHalf<'_> {
+impl<R: ObservesRequests> Half for Requests<'_, R> {
     fn space(&mut self) -> &mut [u8] {
-        with_requests!(self, |half| half.space())
+        Requests::space(self)
     }
 
     fn filled(&mut self, len: usize) {
-        with_requests!(self, |half| half.filled(len));
+        Requests::filled(self, len);
     }
 
     fn unsent(&mut self, len: usize) {
-        with_requests!(self, |half| half.unsent(len));
+        Requests::unsent(self, len);
     }
 }
 
