@@ -4,9 +4,11 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.*;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.*;
 import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.requests.*;
@@ -21,13 +23,16 @@ public class Relayed {
         switch (args[0]) {
             case "witness" -> witness(Arrays.copyOfRange(args, 1, args.length));
             case "consume" -> consume(args[1], args[2], Integer.parseInt(args[3]));
+            case "work" -> work(args[1], args[2], Integer.parseInt(args[3]));
+            case "commit-late" -> commitLate(args[1], args[2]);
+            case "list-groups" -> listGroups(args[1], args[2], Integer.parseInt(args[3]));
             case "commit" -> commit(args[1]);
             case "fetch-offsets" -> fetchOffsets(args[1], Integer.parseInt(args[2]), Short.parseShort(args[3]));
             default -> throw new IllegalArgumentException(args[0]);
         }
     }
 
-    /** Forwards each FROM=TO pair of ports, and prints what Kafka's own decoder finds in whole ShareFetch responses. */
+    /** Forwards each FROM=TO pair of ports, and prints what Kafka's own decoder finds in whole frames. */
     static void witness(String[] pairs) throws IOException {
         for (String pair : pairs) {
             int[] ports = Arrays.stream(pair.split("=")).mapToInt(Integer::parseInt).toArray();
@@ -36,31 +41,106 @@ public class Relayed {
                 while (true) {
                     Socket relay = listener.accept();
                     Socket broker = new Socket(HOST, ports[1]);
-                    Map<Integer, Short> versions = new ConcurrentHashMap<>();
+                    Map<Integer, Asked> inFlight = new ConcurrentHashMap<>();
                     spawn(broker, () -> forward(relay, broker, frame -> {
-                        if (frame.getShort(0) == ApiKeys.SHARE_FETCH.id) versions.put(frame.getInt(4), frame.getShort(2));
+                        var header = RequestHeader.parse(frame);
+                        inFlight.put(header.correlationId(), new Asked(header, printRequest(header, frame)));
                     }));
-                    spawn(relay, () -> forward(broker, relay, frame -> {
-                        Short version = versions.remove(frame.getInt(0));
-                        if (version != null) printShareFetch(frame, version);
-                    }));
+                    spawn(relay, () -> forward(broker, relay, frame -> printResponse(inFlight.remove(frame.getInt(0)), frame)));
                 }
             });
         }
         System.out.println("listening");
     }
 
-    static void printShareFetch(ByteBuffer frame, short version) {
-        ResponseHeader.parse(frame, ApiKeys.SHARE_FETCH.responseHeaderVersion(version));
-        var response = new ShareFetchResponseData(new ByteBufferAccessor(frame), version);
-        System.out.printf("response %d bytes, %d new leaders%n", frame.capacity(), response.nodeEndpoints().size());
-        for (var topic : response.responses()) {
-            for (var partition : topic.partitions()) {
-                for (var range : partition.acquiredRecords()) {
-                    System.out.println(String.format("acquired %s-%d: offsets %d to %d, delivery %d", topic.topicId(),
-                        partition.partitionIndex(), range.firstOffset(), range.lastOffset(), range.deliveryCount()));
+    /** A request in flight. Only ShareFetch and ShareAcknowledge have a group. */
+    record Asked(RequestHeader header, String group) {}
+
+    /** Prints the acknowledgements of a request, and returns its group. */
+    static String printRequest(RequestHeader header, ByteBuffer body) {
+        if (header.apiKey() == ApiKeys.SHARE_FETCH) {
+            var request = new ShareFetchRequestData(new ByteBufferAccessor(body), header.apiVersion());
+            for (var topic : request.topics()) {
+                for (var partition : topic.partitions()) {
+                    var place = new Place(request.groupId(), topic.topicId(), partition.partitionIndex());
+                    for (var batch : partition.acknowledgementBatches()) {
+                        printBatch(header, place, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                    }
                 }
             }
+            return request.groupId();
+        }
+        if (header.apiKey() == ApiKeys.SHARE_ACKNOWLEDGE) {
+            var request = new ShareAcknowledgeRequestData(new ByteBufferAccessor(body), header.apiVersion());
+            for (var topic : request.topics()) {
+                for (var partition : topic.partitions()) {
+                    var place = new Place(request.groupId(), topic.topicId(), partition.partitionIndex());
+                    for (var batch : partition.acknowledgementBatches()) {
+                        printBatch(header, place, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                    }
+                }
+            }
+            return request.groupId();
+        }
+        return null;
+    }
+
+    /** Prints one line for each run of equal types. */
+    static void printBatch(RequestHeader header, Place place, long first, long last, List<Byte> types) {
+        System.out.println(String.format("batch of %d types in %s", types.size(), header.apiKey()));
+        int start = 0;
+        for (int end = 1; end <= types.size(); end++) {
+            if (end < types.size() && types.get(end).equals(types.get(start))) continue;
+            long lastOfRun = end == types.size() ? last : first + end - 1;
+            place.print("acknowledged", String.format("offsets %d to %d, type %d", first + start, lastOfRun, types.get(start)));
+            start = end;
+        }
+    }
+
+    static void printResponse(Asked asked, ByteBuffer frame) {
+        ApiKeys api = asked.header().apiKey();
+        short version = asked.header().apiVersion();
+        ResponseHeader.parse(frame, api.responseHeaderVersion(version));
+        var body = new ByteBufferAccessor(frame);
+        switch (api) {
+            case SHARE_FETCH -> printShareFetch(asked.group(), new ShareFetchResponseData(body, version), frame.capacity());
+            case SHARE_ACKNOWLEDGE -> printShareAcknowledge(asked.group(), new ShareAcknowledgeResponseData(body, version));
+            case FIND_COORDINATOR -> System.out.println("coordinators " + new FindCoordinatorResponseData(body, version).coordinators().size());
+            case API_VERSIONS -> System.out.println("versions " + (4 + frame.capacity()));
+            default -> {}
+        }
+    }
+
+    static void printShareFetch(String group, ShareFetchResponseData response, int size) {
+        System.out.println(String.format("response %d bytes, %d new leaders", size, response.nodeEndpoints().size()));
+        for (var topic : response.responses()) {
+            for (var partition : topic.partitions()) {
+                var place = new Place(group, topic.topicId(), partition.partitionIndex());
+                place.printRefusal(partition.acknowledgeErrorCode());
+                for (var range : partition.acquiredRecords()) {
+                    place.print("acquired",
+                        String.format("offsets %d to %d, delivery %d", range.firstOffset(), range.lastOffset(), range.deliveryCount()));
+                }
+            }
+        }
+    }
+
+    static void printShareAcknowledge(String group, ShareAcknowledgeResponseData response) {
+        for (var topic : response.responses()) {
+            for (var partition : topic.partitions()) {
+                new Place(group, topic.topicId(), partition.partitionIndex()).printRefusal(partition.errorCode());
+            }
+        }
+    }
+
+    /** A partition of a share group. It prints the same lines as tests/kafka/tools/share_relay.rs. */
+    record Place(String group, Uuid topicId, int partition) {
+        void print(String event, String details) {
+            System.out.println(String.format("share %s %s %s-%d: %s", group, event, topicId, partition, details));
+        }
+
+        void printRefusal(short errorCode) {
+            if (errorCode != 0) print("refused", "error " + errorCode);
         }
     }
 
@@ -99,7 +179,7 @@ public class Relayed {
     }
 
     static Admin admin(String broker) {
-        return Admin.create(Map.of("bootstrap.servers", broker));
+        return Admin.create(Map.of("bootstrap.servers", broker, "default.api.timeout.ms", 300_000));
     }
 
     /** Consumes the topic `jobs` until it has all of them. After a third, it moves every partition's leader. */
@@ -132,6 +212,91 @@ public class Relayed {
             }
             admin.alterPartitionReassignments(moves).all().get();
             admin.electLeaders(ElectionType.PREFERRED, moves.keySet()).all().get();
+        }
+    }
+
+    /** Lets a share group start at the earliest offset, with locks of this duration. */
+    static void configure(String broker, String group, Duration lock) throws Exception {
+        var entries = List.of(new ConfigEntry("share.auto.offset.reset", "earliest"),
+            new ConfigEntry("share.record.lock.duration.ms", Long.toString(lock.toMillis())));
+        var changes = entries.stream().map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET)).toList();
+        try (Admin admin = admin(broker)) {
+            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), changes)).all().get();
+        }
+    }
+
+    /** A member of a share group on the topic `chores`, which acknowledges each job itself. */
+    static ShareConsumer<String, String> worker(String server, String group) {
+        Map<String, Object> properties =
+            Map.of("bootstrap.servers", server, "group.id", group, "share.acknowledgement.mode", "explicit", "max.poll.records", 2000);
+        var worker = new KafkaShareConsumer<>(properties, new StringDeserializer(), new StringDeserializer());
+        worker.subscribe(List.of("chores"));
+        return worker;
+    }
+
+    static ConsumerRecords<String, String> awaitJobs(ShareConsumer<String, String> worker) {
+        while (true) {
+            var jobs = worker.poll(Duration.ofSeconds(1));
+            if (!jobs.isEmpty()) return jobs;
+        }
+    }
+
+    /**
+     * Lets two groups finish all jobs. `sevenths` rejects every seventh job, and commits with ShareAcknowledge. `fifths` rejects every
+     * fifth, and leaves its acknowledgements to the next ShareFetch.
+     */
+    static void work(String broker, String relay, int count) throws Exception {
+        configure(broker, "sevenths", Duration.ofMinutes(10));
+        configure(broker, "fifths", Duration.ofMinutes(10));
+        try (var sevenths = worker(relay, "sevenths"); var fifths = worker(relay, "fifths")) {
+            for (int done = 0; done < count; ) {
+                done += finish(sevenths, 7);
+                sevenths.commitSync();
+            }
+            var commits = new Semaphore(0);
+            fifths.setAcknowledgementCommitCallback((offsets, error) -> offsets.values().forEach(some -> commits.release(some.size())));
+            for (int done = 0; done < count; ) done += finish(fifths, 5);
+            while (commits.availablePermits() < count) fifths.poll(Duration.ofSeconds(1));
+        }
+    }
+
+    /** Waits for jobs, rejects one in each period, and accepts the others. Returns their number. */
+    static int finish(ShareConsumer<String, String> worker, int period) {
+        var jobs = awaitJobs(worker);
+        for (var job : jobs) {
+            worker.acknowledge(job, job.offset() % period == period - 1 ? AcknowledgeType.REJECT : AcknowledgeType.ACCEPT);
+        }
+        return jobs.count();
+    }
+
+    /** Commits jobs after their locks have expired, as their delivery to another member shows. Prints the error code of that commit. */
+    static void commitLate(String broker, String relay) throws Exception {
+        configure(broker, "late", Duration.ofSeconds(1));
+        try (var late = worker(relay, "late")) {
+            finish(late, 7);
+            try (var other = worker(broker, "late")) {
+                // The other member must not finish the jobs, because Kafka ignores acknowledgements before a group's start offset.
+                awaitJobs(other);
+                for (var error : late.commitSync().values()) System.out.println(error.map(Errors::forException).orElse(Errors.NONE).code());
+            }
+        }
+    }
+
+    /** Commits the offset N for each group `many-N`. Then asks the relay for all of them in one call, and prints them. */
+    static void listGroups(String broker, String relay, int count) throws Exception {
+        var partition = new TopicPartition("chores", 0);
+        Map<String, ListConsumerGroupOffsetsSpec> groups = new HashMap<>();
+        try (Admin admin = admin(broker)) {
+            List<KafkaFuture<Void>> commits = new ArrayList<>();
+            for (int n = 1; n <= count; n++) {
+                groups.put("many-" + n, new ListConsumerGroupOffsetsSpec());
+                commits.add(admin.alterConsumerGroupOffsets("many-" + n, Map.of(partition, new OffsetAndMetadata(n))).all());
+            }
+            for (var commit : commits) commit.get();
+        }
+        try (Admin admin = admin(relay)) {
+            var offsets = admin.listConsumerGroupOffsets(groups).all().get();
+            offsets.forEach((group, committed) -> System.out.println(group + " " + committed.get(partition).offset()));
         }
     }
 
