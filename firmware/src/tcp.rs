@@ -1,26 +1,17 @@
 //! One TCP socket of smoltcp, as the [`Connector`] of a client. It polls instead of using interrupts.
 
-use crate::nic::{MAC, MAX_WINDOW, Nic};
-use crate::{clock, place};
+use crate::network::{self, FIRST_LOCAL_PORT, HOST};
+use crate::nic::{MAX_WINDOW, Nic};
+use crate::place;
 use core::cell::RefCell;
-use core::net::Ipv4Addr;
-use cortex_m::Peripherals;
 use embassy_futures::yield_now;
 use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
 use emulator::say;
 use heapless::{String, format};
 use kafka_view_client::adapters::Connector;
 use kafka_view_client::{Address, NetworkError};
-use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
+use smoltcp::iface::{Interface, SocketHandle, SocketSet, SocketStorage};
 use smoltcp::socket::tcp::{Socket, SocketBuffer, State};
-use smoltcp::time::Instant;
-use smoltcp::wire::{EthernetAddress, IpCidr};
-
-/// The addresses of QEMU's user network: this guest, and the host with the services on its loopback interface.
-const GUEST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 15);
-const HOST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 2);
-
-const FIRST_LOCAL_PORT: u16 = 49_152;
 
 /// The bootstrap list for a broker on the computer that runs QEMU.
 pub fn bootstrap(port: u16) -> String<24> {
@@ -47,16 +38,8 @@ impl Tcp {
     #[inline(never)] // its temporaries must not stay on the stack
     pub fn start(rx: &'static mut [u8], tx: &'static mut [u8]) -> Self {
         assert!(rx.len() <= MAX_WINDOW);
-        clock::start(&mut Peripherals::take().expect("taken once").SYST);
-        // SAFETY: this firmware is built for a board with this controller, and nothing else uses it.
-        let mut nic = unsafe { Nic::new() };
+        let (nic, iface) = network::start();
         let storage = place!([SocketStorage<'static>; 1] = Default::default());
-        let mut config = Config::new(EthernetAddress(MAC).into());
-        config.random_seed = 0x1234_5678_9ABC_DEF0;
-        let mut iface = Interface::new(config, &mut nic, Instant::ZERO);
-        iface.update_ip_addrs(|all| {
-            let _ = all.push(IpCidr::new(GUEST.into(), 24)); // the list is empty, so this fits
-        });
         let mut sockets = SocketSet::new(&mut storage[..]);
         let mut socket = Socket::new(SocketBuffer::new(rx), SocketBuffer::new(tx));
         socket.set_nagle_enabled(false); // a request is sent in several pieces
@@ -101,7 +84,7 @@ impl Stack {
 
     /// Sends and receives packets, and returns the socket.
     fn poll(&mut self) -> &mut Socket<'static> {
-        self.iface.poll(Instant::from_millis(clock::uptime_ms().cast_signed()), &mut self.nic, &mut self.sockets);
+        self.iface.poll(network::now(), &mut self.nic, &mut self.sockets);
         self.sockets.get_mut(self.handle)
     }
 }

@@ -19,8 +19,13 @@ pub fn exit(result: Result<(), impl Display>) -> ! {
     if let Err(error) = &result {
         say!("gives up: {error}");
     }
+    check_stack();
+    process::exit(i32::from(result.is_err()))
+}
+
+/// Prints the peak stack use so far, and panics if the stack has overflowed.
+pub fn check_stack() {
     let (size, used) = stack::sizes();
     say!("stack: {used} of {size} bytes");
     assert!(used < size, "the stack has overflowed into the statics");
-    process::exit(i32::from(result.is_err()))
 }
