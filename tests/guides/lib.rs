@@ -142,6 +142,9 @@ mod proxies {}
 #[doc = include_str!("../../docs/reading.md")]
 mod reading {}
 
+#[doc = include_str!("../../docs/relay-firmware.md")]
+mod relay_firmware {}
+
 #[doc = include_str!("../../docs/share-groups.md")]
 mod share_groups {}
 

@@ -49,6 +49,16 @@ fn the_page_on_share_groups_shows_the_member_that_the_tests_run() {
     assert!(code.contains("fn main(") && read("docs/share-groups.md").contains(&format!("\n{code}```")));
 }
 
+#[test]
+fn the_page_on_poll_loops_shows_the_code_of_the_firmware() {
+    let page = read("docs/relay-firmware.md");
+    for file in ["firmware/src/bin/relay/slot.rs", "firmware/src/bin/relay/jobs.rs"] {
+        let source = read(file);
+        let (_module_docs, code) = source.split_once("\n\n").unwrap();
+        assert!(page.contains(&format!("```rust\n{code}```")), "docs/relay-firmware.md differs from {file}");
+    }
+}
+
 /// A comment, script or manifest names a page by its path from the root, or from its own folder.
 #[test]
 fn mentioned_pages_exist() {
