@@ -78,7 +78,7 @@ async fn listen(listener: TcpListener, address: &'static str, brokers: &'static 
 }
 
 async fn serve(client: TcpStream, address: &str, brokers: &[Broker]) -> Outcome {
-    let broker = TcpStream::connect(address).await?;
+    let broker = TcpStream::connect(address).await.map_err(|error| format!("cannot connect to {address}: {error}"))?;
     let mut memory = Memory::new();
     let relay =
         Relay::new(&mut memory, |address| advertise(address, brokers), |report| REPORTS.print(describe(report)));
