@@ -23,7 +23,8 @@ use crate::{ApiKey, DecodeError, ErrorCode, Str, Uuid};
 ///
 /// The responses to ShareFetch, ShareAcknowledge, and OffsetFetch up to version 7 do not name their group. So the relay remembers the
 /// group ID of these requests, but only one at a time. Such a request for another group [waits](super::RequestStep::Wait), before its
-/// first byte is sent, until the earlier ones are answered. Observing delays traffic in no other way, and never changes it.
+/// first byte is sent, until the earlier ones are answered. A client that asks for the offsets of many groups at once in those
+/// versions, as librdkafka 2.3 does, therefore needs a round trip for each group. Observing delays traffic in no other way, and never changes it.
 ///
 /// The relay cannot remember an ID that is null, exceeds 255 bytes, or does not fit into the buffer `REQUESTS` together with the
 /// request's header. Such a request never waits for another group. Its share reports come with the group `None`, and the response to
@@ -63,7 +64,8 @@ pub enum Report<'a> {
     ///
     /// The broker has not seen the request yet. It may still refuse the acknowledgement, which is reported as
     /// [`AcknowledgementFailed`](Self::AcknowledgementFailed), [`ShareFetchFailed`](Self::ShareFetchFailed) or
-    /// [`ShareAcknowledgeFailed`](Self::ShareAcknowledgeFailed).
+    /// [`ShareAcknowledgeFailed`](Self::ShareAcknowledgeFailed). Kafka ignores offsets that the group has already passed, without
+    /// an error, so a slow member's records can be reported twice.
     ///
     /// A batch with one type for each offset gives one report for each run of equal types. A batch gives no report if its offsets are
     /// negative or reversed, or do not match the number of its types.
@@ -93,7 +95,7 @@ pub enum Report<'a> {
         /// The error.
         code: ErrorCode,
     },
-    /// A ShareFetch has failed as a whole, and so have its acknowledgements.
+    /// A ShareFetch has failed as a whole. Its acknowledgements have usually failed too, but the broker may have applied them.
     ShareFetchFailed {
         /// The error.
         code: ErrorCode,

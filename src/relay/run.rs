@@ -83,15 +83,18 @@ where
     }
 
     /// Relays until the broker closes its connection, or until the client has closed its own and all of its requests are answered.
-    /// If the broker has answered a Produce request with `acks` 0, that includes the other such requests, because closing a socket with
-    /// unread bytes can lose what it has not sent. It flushes both writers before it returns `Ok`. Close both connections afterwards.
+    /// It flushes both writers before it returns `Ok`. Close both connections afterwards.
+    ///
+    /// Once a broker has answered a Produce request with `acks` 0, `run` waits for the answers to the others too, because an answer to a
+    /// closed socket resets the connection. If the client closes before the first such answer, that reset can still lose its last requests.
     ///
     /// `client` and `broker` are the reading and the writing half of each socket. Turn off Nagle's algorithm on both sockets, or
     /// it delays the ends of messages.
     ///
     /// Once the client has closed its connection, `run` flushes the broker's writer and drops it. With tokio's owned halves, that tells the
     /// broker to close too. It does nothing for embassy-net or a split TLS stream, and `run` has no timeouts of its own. So turn on
-    /// keepalive or a timeout for the sockets, or a silent peer keeps them forever.
+    /// keepalive or a timeout for the sockets, or a peer that vanishes keeps them forever. A broker that is alive but never answers needs
+    /// a read timeout, because `run` does not notice a client's close while a request [waits](RequestStep::Wait).
     ///
     /// The future is `Send` if the sockets and the closures are, so `tokio::spawn` accepts it.
     ///

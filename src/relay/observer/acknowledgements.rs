@@ -71,7 +71,7 @@ struct Acknowledgements {
 
 #[derive(Clone, Copy, Default)]
 enum Batch {
-    /// The broker refuses this batch, so it acknowledges nothing.
+    /// The batch is malformed, and has no report.
     #[default]
     Invalid,
     /// The first type comes next.

@@ -67,7 +67,7 @@ fn two_thousand_types_pass_through_512_bytes() {
 }
 
 #[test]
-fn a_batch_that_the_broker_refuses_has_no_report() {
+fn a_malformed_batch_has_no_report() {
     for invalid in [batch(5, 4, &[1]), batch(-1, 4, &[1]), batch(0, 4, &[]), batch(0, 4, &[1, 2]), batch(0, 0, &[1, 2])]
     {
         assert_reports(&[invalid, batch(7, 8, &[3])], &[(7, 8, 3)]);
