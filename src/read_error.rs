@@ -20,7 +20,8 @@ pub enum ReadError {
     Decompressed(DecodeError),
     /// The [`Window`](crate::Window) cannot hold the next item. To continue, move the unread bytes into a larger one.
     ///
-    /// In [`Next::Records`](crate::events::Next::Records) it is too late for that: the rest of the batch is skipped.
+    /// In [`Next::Records`](crate::events::Next::Records) it is too late for that. An uncompressed record is skipped alone.
+    /// For a compressed batch, the rest of the batch is skipped.
     WindowTooSmall {
         /// The minimum capacity.
         needed: usize,

@@ -91,8 +91,9 @@ type Halt = window::Halt<ReadError>;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// This prints every data record in the response. A share consumer passes the events to a
-/// [`ChunkedAcquiredReader`](crate::share::ChunkedAcquiredReader), which finds the ones that it may process.
+/// This prints every data record in the response, or an error for one that is compressed or larger than the window. A share
+/// consumer passes the events to a [`ChunkedAcquiredReader`](crate::share::ChunkedAcquiredReader), which finds the
+/// records that it may process.
 ///
 /// # Events
 ///
@@ -102,13 +103,18 @@ type Halt = window::Halt<ReadError>;
 /// (strings, arrays of numbers, structs outside of arrays, tagged fields) must fit into the window together; otherwise,
 /// [`ReadError::WindowTooSmall`] has the required size.
 ///
-/// - A **records** field is returned as [`BatchEvent`]s, record by record. The window needs at least 61 bytes; a record that
-///   does not fit is returned in pieces. With [`raw`](Self::raw), the field is returned as bytes.
+/// - A **records** field is returned as [`BatchEvent`]s, record by record. The window needs at least 61 bytes. With
+///   [`raw`](Self::raw), the field is returned as bytes.
 /// - A **bytes** field is returned in pieces as they arrive.
 /// - [`skip`](Self::skip) skips the rest of either field, [`skip_batch`](Self::skip_batch) the rest of a batch, and
 ///   [`skip_rest`](Self::skip_rest) the rest of the message, up to the next frame.
 ///
-/// Use [`next_with`](Self::next_with) to read compressed batches record by record.
+/// Two kinds of records are an error in [`Next::Records`], unless you ask for them:
+///
+/// | records | error | what is skipped | to read them |
+/// |---|---|---|---|
+/// | a record that is larger than the window | [`WindowTooSmall`](ReadError::WindowTooSmall) | that record | [`allow_large_records`](Self::allow_large_records) |
+/// | a compressed batch | [`Compressed`](Kind::Compressed) | that batch | [`next_with`](Self::next_with), or [`allow_whole_batches`](Self::allow_whole_batches) |
 ///
 /// # State
 ///
@@ -148,8 +154,9 @@ enum Content {
 pub enum Next<'x, E> {
     /// A struct, or a part of a struct.
     Event(E),
-    /// An event of a records field. After an error, reading continues with the next batch, or after the field if the start of
-    /// the next batch is unknown. Error offsets count from the start of the field.
+    /// An event of a records field. After an error, reading continues with the next record if only one was too large for the
+    /// window. Otherwise it continues with the end of the batch, or after the field if the start of the next batch is unknown.
+    /// Error offsets count from the start of the field.
     Records(Result<BatchEvent<'x>, ReadError>),
     /// A piece of a bytes field.
     Bytes {
@@ -235,6 +242,28 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self
     }
 
+    /// Returns an uncompressed record that is larger than the window as a [`LargeRecord`](BatchEvent::LargeRecord) and its
+    /// [`Piece`](BatchEvent::Piece)s, instead of the error [`WindowTooSmall`](ReadError::WindowTooSmall). **Handle both events**,
+    /// or you lose such records without an error.
+    ///
+    /// A message of magic 0 or 1 must still fit into the window.
+    #[must_use]
+    pub fn allow_large_records(mut self) -> Self {
+        self.records.allows_large_records = true;
+        self
+    }
+
+    /// Returns a compressed batch that is not decompressed as [`Whole`](BatchEvent::Whole), instead of the error
+    /// [`Compressed`](Kind::Compressed). **Handle that event**, or you lose its records without an error. The batch must fit into
+    /// the window.
+    ///
+    /// With [`next_with`](Self::next_with), this applies only to unavailable codecs, and to compressed messages of magic 0 and 1.
+    #[must_use]
+    pub fn allow_whole_batches(mut self) -> Self {
+        self.records.allows_whole_batches = true;
+        self
+    }
+
     /// Ends the message without an error if bytes follow it in the body, as Kafka does.
     ///
     /// Those bytes stay unread. [`left`](Self::left) counts them, and [`skip_rest`](Self::skip_rest) skips them.
@@ -274,7 +303,8 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.wanted = 0;
     }
 
-    /// Skips the rest of the current batch. Its end, or a checksum mismatch, is still reported.
+    /// Skips the rest of the current batch. Its end, or a checksum mismatch, is still reported. The skipped records cause no
+    /// error, even if they are compressed or larger than the window.
     pub fn skip_batch(&mut self) {
         self.records.skip_batch();
         self.wanted = 0;
@@ -283,6 +313,11 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// Whether [`skip_batch`](Self::skip_batch) dropped anything between the latest two batch events.
     pub(crate) fn follows_skip(&self) -> bool {
         self.records.follows_skip
+    }
+
+    /// The offset of the record that the latest error was about, if only that record is skipped.
+    pub(crate) fn unread_offset(&self) -> Option<i64> {
+        self.records.unread_offset()
     }
 
     /// Skips the rest of the message, even after an error. Returns `false` if parts of it have not arrived: receive more and
@@ -470,7 +505,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         let start = input.at();
         self.content = match end.content {
             FieldContent::Records if Self::HAS_RECORDS && !self.is_raw => {
-                self.records = ChunkedRecords::new();
+                self.records.start_field();
                 Content::Records { start, end: start + count }
             }
             FieldContent::Bytes | FieldContent::Records => Content::Bytes { end: start + count },
@@ -630,6 +665,9 @@ mod tests {
             let (mut memory, capacity, mut socket) = ([[0; 400]; 2], 61 + below(340), &body[..len]);
             let mut windows = memory.each_mut().map(|memory| Window::new(&mut memory[..capacity]));
             let mut fast = ChunkedEvents::<ShareFetchResponseView>::new(len, 1).unwrap();
+            if below(2) == 0 {
+                fast = fast.allow_large_records();
+            }
             let mut general = fast.clone();
             loop {
                 let [fast_window, general_window] = &mut windows;

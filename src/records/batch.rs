@@ -324,7 +324,7 @@ impl<'a> RecordBatch<'a> {
 }
 
 /// What to return for a compressed message of magic 0 or 1 in place of its records. These formats do not have all codecs.
-const fn compressed_message(codec: Codec) -> Kind {
+pub(super) const fn compressed_message(codec: Codec) -> Kind {
     match codec {
         Codec::Zstd | Codec::Unknown(_) => Kind::MessageCodec(codec),
         _ => Kind::Compressed(codec),

@@ -8,17 +8,20 @@ use core::fmt;
 
 /// An event of a records field, reported by [`ChunkedEvents`](crate::ChunkedEvents) in wire order.
 ///
-/// A batch of magic 2 is `Begin`, its records, and `End`. Its checksum covers the whole batch, so **records are reported before
+/// A batch is `Begin`, its records, and `End`. Its checksum covers the whole batch, so **records are reported before
 /// they are verified.** Wait for `End` before you rely on them. If the checksum does not match, the error
-/// [`CrcMismatch`](crate::DecodeErrorKind::CrcMismatch) replaces `End`.
+/// [`CrcMismatch`](crate::DecodeErrorKind::CrcMismatch) replaces `End`. A message of magic 0 or 1 counts as a batch.
+///
+/// The other events come only if you ask for them, so a wildcard arm loses no record.
 #[derive(Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub enum BatchEvent<'a> {
-    /// A batch of magic 2 begins.
+    /// A batch begins.
     Begin(BatchHeader<'a>),
     /// A record.
     Record(Record<'a>),
-    /// A record that is larger than the window. Its key, value and headers follow as pieces.
+    /// A record that is larger than the window. Its key, value and headers follow as pieces. Ask for it with
+    /// [`allow_large_records`](crate::ChunkedEvents::allow_large_records).
     LargeRecord {
         /// The size of the record in bytes, including its length field.
         size: usize,
@@ -34,8 +37,8 @@ pub enum BatchEvent<'a> {
         /// The number of bytes left in the part.
         left: usize,
     },
-    /// A complete entry that is not read record by record: a message of magic 0 or 1, or a compressed batch after its `Begin`,
-    /// if there is no [`Decompressor`](crate::compression::Decompressor) or the codec is unavailable. `End` follows.
+    /// A compressed batch that cannot be read record by record, between its `Begin` and its `End`. Ask for it with
+    /// [`allow_whole_batches`](crate::ChunkedEvents::allow_whole_batches).
     Whole(RecordBatch<'a>),
     /// The end of the batch, whose checksum matches.
     End,

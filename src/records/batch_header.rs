@@ -180,6 +180,12 @@ impl<'a> BatchHeader<'a> {
         BatchHeader { bytes, fields: fields.filter(|fields| fields.magic == MAGIC), start }
     }
 
+    /// The header of `bytes`, which are known to be a message of magic 0 or 1.
+    #[inline]
+    pub(super) fn of_message(bytes: &'a [u8]) -> Self {
+        BatchHeader { bytes, fields: None, start: 0 }
+    }
+
     /// The offset of the first record that the producer put into the batch. Compaction may have removed that record.
     ///
     /// A compressed message of magic 0 or 1 only states the offset of the *last* message inside it, which is returned here. The

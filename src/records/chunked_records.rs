@@ -2,21 +2,24 @@
 
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the field, except where they saturate")]
 
-use super::batch::RecordBatch;
+use super::batch::{RecordBatch, compressed_message};
 use super::batch_event::{BatchEvent, RecordPart};
 use super::batch_header::{
     ATTRIBUTES_AT, Base, BatchHeader, COUNT_AT, CRC_AT, EntryPrefix, HEADER_LEN, MAGIC, MAGIC_AT,
+    MESSAGE_ATTRIBUTES_AT, MESSAGE_CRC_AT,
 };
+use super::legacy;
 use super::record::{Record, RecordNumbers, record_size};
-use super::record_fields::Short;
+use super::record_fields::{Fault, Short};
 use super::record_reader::RecordsToCome;
-use crate::checksum::Checksum;
+use crate::checksum::{append_crc32, append_crc32c};
 use crate::codec::Codec;
 use crate::compression::{DecompressError, DecompressErrorKind, Decompressor};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
 use crate::varint;
 use crate::window::{self, Input};
+use core::mem;
 
 type Halt = window::Halt<ReadError>;
 
@@ -25,14 +28,18 @@ type Halt = window::Halt<ReadError>;
 /// It stores positions in the field but no bytes, so the bytes can move between two steps.
 #[derive(Clone)]
 pub(crate) struct ChunkedRecords {
+    /// Whether the program has asked for [`BatchEvent::LargeRecord`], and for [`BatchEvent::Whole`].
+    pub(crate) allows_large_records: bool,
+    pub(crate) allows_whole_batches: bool,
     state: State,
+    format: Format,
     /// The start and the end of the current entry.
     start: usize,
     end: usize,
     records: RecordsToCome,
     /// The checksum in the batch header, and the checksum of the bytes before position `crc_end`.
     stated_crc: u32,
-    crc: Checksum,
+    crc: u32,
     crc_end: usize,
     large: Large,
     /// Whether records, or parts of one, were skipped after the latest event.
@@ -41,17 +48,49 @@ pub(crate) struct ChunkedRecords {
     pub(crate) follows_skip: bool,
 }
 
+/// The format of an entry, which decides the algorithm and the position of its checksum.
+#[derive(Clone, Copy)]
+enum Format {
+    /// Magic 2.
+    Batch,
+    /// Magic 0 or 1.
+    Message,
+}
+
+impl Format {
+    #[inline(always)]
+    fn of(header: &BatchHeader<'_>) -> Self {
+        if header.fields.is_some() { Format::Batch } else { Format::Message }
+    }
+
+    /// The error in place of compressed records, and its position in the entry.
+    fn compressed(self, codec: Codec) -> Fault {
+        match self {
+            Format::Batch => (Kind::Compressed(codec), ATTRIBUTES_AT),
+            Format::Message => (compressed_message(codec), MESSAGE_ATTRIBUTES_AT),
+        }
+    }
+}
+
+impl RecordBatch<'_> {
+    /// The error that replaces this [`BatchEvent::Whole`] for a program that has not asked for it.
+    pub(crate) fn compressed_error(&self) -> DecodeError {
+        let (kind, at) = Format::of(self).compressed(self.codec());
+        self.error(kind, at)
+    }
+}
+
 /// What comes next.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy)]
 enum State {
     /// An entry, or the end of the field.
     Entry,
     /// The error of an entry that is truncated by the end of the field.
     Cut,
-    /// A message of magic 0 or 1.
+    /// A message of magic 0 or 1 that is not compressed.
     Message,
-    /// A compressed batch that is not decompressed.
-    Whole,
+    /// A compressed entry that is not decompressed: either all of it, or its error.
+    Whole(Codec),
     /// The error of a batch with an impossible record count.
     Count,
     /// A record of a batch that is not compressed.
@@ -60,13 +99,13 @@ enum State {
     Length(Option<RecordPart>),
     /// Bytes of a large record.
     Piece(RecordPart),
+    /// The rest of a large record that was reported as an error.
+    Unread { offset_delta: i32 },
     /// A record of a compressed batch.
     Compressed,
     /// The rest of a batch, and the check of its checksum.
     End,
-    /// The result of an entry that was read as a whole.
-    Checked(Result<(), DecodeError>),
-    /// The rest of an entry, unread.
+    /// The rest of an entry of an unknown format.
     Skip,
     /// The rest of a field that cannot be read any further.
     SkipAll,
@@ -83,15 +122,17 @@ struct Large {
 }
 
 impl ChunkedRecords {
-    /// Starts a field.
     pub(crate) fn new() -> Self {
         ChunkedRecords {
+            allows_large_records: false,
+            allows_whole_batches: false,
             state: State::Entry,
+            format: Format::Batch,
             start: 0,
             end: 0,
             records: RecordsToCome { left: 0, base: Base::ZERO, payload: 0 },
             stated_crc: 0,
-            crc: Checksum::crc32c(),
+            crc: 0,
             crc_end: 0,
             large: Large { end: 0, part_end: 0, headers: 0 },
             has_skipped: false,
@@ -99,17 +140,26 @@ impl ChunkedRecords {
         }
     }
 
+    /// Starts a field, even if the previous one was left in the middle.
+    pub(crate) fn start_field(&mut self) {
+        self.state = State::Entry;
+        self.has_skipped = false;
+    }
+
     /// Skips the rest of the current batch. Its end is still reported.
     pub(crate) fn skip_batch(&mut self) {
-        let is_read = matches!(self.state, State::Record | State::Compressed) && self.records.left == 0;
-        self.state = match self.state {
-            State::Message => State::Skip,
-            State::Whole | State::Count | State::Record | State::Length(_) | State::Piece(_) | State::Compressed => {
-                State::End
-            }
-            _ => return,
+        self.has_skipped = match self.state {
+            State::Record | State::Unread { .. } | State::Compressed => self.records.left > 0,
+            State::Message | State::Whole(_) | State::Count | State::Length(_) | State::Piece(_) => true,
+            State::Entry | State::Cut | State::End | State::Skip | State::SkipAll => return,
         };
-        self.has_skipped = !is_read;
+        self.state = State::End;
+    }
+
+    /// The offset of the large record that the latest error was about, if its batch continues.
+    pub(crate) fn unread_offset(&self) -> Option<i64> {
+        let State::Unread { offset_delta } = self.state else { return None };
+        Some(self.records.base.offset.wrapping_add(offset_delta.into()))
     }
 
     /// The fast path of [`next`](Self::next): returns the record at the front of `bytes` and its size, if it is complete, valid
@@ -118,7 +168,7 @@ impl ChunkedRecords {
     pub(crate) fn short_record<'x>(&mut self, bytes: &'x [u8], at: usize) -> Option<(Record<'x>, usize)> {
         let (State::Record, 1..) = (self.state, self.records.left) else { return None };
         let mut r = Short { bytes: bytes.get(..self.end - at).unwrap_or(bytes), at: 0 };
-        self.update_crc(r.bytes, at);
+        self.update_crc(r.bytes, at, Format::Batch);
         let record = Record::read_short(&mut r, &self.records.base)?;
         self.records.left -= 1;
         self.follows_skip = false;
@@ -135,14 +185,14 @@ impl ChunkedRecords {
         left: usize,
     ) -> Option<(BatchEvent<'x>, usize)> {
         let boundary = match self.state {
-            State::Record if self.records.left == 0 && at == self.end && self.crc.value() == self.stated_crc => {
+            State::Record if self.records.left == 0 && at == self.end && self.crc == self.stated_crc => {
                 self.state = State::Entry;
                 (BatchEvent::End, 0)
             }
             State::Entry => (BatchEvent::Begin(self.begin_plain_batch(bytes, at, left)?), HEADER_LEN),
             _ => return None,
         };
-        self.follows_skip = core::mem::take(&mut self.has_skipped);
+        self.follows_skip = mem::take(&mut self.has_skipped);
         Some(boundary)
     }
 
@@ -155,21 +205,24 @@ impl ChunkedRecords {
         if size > left || header.payload_codec() != Codec::None || records.left > size.checked_sub(HEADER_LEN)? {
             return None;
         }
-        self.begin_batch(&header, at + size);
+        self.begin_checksum(&header, Format::Batch);
+        self.start = at;
+        self.end = at + size;
         self.records = records;
         self.state = State::Record;
-        self.update_crc(bytes.get(..size).unwrap_or(bytes), at);
+        self.update_crc(bytes.get(..size).unwrap_or(bytes), at, Format::Batch);
         Some(header)
     }
 
-    /// Starts the checksum of a batch that ends at position `end`.
     #[inline(always)]
-    fn begin_batch(&mut self, header: &BatchHeader<'_>, end: usize) {
-        self.start = header.start();
-        self.end = end;
+    fn begin_checksum(&mut self, header: &BatchHeader<'_>, format: Format) {
+        self.format = format;
         self.stated_crc = header.crc();
-        self.crc = Checksum::crc32c();
-        self.crc_end = self.start + ATTRIBUTES_AT;
+        self.crc = 0;
+        self.crc_end = match format {
+            Format::Batch => header.start() + ATTRIBUTES_AT,
+            Format::Message => header.start() + MAGIC_AT,
+        };
     }
 
     /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
@@ -182,14 +235,14 @@ impl ChunkedRecords {
         match self.step(input, decompressor) {
             Err(Halt::NeedsInput(needed)) if needed > input.capacity() => {
                 self.skip_batch();
-                if self.state == State::Entry {
+                if matches!(self.state, State::Entry) {
                     self.state = State::SkipAll;
                 }
                 Err(ReadError::WindowTooSmall { needed }.into())
             }
             Err(halt) => Err(halt),
             event => {
-                self.follows_skip = core::mem::take(&mut self.has_skipped);
+                self.follows_skip = mem::take(&mut self.has_skipped);
                 event
             }
         }
@@ -212,7 +265,11 @@ impl ChunkedRecords {
                     self.state = State::SkipAll;
                     return Err(DecodeError::cut(input.end(), self.end).into());
                 }
-                State::Message | State::Whole => return self.whole(input).map(|batch| Some(BatchEvent::Whole(batch))),
+                State::Whole(codec) if !self.allows_whole_batches => {
+                    let (kind, at) = self.format.compressed(codec);
+                    return Err(self.fail(kind, self.start + at));
+                }
+                State::Message | State::Whole(_) => return self.whole(input).map(Some),
                 State::Count => return Err(self.fail(Kind::RecordCount, self.start + COUNT_AT)),
                 State::Record => match (self.records.left, self.end - input.at()) {
                     (0, 0) => self.state = State::End,
@@ -221,6 +278,10 @@ impl ChunkedRecords {
                 },
                 State::Length(part) => self.length(part, input)?,
                 State::Piece(part) => return self.piece(part, input).map(Some),
+                State::Unread { .. } => {
+                    self.skip_to(self.large.end, input)?;
+                    self.state = State::Record;
+                }
                 State::Compressed => match self.decompressed(input, decompressor.take())? {
                     Some(record) => return Ok(Some(BatchEvent::Record(record))),
                     None => self.state = State::End,
@@ -228,14 +289,14 @@ impl ChunkedRecords {
                 State::End => {
                     self.skip_to(self.end, input)?;
                     self.state = State::Entry;
-                    if self.crc.value() != self.stated_crc {
-                        return Err(DecodeError::new(Kind::CrcMismatch, self.start + CRC_AT).into());
+                    if self.crc != self.stated_crc {
+                        let crc_at = match self.format {
+                            Format::Batch => CRC_AT,
+                            Format::Message => MESSAGE_CRC_AT,
+                        };
+                        return Err(DecodeError::new(Kind::CrcMismatch, self.start + crc_at).into());
                     }
                     return Ok(Some(BatchEvent::End));
-                }
-                State::Checked(result) => {
-                    self.state = State::Entry;
-                    return result.map(|()| Some(BatchEvent::End)).map_err(Halt::from);
                 }
                 State::Skip => {
                     self.skip_to(self.end, input)?;
@@ -251,17 +312,20 @@ impl ChunkedRecords {
 
     /// Takes `n` bytes, and makes sure that they are in the checksum.
     fn take<'x>(&mut self, n: usize, input: &mut Input<'x>) -> &'x [u8] {
-        self.update_crc(input.bytes_to(self.end), input.at());
+        self.update_crc(input.bytes_to(self.end), input.at(), self.format);
         input.take(n)
     }
 
     /// Extends the checksum to the end of `arrived`, the received bytes of the entry that start at position `at`.
     ///
     /// The checksum runs ahead of the records, because it is much faster on long pieces.
-    #[inline]
-    fn update_crc(&mut self, arrived: &[u8], at: usize) {
+    #[inline(always)]
+    fn update_crc(&mut self, arrived: &[u8], at: usize, format: Format) {
         if let Some(new @ [_, ..]) = arrived.get(self.crc_end.wrapping_sub(at)..) {
-            self.crc.update(new);
+            self.crc = match format {
+                Format::Batch => append_crc32c(self.crc, new),
+                Format::Message => append_crc32(self.crc, new),
+            };
             self.crc_end += new.len();
         }
     }
@@ -277,7 +341,7 @@ impl ChunkedRecords {
         DecodeError::new(kind, at).into()
     }
 
-    /// Reads the start of an entry, with the same checks as [`Batches`](super::Batches). Returns the header of a record batch.
+    /// Reads the start of an entry, with the same checks as [`Batches`](super::Batches). Returns its header, if it has one.
     fn entry<'x>(
         &mut self,
         input: &mut Input<'x>,
@@ -296,43 +360,52 @@ impl ChunkedRecords {
             self.state = if is_cut { State::Cut } else { State::Skip };
             return Err(DecodeError::new(Kind::UnsupportedMagic(magic), self.start + MAGIC_AT).into());
         }
-        if is_cut || prefix.magic != Some(MAGIC) {
-            self.state = if is_cut { State::Cut } else { State::Message };
+        if is_cut {
+            self.state = State::Cut;
             return Ok(None);
         }
-        let header = BatchHeader::new(front(HEADER_LEN, input)?, self.start);
-        self.begin_batch(&header, self.end);
-        self.state = match RecordsToCome::new(&header) {
-            Err(_) => State::Count,
-            Ok(records) => {
+        let header_len = if prefix.magic == Some(MAGIC) { HEADER_LEN } else { legacy::MIN_SIZE };
+        let header = BatchHeader::new(front(header_len, input)?, self.start);
+        let format = Format::of(&header);
+        self.begin_checksum(&header, format);
+        self.state = match (format, RecordsToCome::new(&header), header.payload_codec()) {
+            (Format::Message, _, Codec::None) => State::Message,
+            (Format::Message, _, codec) => State::Whole(codec),
+            (Format::Batch, Err(_), _) => State::Count,
+            (Format::Batch, Ok(records), codec) => {
                 self.records = records;
-                match header.payload_codec() {
-                    Codec::None if self.records.left > header.size() - HEADER_LEN => State::Count,
+                match codec {
+                    Codec::None if self.records.left > prefix.size - HEADER_LEN => State::Count,
                     Codec::None => State::Record,
                     codec => match decompressor.and_then(|decompressor| decompressor.start_payload(codec).ok()) {
                         Some(payload) => {
                             self.records.payload = payload;
                             State::Compressed
                         }
-                        None => State::Whole,
+                        None => State::Whole(codec),
                     },
                 }
             }
         };
-        if self.state != State::Whole {
+        if !matches!(self.state, State::Message | State::Whole(_)) {
             self.take(HEADER_LEN, input);
         }
         Ok(Some(header))
     }
 
-    /// Reads the current entry in one piece.
-    fn whole<'x>(&mut self, input: &mut Input<'x>) -> Result<RecordBatch<'x>, Halt> {
+    /// Reads the current entry in one piece: a message as a record, or a compressed entry as it is.
+    fn whole<'x>(&mut self, input: &mut Input<'x>) -> Result<BatchEvent<'x>, Halt> {
         let size = self.end - self.start;
-        let batch = RecordBatch::new(front(size, input)?, self.start);
-        input.advance(size);
-        let checked = batch.verify_crc();
-        self.state = State::Checked(checked);
-        Ok(if checked.is_ok() { batch.assume_intact() } else { batch })
+        front(size, input)?;
+        let bytes = self.take(size, input);
+        if matches!(mem::replace(&mut self.state, State::End), State::Message) {
+            return match legacy::plain_record(&BatchHeader::of_message(bytes), &Base::ZERO) {
+                Ok(record) => Ok(BatchEvent::Record(record)),
+                Err((kind, at)) => Err(self.fail(kind, self.start + at)),
+            };
+        }
+        let batch = RecordBatch::new(bytes, self.start);
+        Ok(BatchEvent::Whole(if self.crc == self.stated_crc { batch.assume_intact() } else { batch }))
     }
 
     /// Reads a record, or the numbers of a record that is larger than the window.
@@ -366,6 +439,11 @@ impl ChunkedRecords {
             Ok(numbers) => {
                 self.large = Large { end: input.at() + needed, part_end: 0, headers: 0 };
                 self.take(used, input);
+                if !self.allows_large_records {
+                    self.records.left -= 1;
+                    self.state = State::Unread { offset_delta: numbers.offset_delta };
+                    return Err(ReadError::WindowTooSmall { needed }.into());
+                }
                 self.state = State::Length(Some(RecordPart::Key));
                 Ok(BatchEvent::LargeRecord { size: needed, numbers })
             }

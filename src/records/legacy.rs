@@ -111,9 +111,15 @@ pub(super) fn record<'a>(bytes: &'a [u8], base: &Base) -> Result<(Record<'a>, us
     if message.codec() != Codec::None {
         return Err((Kind::NestedCompression, MESSAGE_ATTRIBUTES_AT));
     }
-    let (key, value) = content(&message)?;
+    Ok((plain_record(&message, base)?, size))
+}
+
+/// Reads a whole message, whose length and magic are valid and which is not compressed.
+#[inline(always)]
+pub(super) fn plain_record<'a>(message: &BatchHeader<'a>, base: &Base) -> Result<Record<'a>, Fault> {
+    let (key, value) = content(message)?;
     let [_, attributes] = message.attributes().to_be_bytes();
-    let record = Record {
+    Ok(Record {
         attributes: i8::from_be_bytes([attributes]),
         timestamp: match message.magic() {
             0 => -1,
@@ -126,8 +132,7 @@ pub(super) fn record<'a>(bytes: &'a [u8], base: &Base) -> Result<(Record<'a>, us
         key,
         value,
         headers: RecordHeaders::default(),
-    };
-    Ok((record, size))
+    })
 }
 
 /// Reads an int32 length and that number of bytes. A negative length is null.

@@ -28,6 +28,9 @@ use core::ops::RangeInclusive;
 /// So it saves memory only if you keep less than the whole records. Compressed batches need
 /// [`next_with`](ChunkedEvents::next_with), a decompressor's memory, and a window that holds a whole compressed block.
 ///
+/// Only candidates are confirmed. A record that is larger than the window is released with a
+/// [configuration error](ShareError::is_configuration), unless you [ask for its pieces](ChunkedEvents::allow_large_records).
+///
 /// ```
 /// use kafka_view::events::{ChunkedEvents, Next};
 /// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
@@ -41,7 +44,7 @@ use core::ops::RangeInclusive;
 /// # let mut queue = |_, _, acks: Acknowledgements<16>| sent.extend(acks.iter());
 /// let mut memory = [0; 128];
 /// let mut window = Window::new(&mut memory);
-/// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?;
+/// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?.allow_large_records();
 /// let (mut acquired, mut acks) = (ChunkedAcquiredReader::<16>::new(), Acknowledgements::<16>::new());
 /// let mut timestamps = BTreeMap::new();
 /// let mut failure: Option<ShareError> = None;
@@ -97,7 +100,7 @@ use core::ops::RangeInclusive;
 /// A partition may be queued several times. Join its ranges, because Kafka ignores all but its last entry in a request.
 ///
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
-/// `N` unreadable batches, the rest of the partition may be released instead of confirmed.
+/// `N` unreadable batches or records, the rest of the partition may be released instead of confirmed.
 ///
 /// Records that you make the events skip, even in part, are released. Two cases that an
 /// [`AcquiredReader`](super::AcquiredReader) can read are released with an error: compressed messages of magic 0 and 1,
@@ -175,7 +178,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     }
 
     /// Takes each event that `events` returns. Returns it if it belongs to a candidate: a [`Record`](BatchEvent::Record),
-    /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
+    /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s. A [`Whole`](BatchEvent::Whole) batch
+    /// is released with the error [`Compressed`](Kind::Compressed).
     ///
     /// # Errors
     /// Any [`ShareError`] but `Full` and `Decode`. You can continue with the next event after each, but see
@@ -206,7 +210,13 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
                 return self.batch_event(*event);
             }
             Next::Records(Err(ReadError::Decode(error))) if error.is_incomplete() => {}
-            Next::Records(Err(error)) => return Err(self.fail(*error)),
+            Next::Records(Err(error)) => {
+                match events.unread_offset() {
+                    Some(offset) => self.release_record(offset),
+                    None => self.fail(*error),
+                }
+                return Err(ShareError::Batch(*error));
+            }
             _ => {}
         }
         Ok(None)
@@ -266,17 +276,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     }
 
     #[cfg_attr(not(kafka_view_small), inline(always))]
-    fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
-        if let BatchEvent::Whole(batch) = event {
-            // Unless it is compressed, this is a single message of magic 0 or 1.
-            if batch.magic() < 2 {
-                self.begin_batch(&batch)?;
-            }
-            // If the checksum is wrong, the next event reports that, as it does for any other candidate.
-            let record = batch.assume_intact().records().and_then(|mut records| records.next().transpose());
-            let Some(record) = record.map_err(|error| self.fail(error.into()))? else { return Ok(None) };
-            event = BatchEvent::Record(record);
-        }
+    fn batch_event<'x>(&mut self, event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match event {
             BatchEvent::Begin(header) => self.begin_batch(&header)?,
             BatchEvent::Record(record) => {
@@ -285,7 +285,11 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
             }
             BatchEvent::LargeRecord { numbers, .. } => self.begin_record(numbers.offset),
             BatchEvent::End => self.end_batch(),
-            BatchEvent::Piece { .. } | BatchEvent::Whole(_) => {}
+            BatchEvent::Piece { .. } => {}
+            BatchEvent::Whole(batch) => {
+                self.abandon_batch(self.complete);
+                return Err(ShareError::Batch(batch.compressed_error().into()));
+            }
         }
         Ok(self.batch.in_candidate.then_some(event))
     }
@@ -304,13 +308,29 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     #[cfg_attr(not(kafka_view_small), inline(always))]
     fn begin_record(&mut self, offset: i64) {
         self.complete = self.seen;
-        // The checksum is not verified yet. A corrupt offset must not pass for one of another batch.
-        self.batch.in_candidate = !self.batch.is_control && self.seen < offset && offset <= self.batch.last_offset;
+        self.batch.in_candidate = self.is_next_in_batch(offset);
         if self.batch.in_candidate {
             self.pass_gap(offset.wrapping_sub(1));
             self.pass(offset, AcknowledgeType::ACCEPT);
             self.last_candidate = offset;
         }
+    }
+
+    /// Passes a record that the caller was not shown. It joins no run, so no confirmed range can span it.
+    #[cold]
+    fn release_record(&mut self, offset: i64) {
+        if self.is_next_in_batch(offset) {
+            self.pass_gap(offset.wrapping_sub(1));
+            self.seen = offset;
+        }
+        self.complete = self.seen;
+    }
+
+    /// Whether a data record can have this offset. The checksum is not verified yet, and a corrupt offset must not pass for one of
+    /// another batch.
+    #[inline(always)]
+    fn is_next_in_batch(&self, offset: i64) -> bool {
+        !self.batch.is_control && self.seen < offset && offset <= self.batch.last_offset
     }
 
     fn end_batch(&mut self) {
@@ -341,10 +361,9 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     }
 
     /// Records before an error are good, unless the error is the checksum, which covers the whole batch.
-    fn fail(&mut self, error: ReadError) -> ShareError {
+    fn fail(&mut self, error: ReadError) {
         let is_corrupt = matches!(error, ReadError::Decode(error) if matches!(error.kind, Kind::CrcMismatch));
         self.abandon_batch(if is_corrupt { self.verified } else { self.complete });
-        ShareError::Batch(error)
     }
 
     /// Gives up the batch after the offset `last`.

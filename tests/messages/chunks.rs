@@ -3,7 +3,8 @@
 use super::lengths::{AFTER_OFFSETS, BEFORE_OFFSETS};
 use crate::support::cases::one_of;
 use crate::support::chunks::{
-    Chunks, Peer, Seen, assert_same, compare_all, compare_all_before, response, seen_at_once, seen_in_chunks,
+    Chunks, Peer, Seen, assert_same, compare_all, compare_all_before, response, seen_asking_for, seen_at_once,
+    seen_in_chunks,
 };
 use crate::support::rng::Rng;
 use crate::support::vectors;
@@ -16,6 +17,7 @@ use kafka_view::records::{
     RecordHeader,
 };
 use kafka_view::{Encode, ReadError, Window, WithLifetime};
+use std::collections::BTreeSet;
 use std::io::Write as _;
 
 /// One body in ten, unless the tests are thorough.
@@ -380,6 +382,89 @@ fn large_records() {
     }
 }
 
+/// A record that is larger than the window is an error in its place, unless the program has asked for its pieces.
+#[test]
+fn only_a_large_record_is_skipped() {
+    let field = [plain(0, 12, 100), plain(12, 3, 5000), plain(15, 4, 20)].concat();
+    let whole = seen_at_once(&field, None);
+    for capacity in [61, 112, 120, 333] {
+        for chunks in [Chunks::Of(1), Chunks::Any(9), Chunks::All] {
+            let seen = seen_asking_for(ChunkedEvents::allow_whole_batches, &field, None, chunks, capacity);
+            assert_eq!(seen.len(), whole.len());
+            let differences = Vec::from_iter(seen.iter().zip(&whole).filter(|(seen, whole)| seen != whole));
+            assert!(differences.len() >= 3, "{chunks:?} through {capacity}");
+            for difference in differences {
+                let (Seen::Error(ReadError::WindowTooSmall { needed }), Seen::Record { .. }) = difference else {
+                    panic!("{difference:?}");
+                };
+                assert!(*needed > capacity);
+            }
+        }
+    }
+}
+
+/// The records of every format are those of `RecordBatch::records`, which has an error for a compressed batch or message.
+#[test]
+fn a_program_that_asks_for_nothing_gets_each_record_or_an_error() {
+    let mut formats = BTreeSet::new();
+    for field in fields() {
+        let Ok(batches) = Batches::new(&field).collect::<Result<Vec<_>, _>>() else { continue };
+        // The header of a message does not show that its value is malformed.
+        if batches.iter().any(|batch| batch.magic() < 2 && batch.payload().is_empty()) {
+            continue;
+        }
+        formats.extend(batches.iter().map(|batch| (batch.magic(), batch.codec() == Codec::None)));
+        let mut errors = batches.iter().filter_map(|batch| batch.assume_intact().records().err());
+        let mut wanted = seen_at_once(&field, None);
+        for seen in wanted.iter_mut().filter(|seen| matches!(seen, Seen::Whole(_))) {
+            *seen = Seen::Error(errors.next().unwrap().into());
+        }
+        for chunks in [Chunks::Of(1), Chunks::All] {
+            let seen = seen_asking_for(|events| events, &field, None, chunks, field.len() + 200);
+            assert_same(&seen, &wanted, format_args!("{chunks:?} {}", hex::encode(&field)));
+        }
+    }
+    assert_eq!(formats.len(), 6, "each magic, with and without compression");
+}
+
+/// The batch need not fit into the window, and asking for large records is not enough.
+#[test]
+fn a_compressed_batch_is_an_error() {
+    let batch = compressed(Codec::Gzip, &plain(0, 20, 200));
+    let seen = seen_asking_for(ChunkedEvents::allow_large_records, &batch, None, Chunks::Any(5), 61);
+    let [Seen::Begin(..), Seen::Error(ReadError::Decode(error)), Seen::End] = seen[..] else { panic!("{seen:?}") };
+    assert_eq!(error.to_string(), "records are compressed with gzip at byte 21");
+}
+
+#[test]
+fn a_skipped_batch_has_no_error_but_its_checksum() {
+    let mut entries = vec![plain(0, 2, 300), compressed(Codec::Gzip, &plain(0, 20, 200))];
+    for field in fields() {
+        let messages = Batches::new(&field).flatten().filter(|batch| batch.magic() < 2 && batch.verify_crc().is_ok());
+        entries.extend(messages.map(|message| message.as_bytes().to_vec()));
+    }
+    for (mut entry, damage) in entries.into_iter().flat_map(|entry| [(entry.clone(), 0), (entry, 1)]) {
+        *entry.last_mut().unwrap() ^= damage;
+        let verdict = Batches::new(&entry).next().unwrap().unwrap().verify_crc();
+        let body = response(&[&entry], 0);
+        let mut memory = [0; 61];
+        let mut window = Window::new(&mut memory);
+        let mut peer = Peer::new(&body, Chunks::Any(3));
+        let mut stream = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), 1).unwrap();
+        let mut verdicts = Vec::new();
+        loop {
+            match stream.next(&mut window).unwrap() {
+                Next::More => peer.send(&mut window),
+                Next::Records(Ok(BatchEvent::Begin(_))) => stream.skip_batch(),
+                Next::Records(event) => verdicts.push(event.map(|event| assert_eq!(event, BatchEvent::End))),
+                Next::End => break,
+                _ => {}
+            }
+        }
+        assert_eq!(verdicts, [verdict.map_err(ReadError::Decode)], "{}", hex::encode(&entry));
+    }
+}
+
 /// Compressed batches have the same records and errors one by one as in the whole batch.
 #[test]
 fn codecs() {
@@ -577,9 +662,7 @@ fn skipping_anywhere() {
             let mut window = Window::new(&mut memory);
             Peer::new(&body, Chunks::All).send(&mut window);
             let mut stream = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), 1).unwrap();
-            if raw {
-                stream = stream.raw();
-            }
+            stream = if raw { stream.raw() } else { stream.allow_whole_batches() };
             let mut ranges = 0;
             for event in 0.. {
                 if event == at {

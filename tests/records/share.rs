@@ -4,7 +4,7 @@
 //! Kafka's Java share consumer finds in it. `tests/kafka/share/record` writes the file.
 
 use crate::support::boundaries::numbers;
-use crate::support::chunks::{Chunks, Peer};
+use crate::support::chunks::{Chunks, Peer, ResponseEvents};
 use crate::support::project;
 use crate::support::rng::Rng;
 use crate::support::vectors::{bytes_of, record_json, rows, version_of};
@@ -19,7 +19,7 @@ use kafka_view::records::{BatchEvent, BatchSettings, HEADER_LEN, NewRecord, Reco
 use kafka_view::share::{
     AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareDelivery, ShareError, Step,
 };
-use kafka_view::{ApiKey, Decode, Encode, ErrorAction, ErrorCode, Request, Uuid, Window};
+use kafka_view::{ApiKey, Decode, Encode, ErrorAction, ErrorCode, ReadError, Request, Uuid, Window};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -78,18 +78,29 @@ struct Chunked {
     window: usize,
     /// The memory of the decompressor, if there is one.
     memory: Option<usize>,
+    /// Asks for events.
+    ask: fn(ResponseEvents) -> ResponseEvents,
     /// Runs after each event.
-    interfere: fn(&mut ChunkedEvents<ShareFetchResponseView<'static>>, &Next<'_, Event<'_>>),
+    interfere: fn(&mut ResponseEvents, &Next<'_, Event<'_>>),
 }
 
-const CHUNKED: Chunked =
-    Chunked { version: 1, chunks: Chunks::Any(1), window: 512, memory: Some(MEMORY), interfere: |_, _| () };
+const CHUNKED: Chunked = Chunked {
+    version: 1,
+    chunks: Chunks::Any(1),
+    window: 512,
+    memory: Some(MEMORY),
+    ask: ChunkedEvents::allow_large_records,
+    interfere: |_, _| (),
+};
+
+/// A member that asks for no event, and has no decompressor.
+const PLAIN: Chunked = Chunked { memory: None, ask: |events| events, ..CHUNKED };
 
 impl Chunked {
     fn read<const N: usize>(&self, body: &[u8]) -> Outcome {
         let (mut window, mut memory) = (vec![0; self.window], vec![0; self.memory.unwrap_or(0)]);
         let (mut window, mut decompressor) = (Window::new(&mut window), Decompressor::new(&mut memory, 1 << 24));
-        let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), self.version).unwrap();
+        let mut events = (self.ask)(ChunkedEvents::new(body.len(), self.version).unwrap());
         let (mut acquired, mut acks) = (ChunkedAcquiredReader::<N>::new(), Acknowledgements::<N>::new());
         let (mut peer, mut candidates, mut outcome) =
             (Peer::new(body, self.chunks), BTreeMap::new(), Outcome::default());
@@ -352,6 +363,8 @@ fn a_batch_that_does_not_fit_is_released() {
     let log = three_batches(Codec::Snappy).concat();
     let body = response(&log, &[(0, 8)]);
     let [small, none] = [Some(9), None].map(|memory| Chunked { memory, ..CHUNKED }.read::<8>(&body));
+    let whole = Chunked { ask: ChunkedEvents::allow_whole_batches, ..PLAIN }.read::<8>(&body);
+    assert_eq!(whole, none);
     for outcome in [by_view::<8>(&body, 1, 9), small, none] {
         assert_eq!((outcome.delivered(), outcome.acknowledged(Type::RELEASE)), (vec![0, 1, 2, 6, 7, 8], vec![3, 4, 5]));
         assert!(matches!(outcome.errors[..], [error] if error.is_configuration()), "{outcome:?}");
@@ -378,6 +391,66 @@ fn a_record_that_does_not_fit_is_released_alone() {
         let outcome = Chunked { window: MEMORY, ..CHUNKED }.read::<8>(&body);
         assert_eq!(outcome.acknowledged(Type::RELEASE), [1, 2, 3], "chunks give up the rest of the batch");
     }
+}
+
+/// A batch whose records have these offsets. Those in `large` exceed the window of [`PLAIN`].
+fn batch_with_large_records(offsets: &[i64], large: &[i64]) -> Vec<u8> {
+    let mut buf = vec![0; 1 << 16];
+    let settings = BatchSettings { base_offset: Some(offsets[0]), ..Default::default() };
+    let mut batch = RecordBatchBuilder::new(&mut buf, settings).unwrap();
+    for offset in offsets {
+        let value = vec![7; if large.contains(offset) { PLAIN.window } else { 9 }];
+        batch.push(&NewRecord { offset: Some(*offset), value: Some(&value), ..Default::default() }).unwrap();
+    }
+    batch.finish().unwrap().as_bytes().to_vec()
+}
+
+#[test]
+fn a_record_that_exceeds_the_window_is_released_alone() {
+    let offsets = [0, 1, 3, 5, 6, 7, 9];
+    for choice in 1..1_u32 << offsets.len() {
+        let (large, small): (Vec<_>, Vec<_>) =
+            offsets.iter().partition(|offset| choice >> offsets.binary_search(offset).unwrap() & 1 == 1);
+        let log = [&offsets[..5], &offsets[5..]].map(|offsets| batch_with_large_records(offsets, &large)).concat();
+        let body = response(&log, &[(0, 9)]);
+        let outcome = PLAIN.read::<16>(&body);
+        assert_eq!((outcome.delivered(), outcome.acknowledged(Type::ACCEPT)), (small.clone(), small));
+        assert_eq!(outcome.acknowledged(Type::RELEASE), large);
+        assert_eq!(outcome.acknowledged(Type::GAP), [2, 4, 8]);
+        assert_eq!(outcome.errors.len(), large.len());
+        for error in outcome.errors {
+            assert!(matches!(error, ShareError::Batch(ReadError::WindowTooSmall { needed }) if needed > PLAIN.window));
+            assert!(error.is_configuration());
+        }
+    }
+}
+
+/// With too few runs, confirmed ranges span gaps. They must not span a record that the member has not seen.
+#[test]
+fn a_reader_without_room_confirms_no_unread_record() {
+    let offsets = Vec::from_iter((0..100).map(|n| 2 * n));
+    let large = Vec::from_iter((0..10).map(|n| 20 * n + 6));
+    let mut memory = [0; 512];
+    let mut window = Window::new(&mut memory);
+    let body = response(&batch_with_large_records(&offsets, &large), &[(0, 198)]);
+    let mut peer = Peer::new(&body, Chunks::Any(1));
+    let mut events = ResponseEvents::new(body.len(), 1).unwrap();
+    let mut acquired = ChunkedAcquiredReader::<4>::new();
+    let mut confirmed = Vec::new();
+    loop {
+        let next = events.next(&mut window).unwrap();
+        let _ = acquired.observe(&events, &next);
+        while let Some(range) = acquired.next_range(&mut Acknowledgements::<4>::new()) {
+            confirmed.extend(range.offsets());
+        }
+        match next {
+            Next::More => peer.send(&mut window),
+            Next::End => break,
+            _ => {}
+        }
+    }
+    assert!(confirmed.contains(&9), "a range spans a gap: {confirmed:?}");
+    assert!(!large.iter().any(|offset| confirmed.contains(offset)), "{confirmed:?}");
 }
 
 #[test]
@@ -420,14 +493,15 @@ fn skipping_at_the_last_record_releases_it_only_if_pieces_are_missing() {
 
 #[test]
 fn a_skipped_message_of_an_older_format_is_no_gap() {
-    // The message has magic 0 and offset 0. It fits into the window, but only after the bytes before it are consumed.
+    // The message has magic 0 and offset 0.
     let mut log = vec![0; 500];
     log[8..12].copy_from_slice(&488_i32.to_be_bytes());
+    let crc = kafka_view::records::crc32(&log[16..]);
+    log[12..16].copy_from_slice(&crc.to_be_bytes());
     log.extend(batch(&[1], Codec::None));
     let skipping = Chunked {
-        chunks: Chunks::All,
         interfere: |events, next| {
-            if matches!(next, Next::More) {
+            if matches!(next, Next::Records(Ok(BatchEvent::Begin(header))) if header.magic() == 0) {
                 events.skip_batch()
             }
         },

@@ -51,7 +51,7 @@ pub async fn fetch(
     request: &ShareFetchRequest<'_>,
     worker: &mut impl Worker,
 ) -> Result<(), FetchError> {
-    let mut events = connection.call_chunked(request).await.map_err(FetchError::Client)?;
+    let mut events = connection.call_chunked(request).await.map_err(FetchError::Client)?.allow_large_records();
     let mut acquired = ChunkedAcquiredReader::<RANGES>::new();
     let mut acks = Acknowledgements::new();
     let mut failure = None;

@@ -327,7 +327,9 @@ impl<'m> Fetcher<'m> {
     ) -> Poll<()> {
         let is_new = ready!(self.poll_claim_lane(sockets, request));
         if is_new {
-            self.response(request.socket()).fields.events = chunked_response_decoder(arriving.len, arriving.version);
+            // A `PieceReader` borrows this decoder to stream a large record.
+            self.response(request.socket()).fields.events =
+                chunked_response_decoder(arriving.len, arriving.version).map(FetchResponseEvents::allow_large_records);
         }
         Poll::Ready(())
     }

@@ -13,13 +13,14 @@ use crate::machine::{Machine, Socket};
 use crate::time::Time;
 use core::fmt;
 use core::task::{Poll, ready};
+use kafka_view::DecodeErrorKind::Compressed;
 use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchResponseView, FetchTopic,
 };
-use kafka_view::records::{BatchEvent, Record, RecordBatch, RecordPart};
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Window};
+use kafka_view::records::{BatchEvent, Record, RecordPart};
+use kafka_view::{ApiKey, ChunkedEvents, DecodeError, ErrorCode, ReadError, Window};
 
 const API: ApiKey = ApiKey::FETCH;
 
@@ -249,14 +250,14 @@ impl<F: FnMut(Piece<'_>)> RecordPieceExtractor<F> {
                     return Poll::Ready(Ok(()));
                 }
                 Ok(Next::Records(Ok(BatchEvent::End))) => break PieceFailure::Unreadable(Unreadable::Inconsistent),
-                Ok(Next::Records(Ok(BatchEvent::Whole(batch)))) => {
-                    break PieceFailure::Unreadable(why_not_streamed(batch));
-                }
                 Ok(Next::Records(Ok(event))) => {
                     let is_record_complete = self.emit_pieces_of_event(event);
                     if is_record_complete {
                         events.skip_batch();
                     }
+                }
+                Ok(Next::Records(Err(ReadError::Decode(DecodeError { kind: Compressed(codec), .. })))) => {
+                    break PieceFailure::Unreadable(Unreadable::Compressed(*codec));
                 }
                 Ok(Next::Records(Err(error))) => break PieceFailure::Unreadable(Unreadable::Batch(*error)),
                 Ok(Next::End) => break PieceFailure::NoBatch,
@@ -304,14 +305,6 @@ impl<F: FnMut(Piece<'_>)> RecordPieceExtractor<F> {
             emit(RecordPart::HeaderKey, Some(header.key.as_bytes()));
             emit(RecordPart::HeaderValue, header.value);
         }
-    }
-}
-
-/// The reason why the decoder has returned a batch as a whole, instead of record by record.
-fn why_not_streamed(batch: &RecordBatch<'_>) -> Unreadable {
-    match batch.magic() {
-        2 => Unreadable::Compressed(batch.codec()),
-        _ => Unreadable::TooLarge { needed: batch.size() },
     }
 }
 

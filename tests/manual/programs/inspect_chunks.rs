@@ -4,7 +4,7 @@ use kafka_view::{ChunkedEvents, ErrorCode, ReadError, Window};
 use std::io::{ErrorKind, Read};
 
 fn inspect_chunks(mut socket: impl Read, body_len: usize, version: i16) -> Result<(), Box<dyn std::error::Error>> {
-    let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, version)?;
+    let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, version)?.allow_large_records();
     let mut memory = [0; 512];
     let mut window = Window::new(&mut memory);
     loop {

@@ -186,6 +186,7 @@ fn debug_of_all_other_types() {
     let (mut memory, mut more, mut rest) = (vec![PAYLOAD; 4000], vec![PAYLOAD; 4000], &rest[..]);
     let mut full = Window::new(&mut memory);
     let mut chunks = ChunkedEvents::<share_fetch::ShareFetchResponseView<'_>>::new(rest.len(), 1).unwrap();
+    chunks = chunks.allow_large_records().allow_whole_batches();
     let mut events = Vec::new();
     loop {
         match chunks.next(&mut full).unwrap() {

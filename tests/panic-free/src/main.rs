@@ -418,6 +418,7 @@ fn parts() {
 /// records.
 fn in_chunks<M: WithLifetime>() {
     if let Ok(stream) = ChunkedEvents::<M>::new(input().len(), number()) {
+        let stream = if black_box(true) { stream.allow_large_records().allow_whole_batches() } else { stream };
         let mut stream = if black_box(true) { stream.raw().allow_trailing_bytes() } else { stream };
         let mut memory = black_box([0; 64]);
         let mut window = Window::new(&mut memory);

@@ -2,7 +2,7 @@
 
 use super::any_message::{AnyMessage, Chunked};
 use super::rng::Rng;
-use kafka_view::compression::Decompressor;
+use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::Message;
 use kafka_view::messages::share_fetch::{
@@ -310,13 +310,11 @@ pub fn seen_at_once(field: &[u8], codecs: Option<usize>) -> Vec<Seen> {
                 continue;
             }
         };
-        if batch.magic() == 2 {
-            seen.push(Seen::Begin(batch.base_offset(), batch.size()));
-        }
+        seen.push(Seen::Begin(batch.base_offset(), batch.size()));
         // In chunks, the records come before the verdict on the checksum.
         let batch = batch.assume_intact();
         match batch.records() {
-            _ if batch.magic() < 2 => seen.push(Seen::Whole(batch.as_bytes().to_vec())),
+            _ if batch.magic() < 2 && batch.codec() != Codec::None => seen.push(Seen::Whole(batch.as_bytes().to_vec())),
             Err(DecodeError { kind: Kind::Compressed(codec), .. }) => match codecs {
                 Some(memory) if codec.can_decompress() => {
                     let mut memory = vec![0; memory];
@@ -357,15 +355,29 @@ pub fn assert_same(seen: &[Seen], wanted: &[Seen], context: impl std::fmt::Displ
     );
 }
 
-/// Reads the same field in chunks, as part of a response. The pieces of large records are joined.
+/// The decoder of [`response`].
+pub type ResponseEvents = ChunkedEvents<ShareFetchResponseView<'static>>;
+
+/// Reads the same field in chunks, as part of a response, and asks for all events. The pieces of large records are joined.
 pub fn seen_in_chunks(field: &[u8], codecs: Option<usize>, chunks: Chunks, capacity: usize) -> Vec<Seen> {
+    seen_asking_for(|events| events.allow_large_records().allow_whole_batches(), field, codecs, chunks, capacity)
+}
+
+/// Same as [`seen_in_chunks`], with only the events that `ask` asks for.
+pub fn seen_asking_for(
+    ask: fn(ResponseEvents) -> ResponseEvents,
+    field: &[u8],
+    codecs: Option<usize>,
+    chunks: Chunks,
+    capacity: usize,
+) -> Vec<Seen> {
     let body = response(&[field], 0);
     let mut seen = Vec::new();
     let (mut memory, mut codec_memory) = (vec![0; capacity], vec![0; codecs.unwrap_or(0)]);
     let mut window = Window::new(&mut memory);
     let mut decompressor = Decompressor::new(&mut codec_memory, 1 << 24);
     let mut peer = Peer::new(&body, chunks);
-    let mut stream = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), 1).unwrap();
+    let mut stream = ask(ChunkedEvents::new(body.len(), 1).unwrap());
     let mut tail = false;
     loop {
         let next = match codecs {

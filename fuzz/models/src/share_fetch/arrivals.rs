@@ -9,8 +9,9 @@
 
 use super::acks::Ack;
 use super::fault::Fault;
-use super::log::Batch;
+use super::log::{self, Batch};
 use kafka_view::ReadError;
+use kafka_view::compression::Codec;
 use kafka_view::records::BatchEvent;
 use kafka_view::share::AcknowledgeType as Type;
 
@@ -23,7 +24,11 @@ struct Arrival {
     stage: Stage,
     /// The offsets of the records that have begun.
     offsets: Vec<i64>,
-    /// Whether the last of those records came in pieces. It then counts as complete only if the entry has no interruption.
+    /// The indices in `offsets` of the records that were too large for the window, and came as an error.
+    unread: Vec<usize>,
+    /// Whether one of the unread records is malformed.
+    has_passed_a_fault: bool,
+    /// Whether the last of the records came in pieces. It then counts as complete only if the entry has no interruption.
     ends_in_pieces: bool,
     interruption: Option<Interruption>,
 }
@@ -47,19 +52,20 @@ enum Interruption {
 
 impl Arrivals {
     /// Adds an event, and returns the fault that a reader has to report for it.
-    pub fn add(&mut self, event: &Result<BatchEvent<'_>, ReadError>) -> Option<Fault> {
+    pub fn add(&mut self, event: &Result<BatchEvent<'_>, ReadError>, entries: &[Option<Batch<'_>>]) -> Option<Fault> {
         if matches!(event, Err(ReadError::Decode(error)) if error.is_incomplete()) {
             return None;
         }
         if self.open().is_none() {
             self.0.push(Arrival::default());
         }
-        self.0.last_mut().expect("an entry has begun").add(event)
+        let entry = entries[self.0.len() - 1].as_ref();
+        self.0.last_mut().expect("an entry has begun").add(event, entry)
     }
 
     /// Notes a call of `skip_batch`, which has no effect after the last record of a batch.
     pub fn skip_batch(&mut self, entries: &[Option<Batch<'_>>]) {
-        let count = entries[..self.0.len()].last().and_then(|entry| entry.as_ref()?.stated_count());
+        let count = entries[..self.0.len()].last().and_then(|entry| Some(entry.as_ref()?.stated_count().unwrap_or(1)));
         if let (Some(arrival), Some(count)) = (self.open(), count) {
             let is_read = arrival.offsets.len() as i32 == count && !arrival.ends_in_pieces;
             if !is_read {
@@ -70,7 +76,15 @@ impl Arrivals {
 
     /// Whether the window, the decompressor and the member have let all intact records arrive.
     pub fn are_complete(&self) -> bool {
-        self.0.iter().all(|arrival| matches!(arrival.interruption, None | Some(Interruption::Fault(Fault::Malformed))))
+        self.0.iter().all(|arrival| {
+            arrival.unread.is_empty()
+                && matches!(arrival.interruption, None | Some(Interruption::Fault(Fault::Malformed)))
+        })
+    }
+
+    /// Whether an unread record was malformed. The log and the plain loops end its batch there, but the events continue.
+    pub fn has_passed_a_fault(&self) -> bool {
+        self.0.iter().any(|arrival| arrival.has_passed_a_fault)
     }
 
     /// Compares the events with the log. They must not have been skipped.
@@ -78,10 +92,8 @@ impl Arrivals {
         assert_eq!(self.0.len(), entries.len());
         for (arrival, entry) in self.0.iter().zip(entries) {
             match entry {
-                Some(batch) if batch.stated_count().is_some() || batch.bytes.len() <= window_len => {
-                    arrival.assert_matches(batch, window_len);
-                }
-                _ => assert_eq!(arrival.stage, Stage::Unread),
+                Some(batch) => arrival.assert_matches(batch, window_len),
+                None => assert_eq!(arrival.stage, Stage::Unread),
             }
         }
     }
@@ -103,7 +115,16 @@ impl Arrivals {
 }
 
 impl Arrival {
-    fn add(&mut self, event: &Result<BatchEvent<'_>, ReadError>) -> Option<Fault> {
+    fn add(&mut self, event: &Result<BatchEvent<'_>, ReadError>, entry: Option<&Batch<'_>>) -> Option<Fault> {
+        if let (Err(ReadError::WindowTooSmall { needed }), Some(batch)) = (event, entry)
+            && let Some(record) = batch.plain_record(self.offsets.len())
+        {
+            assert_eq!(*needed, record.len());
+            self.has_passed_a_fault |= log::read_record(batch.bytes, record).is_none();
+            self.unread.push(self.offsets.len());
+            self.offsets.push(batch.offset_of(record).expect("invalid numbers are another error"));
+            return Some(Fault::Window);
+        }
         match event.map_err(Fault::of) {
             Ok(BatchEvent::Begin(_)) => self.stage = Stage::Open,
             Ok(BatchEvent::Record(record)) => {
@@ -115,12 +136,11 @@ impl Arrival {
                 self.ends_in_pieces = true;
             }
             Ok(BatchEvent::Whole(batch)) => {
-                self.stage = Stage::Open;
-                let record = batch
-                    .assume_intact()
-                    .records()
-                    .and_then(|mut records| records.next().expect("a message is a record"));
-                return self.add(&record.map(BatchEvent::Record).map_err(ReadError::Decode));
+                let has_valid_codec =
+                    batch.magic() == 2 || matches!(batch.codec(), Codec::Gzip | Codec::Snappy | Codec::Lz4);
+                let fault = if has_valid_codec { Fault::Codec } else { Fault::Malformed };
+                self.interruption = Some(Interruption::Fault(fault));
+                return Some(fault);
             }
             Ok(BatchEvent::End) => self.stage = Stage::Verified,
             Ok(_) => {}
@@ -132,7 +152,7 @@ impl Arrival {
 
     fn assert_matches(&self, batch: &Batch<'_>, window_len: usize) {
         assert_eq!(self.stage, if batch.is_intact { Stage::Verified } else { Stage::Corrupt });
-        if !batch.is_intact {
+        if !batch.is_intact || self.has_passed_a_fault {
             return;
         }
         let expected = Vec::from_iter(batch.leading_records().map(|record| record.offset));
@@ -140,7 +160,7 @@ impl Arrival {
             None => assert_eq!((&self.offsets, None), (&expected, batch.first_fault())),
             Some(Interruption::Fault(Fault::Codec)) => assert!(batch.is_compressed()),
             Some(Interruption::Fault(Fault::Window)) => {
-                assert!(batch.is_compressed() && batch.bytes.len() > window_len)
+                assert!((batch.is_compressed() || batch.stated_count().is_none()) && batch.bytes.len() > window_len)
             }
             Some(_) => {
                 assert!(batch.first_fault().is_some(), "{self:?}");
@@ -159,7 +179,7 @@ pub struct Prediction {
     pub candidates: Vec<i64>,
     /// The number of batches that contradict the one before.
     pub order_faults: usize,
-    /// The number of entries that were given up, at least in part.
+    /// The number of entries that were given up, at least in part, and of unread records.
     pub failures: usize,
     /// The last offset that has passed.
     seen: i64,
@@ -194,12 +214,16 @@ impl Prediction {
         }
         let before_batch = self.seen;
         let mut before_record = self.seen;
-        for &offset in &arrival.offsets {
+        for (index, &offset) in arrival.offsets.iter().enumerate() {
             before_record = self.seen;
             if !batch.is_control && self.seen < offset && offset <= batch.last_offset {
                 self.pass_missing(offset - 1);
-                self.known.push((offset..=offset, Type::ACCEPT));
-                self.candidates.push(offset);
+                if arrival.unread.contains(&index) {
+                    self.failures += 1;
+                } else {
+                    self.known.push((offset..=offset, Type::ACCEPT));
+                    self.candidates.push(offset);
+                }
                 self.seen = offset;
             }
         }

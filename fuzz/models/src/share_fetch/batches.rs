@@ -57,7 +57,15 @@ pub fn assert_reported(field: &[u8], error: ReadError) {
     let ReadError::Decode(error) = error else { return };
     let first_error =
         |batch: RecordBatch<'_>| batch.assume_intact().records().map_or_else(Some, |mut all| all.find_map(Result::err));
+    // The codec of a message is reported from its header, before a fault in its key or value.
+    let is_codec_of = |message: RecordBatch<'_>| {
+        let (DecodeErrorKind::Compressed(codec) | DecodeErrorKind::MessageCodec(codec)) = error.kind else {
+            return false;
+        };
+        message.magic() < 2 && message.codec() == codec && error.offset as usize == message.start() + 17
+    };
     let is_reported = Batches::new(field).any(|batch| match batch {
+        Ok(message) if is_codec_of(message) => true,
         Ok(batch) => batch.verify_crc() == Err(error) || first_error(batch) == Some(error),
         Err(found) => found == error,
     });

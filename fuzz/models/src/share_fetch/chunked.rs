@@ -8,7 +8,7 @@ use super::log::Record;
 use super::model::{Model, Outcome};
 use super::response::Acquired;
 use super::settings::{Settings, Skip};
-use kafka_view::compression::Decompressor;
+use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
@@ -46,6 +46,12 @@ fn check_events<const N: usize>(
     let mut peer = Peer::new(body, settings.chunks);
     let mut events =
         ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), settings.version).expect("the version exists");
+    if settings.allows_large_records() {
+        events = events.allow_large_records();
+    }
+    if settings.allows_whole_batches() {
+        events = events.allow_whole_batches();
+    }
     let mut reader = ChunkedAcquiredReader::<N>::default();
     let mut acks = Acknowledgements::<AMPLE>::new();
     let mut observed = Observed::default();
@@ -65,8 +71,15 @@ fn check_events<const N: usize>(
             }
             next => next.expect("the response is valid"),
         };
-        if let Next::Records(Ok(BatchEvent::Whole(batch))) = next {
-            assert!(batch.magic() < 2 || settings.memory_len == 0 || !batch.codec().can_decompress(), "{batch:?}");
+        match next {
+            Next::Records(Ok(BatchEvent::Whole(batch))) => {
+                assert!(settings.allows_whole_batches() && batch.codec() != Codec::None, "{batch:?}");
+                assert!(batch.magic() < 2 || settings.memory_len == 0 || !batch.codec().can_decompress(), "{batch:?}");
+            }
+            Next::Records(Ok(BatchEvent::LargeRecord { .. } | BatchEvent::Piece { .. })) => {
+                assert!(settings.allows_large_records());
+            }
+            _ => {}
         }
         match (reader.observe(&events, &next), &next) {
             (result, Next::Records(event)) => observed.add(event, result, &models[0]),
@@ -154,14 +167,16 @@ impl Observed {
         result: Result<Option<BatchEvent<'_>>, ShareError>,
         model: &Model<'_>,
     ) {
-        let fault = self.arrivals.add(event);
+        let fault = self.arrivals.add(event, &model.log.entries);
         match result {
             Err(ShareError::BatchOrder) => self.order_faults += 1,
             _ => assert_eq!(result.err().map(Fault::of), fault, "{event:?}"),
         }
         match result {
             Ok(Some(candidate)) => self.candidates.add(candidate),
-            Err(ShareError::Batch(error)) => batches::assert_reported(model.partition.records, error),
+            Err(ShareError::Batch(error)) if !self.arrivals.has_passed_a_fault() => {
+                batches::assert_reported(model.partition.records, error);
+            }
             _ => {}
         }
     }
@@ -184,7 +199,9 @@ impl Observed {
         if !self.has_skipped {
             self.arrivals.assert_match(&model.log.entries, window_len);
         }
-        model.assert_safe(&self.outcome);
+        if !self.arrivals.has_passed_a_fault() {
+            model.assert_safe(&self.outcome);
+        }
 
         let prediction = self.arrivals.predict(&model.log.entries);
         assert_eq!(self.candidates.offsets, prediction.candidates);

@@ -44,6 +44,20 @@ impl Batch<'_> {
         self.attributes() & 7 != 0
     }
 
+    /// The bytes of the record with this index in an uncompressed batch of magic 2. Only the lengths have to be valid.
+    pub fn plain_record(&self, index: usize) -> Option<&[u8]> {
+        if self.stated_count().is_none() || self.is_compressed() {
+            return None;
+        }
+        let mut rest = &self.bytes[61..];
+        std::iter::from_fn(|| rest.split_off(..record_size(rest)?)).nth(index)
+    }
+
+    /// The offset of a record that [`plain_record`](Self::plain_record) has returned.
+    pub fn offset_of(&self, mut record: &[u8]) -> Option<i64> {
+        read_numbers(self.bytes, &mut record).map(|numbers| numbers.offset)
+    }
+
     /// The records before the first fault.
     pub fn leading_records(&self) -> impl Iterator<Item = &Record> {
         self.items.iter().map_while(|item| item.record().ok()).fuse()
@@ -286,7 +300,7 @@ fn read_numbers(batch: &[u8], fields: &mut &[u8]) -> Option<Record> {
     })
 }
 
-fn read_record(batch: &[u8], mut fields: &[u8]) -> Option<Record> {
+pub fn read_record(batch: &[u8], mut fields: &[u8]) -> Option<Record> {
     let mut record = read_numbers(batch, &mut fields)?;
     let sized = |fields: &mut &[u8]| nullable_bytes(varint(fields, 32)?, fields);
     record.key = sized(&mut fields)?;

@@ -10,7 +10,7 @@ pub const AMPLE_MEMORY: usize = 1 << 18;
 
 pub struct Settings {
     pub is_request: bool,
-    /// Chooses the number of ranges that each reader has room for.
+    /// Chooses the number of ranges that each reader has room for, and the events that a member asks for.
     pub capacity_choice: u8,
     pub chunks: Chunks,
     /// `None` is a window that holds the whole body.
@@ -56,5 +56,13 @@ impl Settings {
             actions: input.chunk(),
             version: i16::from(input.byte() % 3),
         }
+    }
+
+    pub fn allows_large_records(&self) -> bool {
+        self.capacity_choice & 0x10 == 0
+    }
+
+    pub fn allows_whole_batches(&self) -> bool {
+        self.capacity_choice & 0x20 != 0
     }
 }
