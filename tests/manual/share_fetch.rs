@@ -29,14 +29,81 @@ fn the_member_id_is_a_uuid() {
 
 mod read {
     use crate::manual::printed;
+    use crate::records::share::{batch, encode, response};
+    use kafka_view::ErrorCode;
+    use kafka_view::compression::Codec;
+    use kafka_view::messages::share_fetch::ShareFetchResponse;
+    use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 
     program!("read.rs" in "README.md");
 
+    /// The default of the broker's `message.max.bytes`.
+    const LARGEST_BATCH: usize = 1_048_588;
+
+    fn framed(body: &[u8]) -> Vec<u8> {
+        [&u32::try_from(body.len() + 5).unwrap().to_be_bytes()[..], &[0, 0, 0, 7, 0], body].concat()
+    }
+
+    /// A response with one small job.
+    fn job() -> Vec<u8> {
+        framed(&response(&batch(&[0], Codec::None), &[(0, 0)]))
+    }
+
+    /// A response with one compressed job of `len` bytes. They are in its key, which the program does not print.
+    fn compressed(codec: Codec, len: usize) -> Vec<u8> {
+        let mut plain = vec![0; len + 200];
+        let settings = BatchSettings { base_offset: Some(0), ..Default::default() };
+        let mut builder = RecordBatchBuilder::new(&mut plain, settings).unwrap();
+        builder.push(&NewRecord { key: Some(&vec![7; len]), ..Default::default() }).unwrap();
+        let mut out = vec![0; 2 * len];
+        let batch = builder.finish().unwrap().compress(codec, &mut out).unwrap();
+        framed(&response(batch.as_bytes(), &[(0, 0)]))
+    }
+
+    fn printed_jobs() -> usize {
+        printed().iter().filter(|line| line.starts_with("offset ")).count()
+    }
+
+    #[test]
+    fn takes_the_largest_response_to_a_default_request() {
+        let max_bytes = usize::try_from(ShareFetchRequest::new("group", "member", 0, &[]).max_bytes).unwrap();
+        // The rest of the records field is a truncated batch, which costs no time to read.
+        let mut log = batch(&[0], Codec::None);
+        log.extend(1_i64.to_be_bytes());
+        log.extend(i32::MAX.to_be_bytes());
+        log.extend(vec![0; max_bytes + 2 * LARGEST_BATCH]);
+        consume([framed(&response(&log, &[(0, 0)]))].into_iter(), 1).unwrap();
+        assert_eq!(printed_jobs(), 1);
+    }
+
+    #[test]
+    fn decompresses_the_largest_record_of_a_default_producer() {
+        let frames = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd].map(|codec| compressed(codec, 1 << 20));
+        consume(frames.into_iter(), 1).unwrap();
+        assert_eq!(printed_jobs(), 4);
+    }
+
+    #[test]
+    fn fetches_nothing_after_a_configuration_error() {
+        let too_long = i32::MAX.to_be_bytes().to_vec();
+        let throttled = framed(&encode(&ShareFetchResponse { throttle_time_ms: 900, ..Default::default() }, 1));
+        for failing in [too_long, throttled, compressed(Codec::Lz4, 5 << 20)] {
+            let mut frames = [job(), failing, job()].into_iter();
+            assert!(consume(&mut frames, 1).unwrap_err().is_configuration());
+            assert_eq!((printed_jobs(), frames.len()), (1, 1));
+        }
+    }
+
+    #[test]
+    fn continues_after_a_failed_request() {
+        let failed = ShareFetchResponse { error_code: ErrorCode::SHARE_SESSION_NOT_FOUND, ..Default::default() };
+        consume([framed(&encode(&failed, 1)), job()].into_iter(), 1).unwrap();
+        assert_eq!(printed_jobs(), 1);
+    }
+
     #[test]
     fn continues_after_a_failed_partition_and_a_corrupt_batch() {
-        let content = [&[0, 0, 0, 7, 0][..], &super::body()].concat();
-        let received = [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], &content].concat();
-        read(&received, 1, &mut Decompressor::new(&mut [], 0)).unwrap();
+        consume([framed(&super::body())].into_iter(), 1).unwrap();
         let lines = printed();
         let with_prefix = |prefix| Vec::from_iter(lines.iter().filter_map(|line| line.strip_prefix(prefix)));
         assert_eq!(with_prefix("partition ").len(), 2);

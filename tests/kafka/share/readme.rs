@@ -1,4 +1,4 @@
-//! Runs the example's `work` on topics that kcat has written. The broker needs an authorizer.
+//! Runs the example's `work` and the README's program on topics that kcat has written. The broker needs an authorizer.
 
 use super::connection::{Connection, eventually};
 use super::group::{self, MEMBER};
@@ -67,7 +67,7 @@ fn a_configuration_error_costs_one_delivery() {
 #[test]
 #[ignore = "needs a broker and kcat: tests/kafka/run readme"]
 fn a_small_buffer_costs_one_restart() {
-    produce_lines("large", &format!("key:{}\n", "x".repeat(860_000)), "none");
+    produce_lines("large", &format!("key:{}\n", "x".repeat(860_000)), &[]);
     let mut member = Member { buffer_size: 16 << 10, ..Member::join("small-buffer", &["large"]) };
     let error = member.consume(1).unwrap_err();
     let ShareError::Batch(ReadError::WindowTooSmall { needed }) = error else { panic!("{error}") };
@@ -81,22 +81,77 @@ fn a_small_buffer_costs_one_restart() {
     member.await_no_lag(1);
 }
 
+/// The README's program, with macros that keep what it prints.
+mod program {
+    use std::cell::RefCell;
+    use std::collections::BTreeSet;
+
+    thread_local! {
+        pub static OFFSETS: RefCell<BTreeSet<i64>> = const { RefCell::new(BTreeSet::new()) };
+        pub static ERRORS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    }
+
+    macro_rules! println {
+        ("offset {}: {:?}", $offset:expr, $value:expr) => { OFFSETS.with_borrow_mut(|offsets| offsets.insert($offset)) };
+        ($($argument:tt)*) => { _ = format_args!($($argument)*) };
+    }
+
+    macro_rules! eprintln {
+        ($($argument:tt)*) => { ERRORS.with_borrow_mut(|errors| errors.push(format!($($argument)*))) };
+    }
+
+    include!("../../manual/programs/read.rs");
+
+    pub fn run(frames: impl Iterator<Item = Vec<u8>>) -> Result<(), ShareError> {
+        consume(frames, 1)
+    }
+}
+
+/// The responses exceed 1 MiB. The last job is the largest that librdkafka sends by default.
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn the_readmes_program_gets_every_job_of_a_default_producer() {
+    let mut lines = format!("key:{}\n", "x".repeat(10_000)).repeat(2999);
+    lines += &format!("key:{}\n", "x".repeat(999_900));
+    for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
+        produce_lines(codec, &lines, &["-z", codec]);
+        Member::join(codec, &[codec]).run_the_readmes_program(3000).unwrap();
+        assert!(program::OFFSETS.take().into_iter().eq(0..3000), "{codec}");
+        assert_eq!(program::ERRORS.take(), [""; 0], "{codec}");
+    }
+}
+
+#[test]
+#[ignore = "needs a broker and kcat: tests/kafka/run readme"]
+fn the_readmes_program_stops_at_a_job_that_exceeds_its_memory() {
+    let lines = format!("key:{}\n", "x".repeat(5 << 20));
+    produce_lines("huge", &lines, &["-z", "gzip", "-X", "message.max.bytes=10000000"]);
+    let mut member = Member::join("stopping", &["huge"]);
+    assert!(member.run_the_readmes_program(1).unwrap_err().is_configuration());
+    assert_eq!(program::ERRORS.take().len(), 1);
+
+    member.memory = 8 << 20;
+    member.consume(1).unwrap();
+    assert_eq!(member.delivery_counts, [2]);
+}
+
 /// Creates a topic in which every fourth record is a tombstone.
 fn produce(topic: &str, count: usize, codec: &str) {
     let lines: String = (0..count).map(|n| if n % 4 == 3 { "key:\n" } else { "key:a job\n" }).collect();
-    produce_lines(topic, &lines, codec);
+    produce_lines(topic, &lines, &["-z", codec]);
 }
 
-/// Creates a topic with a record for each line of the form `key:value`.
-fn produce_lines(topic: &str, lines: &str, codec: &str) {
+/// Creates a topic with a record for each line of the form `key:value`. The options are kcat's.
+fn produce_lines(topic: &str, lines: &str, options: &[&str]) {
     let mut broker = Connection::open();
     let topics =
         [CreatableTopic { name: topic.into(), num_partitions: 1, replication_factor: 1, ..Default::default() }];
     broker.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() });
     broker.topic_id(topic);
 
-    let arguments = ["-P", "-b", &java::broker(), "-t", topic, "-K", ":", "-Z", "-z", codec];
-    let mut kcat = Command::new("kcat").args(arguments).stdin(Stdio::piped()).spawn().expect("kcat is installed");
+    let arguments = ["-P", "-b", &java::broker(), "-t", topic, "-K", ":", "-Z"];
+    let mut kcat =
+        Command::new("kcat").args(arguments).args(options).stdin(Stdio::piped()).spawn().expect("kcat is installed");
     kcat.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
     assert!(kcat.wait().unwrap().success());
 }
@@ -160,8 +215,29 @@ impl Member {
         })
     }
 
-    /// Fetches once. Rejects tombstones, and accepts the other records.
+    /// Fetches for the README's program until it has printed `count` jobs, or has stopped.
+    ///
+    /// The program only prints its acknowledgements. So `work` sends them, with the same memory for its decompressor.
+    fn run_the_readmes_program(&mut self, count: usize) -> Result<(), ShareError> {
+        self.buffer_size = 64 << 20;
+        self.memory = 4 << 20;
+        let next_frame = |_| {
+            let response = self.receive().unwrap();
+            let _ = self.process(&response); // the program has to find any error itself
+            [&u32::try_from(response.len()).unwrap().to_be_bytes()[..], &response].concat()
+        };
+        let is_done = || program::OFFSETS.with_borrow(|offsets| offsets.len() >= count);
+        let fetches = (0..200).take_while(|_| !is_done());
+        program::run(fetches.map(next_frame))
+    }
+
     fn fetch(&mut self) -> Result<(), ShareError> {
+        let response = self.receive()?;
+        self.process(&response)
+    }
+
+    /// Sends a ShareFetch request, and returns the content of the response's frame.
+    fn receive(&mut self) -> Result<Vec<u8>, ShareError> {
         let partitions = [FetchPartition::new(0, &[])];
         let topics: Vec<_> = self.topic_ids.iter().map(|id| FetchTopic::new(*id, &partitions)).collect();
         let request = ShareFetchRequest::new(self.group, MEMBER, self.session_epoch, &topics);
@@ -170,13 +246,16 @@ impl Member {
 
         let mut buffer = vec![0; self.buffer_size];
         let mut window = Window::new(&mut buffer);
-        let response = match receive(&mut FromStd::new(socket), &mut window) {
-            Ok(response) => response,
-            Err(Failure::Stop(error)) => return Err(error.into()),
+        match receive(&mut FromStd::new(socket), &mut window) {
+            Ok(response) => Ok(response.to_vec()),
+            Err(Failure::Stop(error)) => Err(error.into()),
             Err(Failure::Reconnect(error)) => panic!("{error}"),
             Err(Failure::Interrupted) => panic!("the test sends no signals"),
-        };
+        }
+    }
 
+    /// Rejects tombstones, and accepts the other records.
+    fn process(&mut self, response: &[u8]) -> Result<(), ShareError> {
         let mut memory = vec![0; self.memory];
         let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
         let process = |record: &AcquiredRecord<'_>| {
