@@ -20,7 +20,7 @@
 //! use kafka_view::share::{AcknowledgeType, ShareDelivery, Step};
 //! use kafka_view::{Decode, compression::Decompressor};
 //!
-//! # let body = &include_bytes!("../examples/data/share-fetch-response.bin")[9..];
+//! # let body = &include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/share-fetch-response.bin"))[9..];
 //! # let (member_id, mut epoch) = ("S2Fma2EtVmlldy1EZXZpYw", 1);
 //! # let send = |_: &ShareAcknowledgeRequest<'_>| ();
 //! let mut memory = vec![0; 2 << 20]; // a snappy batch from librdkafka has to fit as a whole

@@ -39,7 +39,7 @@ use core::ops::RangeInclusive;
 /// use std::mem::take;
 /// # use std::{collections::BTreeMap, io::Read};
 ///
-/// # let mut socket = &include_bytes!("../../examples/data/share-fetch-response.bin")[9..];
+/// # let mut socket = &include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/share-fetch-response.bin"))[9..];
 /// # let (body_len, mut sent) = (socket.len(), Vec::new());
 /// # let mut queue = |_, _, acks: Acknowledgements<16>| sent.extend(acks.iter());
 /// let mut memory = [0; 128];

@@ -4,4 +4,5 @@ mod docs;
 mod fuzz_seeds;
 mod layers;
 mod proofs;
+mod silent_tests;
 mod toolchain;
