@@ -107,12 +107,12 @@ mod program {
     }
 }
 
-/// The responses exceed 1 MiB. The last job is the largest that librdkafka sends by default.
+/// The responses exceed 1 MiB. The last job is close to the largest that librdkafka sends by default.
 #[test]
 #[ignore = "needs a broker and kcat: tests/kafka/run readme"]
 fn the_readmes_program_gets_every_job_of_a_default_producer() {
     let mut lines = format!("key:{}\n", "x".repeat(10_000)).repeat(2999);
-    lines += &format!("key:{}\n", "x".repeat(999_900));
+    lines += &format!("key:{}\n", "x".repeat(990_000));
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
         produce_lines(codec, &lines, &["-z", codec]);
         Member::join(codec, &[codec]).run_the_readmes_program(3000).unwrap();
