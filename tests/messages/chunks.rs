@@ -57,7 +57,7 @@ fn a_short_body_is_not_completed_from_the_next_frame() {
     // The time grows with the square of a body's length.
     for (message, version, body) in some_bodies().filter(|(.., body)| body.len() <= 300) {
         let frames = [&body[..], b"the next frame"].concat();
-        for len in 0..=body.len() {
+        for len in (0..=body.len()).rev().step_by(one_of(3)) {
             let (short_body, next_frame) = frames.split_at(len);
             compare_all_before(message, short_body, next_frame, version, &[Chunks::Any(len as u64), Chunks::All]);
         }
@@ -331,7 +331,7 @@ fn records_one_by_one() {
 fn damaged_records() {
     let mut rng = Rng::new(77);
     for field in fields().into_iter().filter(|field| (1..5000).contains(&field.len())) {
-        for round in 0..40 {
+        for round in 0..40 / one_of(3) {
             let mut field = field.clone();
             match round % 4 {
                 0 => field.truncate(rng.below(field.len())),
@@ -479,7 +479,7 @@ fn codecs() {
             assert_same(&seen, &wanted, format_args!("{codec} {chunks:?}"));
         }
         let mut rng = Rng::new(99);
-        for round in 0..300 {
+        for round in 0..300 / one_of(4) {
             let mut field = field.clone();
             match round % 3 {
                 0 => field.truncate(rng.below(field.len())),
@@ -507,12 +507,12 @@ fn kafkas_codecs() {
     }
 }
 
-/// Reads a response of 10 MB through a window of 4 KiB. Records and message must be complete and unchanged.
+/// Reads 10 MB, or a quarter of that unless the tests are thorough, through a window of 4 KiB. Records and message must be complete and unchanged.
 fn ten_megabytes(codecs: &[Codec]) {
     const RECORDS: u32 = 40;
     let mut fields: Vec<Vec<u8>> = Vec::new();
     let (mut offset, mut size, mut decompressed) = (0i64, 0, 0);
-    while decompressed < 10 << 20 {
+    while decompressed < (10 << 20) / one_of(4) {
         let mut field = Vec::new();
         for i in 0..60 {
             let batch = plain(offset, RECORDS, 120);

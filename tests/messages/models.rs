@@ -2,6 +2,7 @@
 
 use kafka_view_fuzz_models::{offset_fetch, relay, share_fetch};
 use std::panic::catch_unwind;
+use test_support::cases::one_of;
 use test_support::rng::Rng;
 use test_support::seeds;
 
@@ -21,7 +22,7 @@ fn offset_fetch_agrees_with_its_model() {
 fn the_relay_agrees_with_the_views_on_whole_frames() {
     let mut rng = Rng::new(1);
     let (mut streamed, mut missed, mut waits) = (0, 0, 0);
-    for _ in 0..1500 {
+    for _ in 0..1500 / one_of(4) {
         let input = choices(&mut rng, 1000);
         let coverage = catch_unwind(|| relay::check(&input));
         let coverage = coverage.unwrap_or_else(|_| panic!("relay fails on {}", hex::encode(&input)));
@@ -29,7 +30,10 @@ fn the_relay_agrees_with_the_views_on_whole_frames() {
         missed += coverage.missed;
         waits += coverage.waits;
     }
-    assert!(streamed > 300 && missed > 100 && waits > 100, "{streamed} {missed} {waits}");
+    assert!(
+        streamed > 300 / one_of(5) && missed > 100 / one_of(5) && waits > 100 / one_of(5),
+        "{streamed} {missed} {waits}"
+    );
 }
 
 fn check_inputs<T>(target: &str, check: fn(&[u8]) -> T) {
@@ -37,7 +41,7 @@ fn check_inputs<T>(target: &str, check: fn(&[u8]) -> T) {
     assert!(!committed.is_empty(), "{target} has no seeds");
     let len = seeds::targets()[target];
     let mut rng = Rng::new(1);
-    let seeded = (0..SEEDED_INPUTS).map(|_| choices(&mut rng, len));
+    let seeded = (0..SEEDED_INPUTS / one_of(3)).map(|_| choices(&mut rng, len));
     for input in committed.into_iter().chain(seeded) {
         assert!(catch_unwind(|| check(&input)).is_ok(), "{target} fails on {}", hex::encode(&input));
     }

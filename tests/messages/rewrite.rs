@@ -210,7 +210,7 @@ fn addresses_are_paired_across_chunks() {
 
 #[test]
 fn vectors_change_as_their_trees_do() {
-    let bodies: Vec<_> = vectors::bodies().into_iter().step_by(one_of(6)).collect();
+    let bodies: Vec<_> = vectors::bodies().into_iter().step_by(one_of(13)).collect();
     let changed = bodies.iter().filter(|(message, version, bytes)| check(*message, *version, bytes)).count();
     println!("{changed} of {} bodies have names", bodies.len());
     assert!(changed > bodies.len() / 6);
@@ -225,7 +225,7 @@ fn generated() -> impl Strategy<Value = Body> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000 / one_of(4)))]
+    #![proptest_config(ProptestConfig::with_cases(2000 / one_of(12)))]
     #[test]
     fn any_message_changes_as_its_tree_does((message, version, bytes) in generated()) {
         check(message, version, &bytes);

@@ -14,7 +14,7 @@ use kafka_view::{DecodeError, DecodeErrorKind, Encode, EncodeErrorKind, Window};
 /// Checks the bodies that Kafka wrote as they are, with trailing bytes, cut short, and with a changed byte.
 fn check_variants(check: fn(Message, i16, &[u8], &mut Rng)) {
     let mut rng = Rng::new(1);
-    for (message, version, valid) in vectors::bodies().into_iter().step_by(one_of(3)) {
+    for (message, version, valid) in vectors::bodies().into_iter().step_by(one_of(11)) {
         for round in 0..12 {
             let mut body = valid.clone();
             match (round, rng.below(body.len().max(1))) {

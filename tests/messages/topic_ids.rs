@@ -1,5 +1,6 @@
 //! A rule on topic names refuses the topics that it cannot see.
 
+use crate::support::cases::one_of;
 use crate::support::rng::Rng;
 use crate::support::{topic_ids, vectors};
 use kafka_view::messages::Message;
@@ -24,9 +25,12 @@ fn is_refused<M: Encode>(value: &M, version: i16) -> bool {
 fn every_message_agrees_with_the_model() {
     let mut rng = Rng::new(1);
     let bodies = vectors::bodies();
-    let refused = bodies.iter().filter(|(message, version, body)| topic_ids::check(*message, *version, body, &mut rng));
+    let refused = bodies
+        .iter()
+        .step_by(one_of(5))
+        .filter(|(message, version, body)| topic_ids::check(*message, *version, body, &mut rng));
     let count = refused.count();
-    assert!(count >= 100, "{count}");
+    assert!(count >= 100 / one_of(5), "{count}");
 }
 
 #[test]

@@ -187,7 +187,7 @@ fn typed(message: Message, bytes: &[u8], version: i16, buf: &mut [u8]) -> usize 
 fn nothing_allocates() {
     let (mut vectors, mut events, mut sum) = (0, 0, Sum::default());
     let mut buf = vec![0; 1 << 16];
-    let step = one_of(8); // reading the environment allocates
+    let step = one_of(32); // reading the environment allocates
     for (message, version, bytes) in vectors::bodies() {
         events += armed(|| typed(message, &bytes, version, &mut buf));
         armed(|| {

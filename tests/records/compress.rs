@@ -55,7 +55,7 @@ fn assert_round_trips(input: &[u8]) {
 /// Blocks of snappy have 32 KiB and those of lz4 64 KiB. The shortest inputs have no place for a match.
 #[test]
 fn sizes_around_the_limits_of_blocks() {
-    for kind in KINDS {
+    for kind in KINDS.into_iter().step_by(one_of(3)) {
         for limit in [32 << 10, 64 << 10, 128 << 10, 192 << 10] {
             for len in [limit - 1, limit, limit + 1, limit + 13] {
                 assert_round_trips(&content(kind, len));
@@ -122,7 +122,7 @@ fn pieces() -> impl Strategy<Value = Vec<Piece>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 100 / one_of(3), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn round_trips(pieces in pieces()) {
@@ -223,7 +223,7 @@ fn batches() {
         assert_eq!(batch.records_count(), plain.records_count());
         let mut payload = vec![0; plain.size()];
         assert!(batch.decompress(&mut payload) == Ok(plain.payload()));
-        for small in (0..size).step_by(997).chain(0..HEADER_LEN + 2).chain([size - 1]) {
+        for small in (0..size).step_by(997).chain(0..HEADER_LEN + 2).step_by(one_of(4)).chain([size - 1]) {
             let error = plain.compress(codec, &mut out[..small]).unwrap_err();
             assert_eq!(error, BuildError::BufferTooSmall { needed: size }, "{codec}, {small}");
         }

@@ -136,6 +136,11 @@ fn ways() -> Vec<Way> {
     ways
 }
 
+/// Every second way, unless the tests are thorough. That leaves at least two for each codec.
+fn some_ways() -> impl Iterator<Item = Way> {
+    ways().into_iter().step_by(one_of(2))
+}
+
 // The two ways to decompress.
 
 fn whole(codec: Codec, input: &[u8], len: usize) -> Result<Vec<u8>, DecompressError> {
@@ -209,7 +214,7 @@ fn a_payload_must_be_started() {
 #[test]
 fn round_trips() {
     let sizes = [0, 1, 2, 5, 13, 100, 1000, 65_535, 65_536, 65_537, 200_000, 1_500_000 / one_of(5)];
-    for way in ways() {
+    for way in some_ways() {
         for kind in KINDS.into_iter().step_by(one_of(3)) {
             for len in sizes.into_iter().rev().step_by(one_of(2)) {
                 // To save time, use megabytes only for one way of each codec, and for frames of linked blocks.
@@ -269,7 +274,7 @@ fn stated_window(way: &Way) -> usize {
 #[test]
 fn windows() {
     let content = content("mixed", (1 << 20) / one_of(4));
-    for way in ways() {
+    for way in some_ways() {
         let input = (way.encode)(&content);
         let (_, result) = streamed(way.codec, &input, way.window, u64::MAX);
         assert_eq!(result, Ok(()), "{}", way.name);
@@ -315,11 +320,11 @@ fn small_windows_grow_by_whole_pieces() {
 
 #[test]
 fn cut_streams() {
-    for way in ways() {
+    for way in some_ways() {
         for (kind, len) in [("text", 300), ("mixed", 2000), ("zeros", 70_000)] {
             let content = content(kind, len);
             let input = (way.encode)(&content);
-            for cut in (0..input.len()).step_by(one_of(20)) {
+            for cut in (0..input.len()).step_by(one_of(41)) {
                 let (out, result) = streamed(way.codec, &input[..cut], 140_000, u64::MAX);
                 let name = format!("{}, {kind}, {cut} of {}", way.name, input.len());
                 assert!(content.starts_with(&out), "{name}");
@@ -477,7 +482,7 @@ fn a_gzip_header_may_have_an_extra_field_of_any_length() {
 #[test]
 fn returns_the_output_before_a_fault() {
     let content = content("text", 300_000);
-    for way in ways() {
+    for way in some_ways() {
         let mut input = (way.encode)(&content);
         let middle = input.len() / 2;
         input[middle..].fill(0xff);
@@ -742,7 +747,7 @@ fn zstd_frames() {
 #[test]
 fn bombs() {
     let content = vec![0; 20 << 20];
-    for way in ways() {
+    for way in some_ways() {
         if way.name.contains(" 9") || way.name.contains("gzip 0") || way.name.contains(" 19") {
             continue;
         }
@@ -919,7 +924,7 @@ fn larger_than_memory() {
     let plain = Batches::new(&plain).next().unwrap().unwrap();
     let (wanted, error) = through_window(&plain, 4000, u64::MAX);
     assert_eq!((wanted.len(), error), (600 / one_of(3), None));
-    for way in ways() {
+    for way in some_ways() {
         let bytes = batch(way.codec, count, &(way.encode)(&payload));
         let batch = Batches::new(&bytes).next().unwrap().unwrap();
         assert!(through_window(&batch, way.window + 4000, u64::MAX) == (wanted.clone(), None), "{}", way.name);
@@ -996,7 +1001,7 @@ fn lengths_that_lie() {
         let mut payload = good.clone();
         payload.extend(varint(lie.into()));
         payload.extend(content("noise", 180_000));
-        for way in ways() {
+        for way in some_ways() {
             let bytes = batch(way.codec, count + 1, &(way.encode)(&payload));
             let batch = Batches::new(&bytes).next().unwrap().unwrap();
             let mut window = 1000;

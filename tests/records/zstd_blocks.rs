@@ -59,7 +59,7 @@ fn what_libzstd_writes_at_every_level() {
     let frame = (prop::collection::vec(part, 1..5), 10..=21u32, any::<bool>(), any::<bool>());
     for level in (-7..=22).chain([*zstd::compression_level_range().start()]) {
         let rng_seed = RngSeed::Fixed(level as u64);
-        let config = Config { cases: 40 / one_of(10), rng_seed, failure_persistence: None, ..Config::default() };
+        let config = Config { cases: 40 / one_of(20), rng_seed, failure_persistence: None, ..Config::default() };
         let result = TestRunner::new(config).run(&frame, |(parts, window_log, has_checksum, has_size)| {
             let len: usize = parts.iter().map(|(_, len, ..)| len).sum();
             let mut encoder = zstd::Encoder::new(Vec::new(), level)?;

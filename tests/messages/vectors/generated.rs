@@ -1,6 +1,7 @@
 //! Generated values of every message in every version.
 
 use super::{by_table_alone, check_any, check_prefix, encode, in_pieces};
+use crate::support::cases::one_of;
 use crate::support::json::{agree, json_of, sorted};
 use crate::support::tree::Node;
 use crate::support::values::{self, Filling, every_message};
@@ -45,7 +46,7 @@ fn prefixes_are_incomplete() {
 #[test]
 fn changed_bytes() {
     every_message(3, values::changed_bodies, |message, version, bodies| {
-        for bytes in bodies {
+        for bytes in bodies.into_iter().step_by(one_of(3)) {
             check_any(message, version, &bytes);
         }
     });
