@@ -833,6 +833,9 @@ macro_rules! other_versions_text {
     ([] $flags:tt) => { "" }; ($versions:tt) => { "" };
     ($versions:tt []) => { " (must be the default in others)" };
     ($versions:tt [ignorable $($rest:tt)*]) => { " (ignored in others)" };
+    ($versions:tt [preset($preset:expr) $($rest:tt)*]) => {
+        concat!(" (must be Kafka's default or ", stringify!($preset), " in others)")
+    };
     ($versions:tt [replaced_by($other:ident) $($rest:tt)*]) => { concat!(" (others need `", stringify!($other), "` instead)") };
     ($versions:tt [named_in($array:ident) $($rest:tt)*]) => {
         concat!(" (others need these names, in order, in a slice or view in `", stringify!($array), "`)")

@@ -43,7 +43,8 @@ message! {
         /// The group ID.
         GroupId       group_id:       string @(..=7), entity(groupId);
         /// The topics; null for all topics with committed offsets.
-        Topics        topics:         [OffsetFetchRequestTopic, OffsetFetchRequestTopicView] nullable(2..=7) @(..=7);
+        Topics        topics:         [OffsetFetchRequestTopic, OffsetFetchRequestTopicView] nullable(2..=7) @(..=7),
+            preset(None);
         /// The groups.
         Groups        groups:         [OffsetFetchRequestGroup, OffsetFetchRequestGroupView] @(8..);
         /// Whether to return a retriable error, not an offset, while a transaction is committing offsets (KIP-447).
@@ -103,7 +104,7 @@ message! {
         /// The partition index.
         PartitionIndex       partition_index:        int32;
         /// Offset of the next record to consume; -1 if none was committed.
-        CommittedOffset      committed_offset:       int64;
+        CommittedOffset      committed_offset:       int64, preset(-1);
         /// Leader epoch of the last consumed record; -1 if unknown (KIP-320).
         CommittedLeaderEpoch committed_leader_epoch: int32 @(5..) = -1, ignorable;
         /// Metadata that the client stores with the offset.
@@ -134,7 +135,7 @@ message! {
         /// The partition index.
         PartitionIndex       partition_index:        int32;
         /// Offset of the next record to consume; -1 if none was committed.
-        CommittedOffset      committed_offset:       int64;
+        CommittedOffset      committed_offset:       int64, preset(-1);
         /// Leader epoch of the last consumed record; -1 if unknown (KIP-320).
         CommittedLeaderEpoch committed_leader_epoch: int32 = -1, ignorable;
         /// Metadata that the client stores with the offset.
@@ -156,7 +157,7 @@ impl<'a> OffsetFetchRequest<'a> {
 
     /// Asks for the offsets of one group in a `version` up to 7, with `require_stable` if the version has it.
     ///
-    /// `None` asks for all topics, from version 2. The default asks for none.
+    /// `None` asks for all topics. Versions 0 and 1 cannot do that, so encoding fails there.
     #[must_use]
     pub fn single_group(
         group_id: impl Into<Str<'a>>,

@@ -13,7 +13,9 @@ use kafka_view::messages::{
     alter_partition, delete_topics, describe_delegation_token, end_txn, init_producer_id, list_offsets, offset_commit,
     share_acknowledge, share_fetch, txn_offset_commit,
 };
-use kafka_view::{ApiKey, Decode, Encode, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError, array_from_iter};
+use kafka_view::{
+    ApiKey, Decode, Encode, EncodeErrorKind, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError, array_from_iter,
+};
 
 const ID: Uuid = Uuid([7; 16]);
 const ANY: std::ops::RangeInclusive<i16> = i16::MIN..=i16::MAX;
@@ -131,6 +133,39 @@ fn requested_groups_are_alike_in_every_version() {
 }
 
 #[test]
+fn a_default_offset_fetch_asks_for_all_topics_or_fails() {
+    let single = OffsetFetchRequest { group_id: "g".into(), ..Default::default() };
+    for version in 0..=1 {
+        assert_eq!(single.encoded_len(version).map_err(|error| error.kind), Err(EncodeErrorKind::NullNotInVersion));
+    }
+    for version in 2..=7 {
+        assert_eq!(view::<OffsetFetchRequestView<'_>>(&single, version).topics, None);
+    }
+
+    let groups = [OffsetFetchRequestGroup::all_topics("g")];
+    let batched = OffsetFetchRequest { groups: (&groups).into(), ..Default::default() };
+    for version in 8..=10 {
+        let decoded = view::<OffsetFetchRequestView<'_>>(&batched, version);
+        assert_eq!(decoded.groups.len(), 1);
+        assert_eq!(OffsetFetchRequest::from(decoded).encoded_len(version), batched.encoded_len(version));
+    }
+
+    // Views and tables have the schema's default.
+    assert_eq!(OffsetFetchRequestView::default().topics.map(|topics| topics.len()), Some(0));
+    let mut body = Vec::new();
+    Message::from_name("OffsetFetchRequest").unwrap().append_to(1, (), &mut body).unwrap();
+    assert_eq!(body, [0; 6]);
+}
+
+#[test]
+fn a_default_partition_has_no_committed_offset() {
+    assert_eq!(OffsetFetchResponsePartition::default().committed_offset, -1);
+    assert_eq!(OffsetFetchResponsePartitions::default().committed_offset, -1);
+    assert_eq!(OffsetFetchResponsePartitionView::default().committed_offset, 0);
+    assert_eq!(OffsetFetchResponsePartitionsView::default().committed_offset, 0);
+}
+
+#[test]
 fn all_topics_no_topics_and_no_groups_differ() {
     let topic_counts = |request: &OffsetFetchRequest<'_>, version| -> Vec<_> {
         let groups = view::<OffsetFetchRequestView<'_>>(request, version).requested_groups();
@@ -138,7 +173,10 @@ fn all_topics_no_topics_and_no_groups_differ() {
     };
     for version in 2..=7 {
         assert_eq!(topic_counts(&OffsetFetchRequest::single_group("", None, version), version), [None]);
-        assert_eq!(topic_counts(&OffsetFetchRequest::default(), version), [Some(0)]);
+        assert_eq!(
+            topic_counts(&OffsetFetchRequest::single_group("", Some((&[]).into()), version), version),
+            [Some(0)]
+        );
     }
     let groups = [OffsetFetchRequestGroup::all_topics(""), OffsetFetchRequestGroup::new("", &[])];
     for version in 8..=10 {

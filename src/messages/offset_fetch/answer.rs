@@ -176,8 +176,6 @@ show!(TopicsWriter<'_, '_>, |topics| { version, len: topics.sink.len() });
 
 impl<'a> OffsetFetchResponsePartitions<'a> {
     /// A partition with its committed offset, or with `None` if the group has committed none.
-    ///
-    /// The default has offset 0, which makes a consumer read the partition from its start.
     #[must_use]
     #[inline]
     pub fn new(partition_index: i32, committed_offset: Option<i64>) -> Self {

@@ -139,13 +139,10 @@ fn coordinators_and_offsets_are_found_in_every_version() {
         assert_eq!(offsets, [Ok(Some(1)), Ok(None)], "version {version}");
     }
     let groups = [OffsetFetchRequestGroup::all_topics(name)];
-    for request in [OffsetFetchRequest::new(&groups), OffsetFetchRequest::single_group(name, None, 7)] {
+    let default = OffsetFetchRequest { group_id: name, ..Default::default() };
+    for request in [OffsetFetchRequest::new(&groups), OffsetFetchRequest::single_group(name, None, 7), default] {
         assert!(broker.call(&request).committed_offsets().map(|found| found.unwrap().topic_name).eq([Some(name)]));
     }
-    assert_eq!(
-        broker.call(&OffsetFetchRequest { group_id: name, ..Default::default() }).committed_offsets().count(),
-        0
-    );
 }
 
 #[test]
