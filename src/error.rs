@@ -270,8 +270,12 @@ pub enum EncodeErrorKind {
     /// The iterator or closure of an [array](crate::Items#generated-elements) yielded different elements than in an earlier run,
     /// so a count or size would have been wrong.
     ElementsChanged,
-    /// A ShareFetch or ShareAcknowledge request lists a partition twice in a row. Kafka would report success, but ignore the
-    /// acknowledgements in the first entry. Arrays from a view are not checked.
+    /// A Produce, ShareFetch or ShareAcknowledge request lists a partition twice, in the same entry of its topic or in another
+    /// one. Kafka would report success, but ignore the records or acknowledgements of the earlier one.
+    ///
+    /// Topics are compared by name up to Produce 12, and otherwise by ID. Of a name that exceeds Kafka's limit, only the first
+    /// 250 bytes count. Arrays from a view are not checked, even if [`encode_with`](crate::Array::encode_with) changes them. To
+    /// skip the check, use [`UncheckedPartitions`](crate::UncheckedPartitions).
     DuplicatePartition,
 }
 

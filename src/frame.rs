@@ -511,20 +511,20 @@ impl<'b> Frame<'b> {
 
     /// Writes the body, and returns the size of the frame.
     fn encode(mut self, body: &impl Encode) -> Result<usize, EncodeError> {
-        body.write(&mut self.w);
+        body.write_body(&mut self.w);
         self.finish()
     }
 
     /// Returns the size of the frame with this body, even if it does not fit.
     fn count(mut self, body: &impl Encode) -> Result<usize, EncodeError> {
-        body.write(&mut self.w);
+        body.write_body(&mut self.w);
         set_length(self.prefix, self.w.count()?)
     }
 
     /// Writes the body without its records into a buffer of `buf_len` bytes, and returns the size of the frame with them.
     fn encode_apart(mut self, body: &impl Encode, buf_len: usize) -> Result<usize, EncodeError> {
         self.w.leave_records();
-        body.write(&mut self.w);
+        body.write_body(&mut self.w);
         set_length(self.prefix, self.w.finish_in(buf_len)?)
     }
 

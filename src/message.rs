@@ -8,7 +8,7 @@
 //! message! {
 //!     /// What the message is for.
 //!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker
-//!         [; topics METHOD] [; since METHOD] [; until METHOD] [; old_transactions METHOD] {
+//!         [; topics METHOD] [; since METHOD] [; until METHOD] [; old_transactions METHOD] [; distinct FIELD by METHOD] {
 //!         /// What the field means.
 //!         KafkaName rust_name: TYPE [nullable[(VERSIONS)]] [@(VERSIONS)] [= DEFAULT]
 //!             [, RULE] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
@@ -29,6 +29,8 @@
 //!   version that understands them all.
 //! - `old_transactions` is for a request whose newer versions need level 2 of the feature `transaction.version`. The method
 //!   returns the last version that works below that level, or `None` outside a transaction.
+//! - `distinct` is for a request whose array of topics must not list a partition twice. The method gets the version and the
+//!   encoded length, and says whether the array does.
 //! - `search` is for a struct that its message inspects, for example for `topics` or `since`. The method answers a
 //!   [`Search`](crate::wire::Search), which also reaches the generated elements that `Items::iter` omits.
 //! - `flexible none` is a message without flexible versions.
@@ -50,7 +52,6 @@
 //! | `secret(KIND)` | The value may hold a credential, so `Debug` and `defmt` print only its length. The kinds are in [`Secret`](crate::schema::Secret). Such a field has no other flag. |
 //! | `preset(VALUE)` | `Default` sets this value, because the schema's default does harm. Versions without the field accept either value. |
 //! | `strict_preset(VALUE)` | The same, but versions without the field refuse this value, because they would act differently. |
-//! | `distinct_partitions` | The topics in the array must not list a partition twice in a row. |
 //! | `ignorable` | Versions without the field drop its value, as Kafka's schema says. |
 //! | `essential` | The field is ignorable, but changes what the broker does. Versions without it refuse any value but the default. |
 //! | `replaced_by(FIELD)` | The field is ignorable, but identifies a topic. It is dropped only if the other field is set too. |
@@ -66,6 +67,7 @@ mod named_error;
 mod part;
 #[cfg(test)]
 mod tests;
+mod unchecked_partitions;
 mod version;
 mod visitor;
 
@@ -75,6 +77,7 @@ pub(crate) use losses::{have_all_failed, is_replaced, repeats_partition};
 pub use named_error::{NamedDecodeError, NamedEncodeError};
 pub(crate) use part::{CHUNKED, FieldContent, IN_PARTS, PartEnd, PartReader, WHOLE};
 pub use part::{MessageStruct, Part, ReadEvent, StructId};
+pub use unchecked_partitions::UncheckedPartitions;
 pub use version::VersionError;
 pub(crate) use version::is_identified;
 pub use visitor::{FieldValue, Visit, Visitor};
@@ -161,7 +164,7 @@ pub trait Encode: Write + Sized {
     /// value the version cannot hold. After an error, the content of `buf` is meaningless.
     fn encode(&self, version: i16, buf: &mut [u8]) -> Result<usize, EncodeError> {
         let mut w = Self::SCHEMA.writer(buf, version)?;
-        self.write(&mut w);
+        self.write_body(&mut w);
         w.finish()
     }
 
@@ -171,7 +174,7 @@ pub trait Encode: Write + Sized {
     /// The field whose value the version cannot hold.
     fn encoded_len(&self, version: i16) -> Result<usize, EncodeError> {
         let mut w = Self::SCHEMA.writer(&mut [], version)?;
-        self.write(&mut w);
+        self.write_body(&mut w);
         w.count()
     }
 
@@ -200,7 +203,7 @@ pub trait Encode: Write + Sized {
         append_message(out, records, |buf, pass| {
             let mut w = Self::SCHEMA.writer(buf, version)?;
             w.start_pass(pass);
-            self.write(&mut w);
+            self.write_body(&mut w);
             w.finish()
         })
     }
@@ -225,7 +228,7 @@ pub trait Encode: Write + Sized {
         let buf_len = buf.len();
         let mut w = Self::SCHEMA.writer(buf, version)?;
         w.leave_records();
-        self.write(&mut w);
+        self.write_body(&mut w);
         let len = w.finish_in(buf_len)?;
         Ok(Pieces::new(buf, len, self.records(version, Self::SCHEMA.is_flexible(version))))
     }

@@ -5,9 +5,8 @@
 
 use kafka_view::messages::{header::RequestHeaderView, offset_fetch::*, share_fetch::*};
 use kafka_view::mutator::{Input, mutate};
-use kafka_view::{ApiKey, Decode, Encode, EncodeErrorKind, ErrorCode, array_from_fn, array_from_iter};
+use kafka_view::{ApiKey, Decode, ErrorCode, array_from_fn, array_from_iter};
 use kafka_view_fuzz::encode_checked;
-use kafka_view_fuzz_models::share_fetch::repeats_partition;
 use libfuzzer_sys::{Corpus, fuzz_mutator, fuzz_target, fuzzer_mutate};
 
 fuzz_target!(|data: &[u8]| -> Corpus { check(data).map_or(Corpus::Reject, |()| Corpus::Keep) });
@@ -87,13 +86,6 @@ fn check_generated(request: ShareFetchRequestView<'_>, version: i16) {
         }
     });
     let generated = ShareFetchRequest { topics: (&topics).into(), ..request.into() };
-    if repeats_partition(&request) {
-        assert_eq!(
-            generated.encoded_len(version).map_err(|error| error.kind),
-            Err(EncodeErrorKind::DuplicatePartition)
-        );
-        return;
-    }
     let bytes = encode_checked(&generated, version);
     let decoded = ShareFetchRequestView::decode(&bytes, version).expect("the request decodes");
     assert_eq!(ShareFetchRequest::from(decoded), request.into());

@@ -12,12 +12,12 @@ macro_rules! message {
     ($(#[doc = $about:literal])* $kind:ident $name:ident, $view:ident, $event:ident :
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
         $(, listeners $($listener:ident)+)? $(; topics $check:ident)? $(; since $since:ident)?
-        $(; old_transactions $old:ident)?
+        $(; old_transactions $old:ident)? $(; distinct $distinct:ident by $repeats:ident)?
         { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
      $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? $(; search $search:ident)?
         { $($sfields:tt)* } $(tagged { $($stagged:tt)* })? )*
      $( uses $uname:ident, $uview:ident; )*) => {
-        message_struct! { [$($about)*] $name, $view { $($fields)* $($($tagged)*)? } }
+        message_struct! { [$($about)*] $name, $view $(; distinct $distinct by $repeats)? { $($fields)* $($($tagged)*)? } }
         $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? $(; search $search)?
                              { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
@@ -143,12 +143,14 @@ macro_rules! message_events {
 
 /// One struct: brings its fields into the form that the helper macros take.
 macro_rules! message_struct {
-    ([$($about:literal)*] $name:ident, $view:ident $(named $kafka_name:ident)? $(; search $search:ident)? {
+    ([$($about:literal)*] $name:ident, $view:ident $(named $kafka_name:ident)? $(; search $search:ident)?
+        $(; distinct $distinct:ident by $repeats:ident)? {
         $( $(#[doc = $doc:literal])* $($tag:literal =>)? $kafka:ident $field:ident : $t:tt $(nullable $(($($nullable:tt)*))?)?
            $(@ $versions:tt)? $(= $default:expr)? $(, $flag:ident $(($($argument:tt)+))?)*; )*
     }) => {
         define_struct! {
-            [$($about)*] $name, $view, kafka_name!($name $($kafka_name)?), tags [$($($tag,)?)*] $(, search $search)?;
+            [$($about)*] $name, $view, kafka_name!($name $($kafka_name)?), tags [$($($tag,)?)*] $(, search $search)?
+                $(, distinct $distinct by $repeats)?;
             $( [$($doc)*] $kafka $field
                ($t [$(nullable $(($($nullable)*))?)?] [$($versions)?] [$($tag)?] [$($default)?])
                [$($flag $(($($argument)+))?)*]; )*
@@ -158,7 +160,8 @@ macro_rules! message_struct {
 
 /// One struct: a view, a value, and what they can do.
 macro_rules! define_struct {
-    ([$($about:literal)*] $name:ident, $view:ident, $kafka_name:expr, tags $tags:tt $(, search $search:ident)?;
+    ([$($about:literal)*] $name:ident, $view:ident, $kafka_name:expr, tags $tags:tt $(, search $search:ident)?
+     $(, distinct $distinct:ident by $repeats:ident)?;
      $( [$($doc:literal)*] $kafka:ident $field:ident $declared:tt $flags:tt; )*) => {
         #[cfg_attr(doc, doc = " Decoded view:")]
         $(#[doc = $about])*
@@ -253,6 +256,15 @@ macro_rules! define_struct {
                 $( records_within!($field $declared $flags); )*
                 $( #[inline]
                    fn is_found_by(&self, search: Search<'_>) -> bool { self.$search(search) } )?
+                // The fields' errors come first, because topics without the name or ID that the version needs all look alike.
+                $( #[inline(always)]
+                   fn write_body(&self, w: &mut Writer<'_>) {
+                       self.write(w);
+                       if w.count().is_ok_and(|len| self.$repeats(w.version, len)) {
+                           w.at($view::STRUCT_ID, Number::$distinct as u8);
+                           w.fail($crate::EncodeErrorKind::DuplicatePartition);
+                       }
+                   } )?
 
                 #[cfg_attr(not(kafka_view_small), inline(always))]
                 fn write(&self, w: &mut Writer<'_>) {
@@ -547,10 +559,6 @@ macro_rules! known_tags {
 ///
 /// For a tagged field, it only decides whether the end of the struct will have it.
 macro_rules! write_field {
-    ($w:ident $v:ident $tagged:ident $this:ident $field:ident; $declared:tt [distinct_partitions]) => {
-        if $crate::message::repeats_partition(&$this.$field) { $w.fail($crate::EncodeErrorKind::DuplicatePartition) }
-        write_field!($w $v $tagged $this $field; $declared [])
-    };
     ($w:ident $v:ident $tagged:ident $this:ident $field:ident; ($t:tt $nullable:tt [] [] $default:tt) $flags:tt) => {
         write_value!($w $v $this.$field; $t $nullable)
     };

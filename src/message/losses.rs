@@ -1,6 +1,6 @@
-//! Checks whether encoding a message would lose a topic's identity, an error or acknowledgements.
+//! Checks whether encoding a message would lose a topic's identity, an error, records or acknowledgements.
 
-use crate::wire::{Items, PreviousPartition, Read, Search, Str, Uuid, Write};
+use crate::wire::{Items, NameBuffer, Read, RepeatSearch, Search, Str, Uuid, Write};
 
 /// The type of a field that identifies a topic.
 pub(crate) trait Identity {
@@ -50,8 +50,33 @@ pub(crate) fn have_all_failed(contains: impl Fn(Search<'_>) -> bool) -> bool {
     contains(Search::Failure) && !contains(Search::Success)
 }
 
-/// Whether the topics list a partition twice in a row. Kafka would ignore the acknowledgements in the first entry.
-#[inline]
-pub(crate) fn repeats_partition<'a, T: Copy + From<V> + Write, V: Read<'a>>(topics: &Items<'a, T, V>) -> bool {
-    topics.contains(Search::Repeated(&PreviousPartition::default()))
+/// Whether the topics list a partition twice. Kafka would ignore the records or acknowledgements of all but the last one.
+///
+/// It compares topics by name if it gets a buffer, and otherwise by ID. Each pass clears the partition that it picks. If the topic's
+/// partitions ascend from there, it clears the rest of the entry too.
+///
+/// `message_len` exceeds the number of partitions, so it only ends the search of a generated array that keeps growing.
+#[inline(never)]
+pub(crate) fn repeats_partition<'a, T: Copy + From<V> + Write, V: Read<'a>>(
+    topics: &Items<'a, T, V>,
+    name: Option<&NameBuffer>,
+    message_len: usize,
+) -> bool {
+    let mut cleared_entries = 0;
+    let mut cleared_partitions = 0;
+    for _ in 0..message_len {
+        let search = RepeatSearch::new(cleared_entries, cleared_partitions, name);
+        if topics.contains(Search::Repeated(&search)) {
+            return true;
+        }
+        if !search.is_ascending() {
+            cleared_partitions = cleared_partitions.wrapping_add(1);
+        } else if search.has_other_topic() {
+            cleared_entries = search.entry().wrapping_add(1);
+            cleared_partitions = 0;
+        } else {
+            break;
+        }
+    }
+    false
 }

@@ -1,8 +1,8 @@
 //! Produce: appends records to partitions.
 
 use crate::Items;
-use crate::message::is_identified;
-use crate::wire::Search;
+use crate::message::{is_identified, repeats_partition};
+use crate::wire::{NameBuffer, Search};
 
 message! {
     /// Appends records to partitions. Producers send it to the partition leaders.
@@ -10,7 +10,8 @@ message! {
     /// Version 3 adds transactions and the current batch format (KIP-98). Since version 12, it also adds the partitions
     /// to the transaction (KIP-890). Version 13 replaces topic names with topic IDs (KIP-516).
     request ProduceRequest, ProduceRequestView, ProduceRequestEvent:
-        key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in; old_transactions last_without_adding {
+        key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in; old_transactions last_without_adding;
+        distinct topic_data by has_repeat {
         /// The transactional ID; null outside transactions (KIP-98).
         TransactionalId transactional_id: string nullable @(3..) = null, entity(transactionalId);
         /// 0 no response, 1 wait for the leader, -1 wait for all in-sync replicas.
@@ -30,7 +31,7 @@ message! {
         PartitionData partition_data: [PartitionProduceData, PartitionProduceDataView], has_records;
     }
     /// The records for a partition.
-    struct PartitionProduceData, PartitionProduceDataView {
+    struct PartitionProduceData, PartitionProduceDataView; search matches {
         /// The partition index.
         Index   index:   int32;
         /// The records; since version 3, exactly one batch with magic 2.
@@ -111,6 +112,9 @@ shared! {
     }
 }
 
+/// The first version that identifies topics by ID.
+const FIRST_WITH_IDS: i16 = 13;
+
 impl<'a> ProduceRequest<'a> {
     /// A request that waits up to 30 seconds for all in-sync replicas.
     #[must_use]
@@ -126,11 +130,26 @@ impl<'a> ProduceRequest<'a> {
     fn last_without_adding(&self) -> Option<i16> {
         self.transactional_id.map(|_| 11)
     }
+
+    fn has_repeat(&self, version: i16, message_len: usize) -> bool {
+        let name = NameBuffer::default();
+        repeats_partition(&self.topic_data, (version < FIRST_WITH_IDS).then_some(&name), message_len)
+    }
 }
 
 impl TopicProduceData<'_> {
     #[inline]
     fn matches(&self, search: Search<'_>) -> bool {
-        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= 13))
+        if let Search::Repeated(repeats) = search {
+            return repeats.enter_named_topic(self.name, &self.topic_id) && self.partition_data.contains(search);
+        }
+        search.is_lost_unless(|version| is_identified(self.name, self.topic_id, version >= FIRST_WITH_IDS))
+    }
+}
+
+impl PartitionProduceData<'_> {
+    #[inline]
+    fn matches(&self, search: Search<'_>) -> bool {
+        matches!(search, Search::Repeated(repeats) if repeats.is_repeated_by(self.index))
     }
 }

@@ -183,8 +183,8 @@ impl BatchSettings {
 /// Writes a batch of magic 2 into a buffer: first the records, one at a time, and finally the header in front of them.
 ///
 /// It rejects what Kafka's `MemoryRecordsBuilder` rejects. A record that is rejected or does not fit leaves the batch unchanged,
-/// so you can finish the batch and push the record into the next one. To collect records over time,
-/// [`suspend`](Self::suspend) the builder.
+/// so you can finish the batch and push the record into the next one. **That batch belongs in the next request**, because a Produce
+/// request holds only one batch for each partition. To collect records over time, [`suspend`](Self::suspend) the builder.
 ///
 /// ```
 /// use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};

@@ -181,9 +181,6 @@ impl Flags {
     pub(crate) const fn has_records(self) -> Self {
         self
     }
-    pub(crate) const fn distinct_partitions(self) -> Self {
-        self
-    }
     pub(crate) const fn preset(self, (): ()) -> Self {
         self
     }

@@ -27,8 +27,8 @@ use core::marker::PhantomData;
 /// ```
 ///
 /// This function runs the closure once to count the elements, and each pass of the encoder runs it again. Every run of a closure
-/// also counts the arrays that it makes, so each level of nesting adds one run. [`Items`](Items#generated-elements) has the rules
-/// for such arrays.
+/// also counts the arrays that it makes, so each level of nesting adds one run. The check for repeated partitions adds more.
+/// [`Items`](Items#generated-elements) has the rules for such arrays.
 pub fn array_from_fn<V, F>(push_elements: F) -> ArrayFromFn<V, F>
 where
     F: Fn(&mut ArrayWriter<'_, '_, V>) + Sync,

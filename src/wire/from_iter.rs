@@ -23,7 +23,8 @@ use core::marker::PhantomData;
 /// ```
 ///
 /// Each pass of the encoder runs a clone of the iterator. Unless the iterator's `size_hint` is exact, this function runs another
-/// clone to count the elements. [`Items`](Items#generated-elements) has the rules for such arrays.
+/// clone to count the elements. The check for repeated partitions runs more clones. [`Items`](Items#generated-elements) has the rules
+/// for such arrays.
 pub fn array_from_iter<T, I>(elements: I) -> ArrayFromIter<T, I::IntoIter>
 where
     I: IntoIterator<Item: Into<T>, IntoIter: Clone + Sync>,

@@ -8,6 +8,9 @@ pub(crate) trait Generator: Sync {
     /// Whether the elements are known to be [flat](Write::IS_FLAT), and without records.
     const IS_FLAT: bool = false;
 
+    /// Whether the elements replace those of an array in a view.
+    const IS_FROM_VIEW: bool = false;
+
     /// The number of elements that every pass must yield.
     fn len(&self) -> usize;
 
@@ -34,6 +37,9 @@ impl<G: Generator> DynGenerator for G {
     }
 
     fn contains(&self, search: Search<'_>) -> bool {
+        if G::IS_FROM_VIEW && matches!(search, Search::Repeated(_)) {
+            return false;
+        }
         let mut sink = ElementSink::new(Purpose::Search(search));
         self.run(&mut sink);
         matches!(sink.purpose, Purpose::Found)

@@ -34,6 +34,10 @@ use core::{fmt, marker::PhantomData};
 ///
 /// - **The iterator or closure must only read.** It may run several times, or not at all, so one that stores a batch can store it
 ///   twice or lose it. Act first, and then encode the results.
+/// - In a Produce, ShareFetch or ShareAcknowledge request, it also runs for the check for
+///   [repeated partitions](crate::EncodeErrorKind::DuplicatePartition). One topic with ascending partitions adds one run to each
+///   pass of the encoder. Several such topics add one run each. Any other order adds up to one run for each partition, which takes
+///   quadratic time.
 /// - It should yield the same elements each time. If it does not, you get either a well-formed message or
 ///   [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).
 /// - It must be [`Sync`], so that an asynchronous task can hold the message while it waits.

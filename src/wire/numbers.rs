@@ -25,7 +25,7 @@ macro_rules! fixed {
             #[inline]
             fn write_all(values: &[Self], w: &mut Writer<'_>) { w.fixed_all(values); }
             $( #[inline]
-               fn is_found_by(&self, search: Search<'_>) -> bool { search == $search(*self) } )?
+               fn is_found_by(&self, search: Search<'_>) -> bool { matches!(search, $search(wanted) if wanted == *self) } )?
         }
         impl Transcode for $t {
             type View<'a> = $t;

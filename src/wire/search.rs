@@ -1,14 +1,13 @@
 //! Questions that a message asks about its own arrays.
 
-use super::Uuid;
+use super::RepeatSearch;
 use crate::ErrorCode;
-use core::cell::Cell;
 
 /// What a message looks for in the elements of its arrays.
 ///
 /// The elements of a [`Generator`](super::Generator) exist only behind a trait object that does not name their type, so no closure
 /// can inspect them. Instead, each element answers a search in [`Write::is_found_by`](super::Write::is_found_by).
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub enum Search<'s> {
     /// A topic that this version cannot identify, or a value that it does not understand.
     LostIn(i16),
@@ -20,8 +19,8 @@ pub enum Search<'s> {
     Success,
     /// An entry with any other error code.
     Failure,
-    /// A partition that equals the one before it. Arrays from a view are not searched, so that whatever decodes can be encoded.
-    Repeated(&'s PreviousPartition),
+    /// A partition that repeats an earlier one. Arrays from a view are not searched, so that whatever decodes can be encoded.
+    Repeated(&'s RepeatSearch<'s>),
 }
 
 impl Search<'_> {
@@ -35,28 +34,5 @@ impl Search<'_> {
     #[inline]
     pub(crate) fn is_outcome(self, code: ErrorCode) -> bool {
         if code.is_ok() { matches!(self, Search::Success) } else { matches!(self, Search::Failure) }
-    }
-}
-
-/// The partition that a search for [repeated](Search::Repeated) ones has seen last.
-#[derive(Default, PartialEq, Eq)]
-pub struct PreviousPartition {
-    topic_id: Cell<Uuid>,
-    index: Cell<Option<i32>>,
-}
-
-impl PreviousPartition {
-    /// Notes that the partitions of this topic follow. A topic without any does not separate its neighbors.
-    #[inline]
-    pub(crate) fn enter_topic(&self, topic_id: Uuid, partition_count: usize) {
-        if partition_count > 0 && self.topic_id.replace(topic_id) != topic_id {
-            self.index.set(None);
-        }
-    }
-
-    /// Moves on to the next partition of the topic, and returns whether it is the same.
-    #[inline]
-    pub(crate) fn is_repeated_by(&self, index: i32) -> bool {
-        self.index.replace(Some(index)) == Some(index)
     }
 }

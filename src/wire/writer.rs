@@ -51,6 +51,12 @@ pub trait Write: Sized {
     /// Writes a value.
     fn write(&self, w: &mut Writer<'_>);
 
+    /// Writes a message, and then checks it as a whole. Every function that can encode a request calls this.
+    #[inline(always)]
+    fn write_body(&self, w: &mut Writer<'_>) {
+        self.write(w);
+    }
+
     /// Iterates the records inside that [`write`](Self::write) leaves where they are, in the order of their positions.
     #[inline]
     fn records(&self, _version: i16, _flexible: bool) -> impl Iterator<Item = &[u8]> + Clone {

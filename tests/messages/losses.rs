@@ -1,4 +1,4 @@
-//! Encoding fails rather than lose a topic's identity, a failure, acknowledgements or a value that changes what the broker does.
+//! Encoding fails rather than lose a topic's identity, a failure or a value that changes what the broker does.
 
 use crate::support::tree::Node;
 use crate::support::values::{self, Filling};
@@ -6,13 +6,10 @@ use kafka_view::messages::Message;
 use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::offset_fetch::*;
-use kafka_view::messages::share_acknowledge::*;
-use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
+use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::messages::update_features::{UpdatableFeatureResult, UpdateFeaturesResponse};
 use kafka_view::schema::{Entity, FieldType};
-use kafka_view::{
-    Decode, Encode, EncodeErrorKind, ErrorCode, FieldId, Request, Str, Uuid, array_from_fn, array_from_iter,
-};
+use kafka_view::{Encode, EncodeErrorKind, ErrorCode, FieldId, Request, Str, Uuid, array_from_iter};
 use test_support::any_message::AnyMessage;
 
 const ID: Uuid = Uuid([7; 16]);
@@ -201,62 +198,5 @@ fn an_error_may_be_dropped_if_all_entries_repeat_it() {
         assert_eq!(convert(message, from, to, &|id| is_array(id) || is_code(id)), None, "{name}");
         let lost = convert(message, from, to, &|id| is_array(id) || (is_code(id) && id.struct_id == 0));
         assert_eq!(message.names().field(lost.unwrap()), Some((name, "ErrorCode")));
-    }
-}
-
-/// Whether both requests refuse these topics, each with its ID and its partitions, from slices and from closures.
-fn has_duplicate(listed: &[(u8, &[i32])]) -> bool {
-    let id = |byte| Uuid([byte; 16]);
-    let partitions: Vec<Vec<_>> = listed
-        .iter()
-        .map(|(_, indexes)| indexes.iter().map(|index| AcknowledgePartition::new(*index, &[])).collect())
-        .collect();
-    let topics: Vec<_> = listed
-        .iter()
-        .zip(&partitions)
-        .map(|((byte, _), partitions)| AcknowledgeTopic::new(id(*byte), partitions))
-        .collect();
-    let error = ShareAcknowledgeRequest::new("g", "m", 1, &topics).encoded_len(1).err();
-    let expected = "ShareAcknowledgeRequest.Topics: a partition is listed twice";
-    assert!(error.is_none_or(|error| error.named::<ShareAcknowledgeRequest<'_>>().to_string() == expected));
-
-    let topics = array_from_fn(|topics| {
-        for (byte, indexes) in listed {
-            let partitions = array_from_iter(indexes.iter().map(|index| FetchPartition::new(*index, &[])));
-            topics.push(FetchTopic::new(id(*byte), &partitions));
-        }
-    });
-    let fetch_error = ShareFetchRequest::new("g", "m", 1, &topics).encoded_len(1).err();
-    assert_eq!(fetch_error.map(|error| error.kind), error.map(|error| error.kind));
-    error.is_some()
-}
-
-#[test]
-fn a_partition_is_not_listed_twice_in_a_row() {
-    assert!(has_duplicate(&[(1, &[0, 0])]));
-    assert!(has_duplicate(&[(0, &[5]), (1, &[3, 4, 4, 5])]));
-    assert!(has_duplicate(&[(1, &[0, 1]), (1, &[1])]));
-    assert!(has_duplicate(&[(1, &[0]), (1, &[]), (1, &[0])]));
-    assert!(has_duplicate(&[(1, &[0]), (2, &[]), (1, &[0])]));
-    assert!(!has_duplicate(&[(0, &[0])]));
-    assert!(!has_duplicate(&[(1, &[0, 1]), (1, &[2]), (2, &[2])]));
-}
-
-#[test]
-fn a_proxy_can_forward_a_duplicate_partition() {
-    let partitions = [FetchPartition::new(0x0101_0101, &[]), FetchPartition::new(0x0202_0202, &[])];
-    let topics = [FetchTopic::new(ID, &partitions)];
-    let mut body = Vec::new();
-    ShareFetchRequest::new("g", "m", 1, &topics).append_to(1, &mut body).unwrap();
-    let second = body.windows(4).position(|bytes| bytes == [2; 4]).unwrap();
-    body[second..][..4].fill(1);
-
-    let view = ShareFetchRequestView::decode(&body, 1).unwrap();
-    let topics = view.topics.encode_with(|topic, place| place.write(topic.into()));
-    for request in [view.into(), ShareFetchRequest { topics: (&topics).into(), ..view.into() }] {
-        let mut forwarded = Vec::new();
-        request.append_to(1, &mut forwarded).unwrap();
-        assert_eq!(forwarded, body);
-        assert!(request.encoded_len(2).is_ok());
     }
 }

@@ -17,6 +17,7 @@ mod new_leaders;
 mod notes;
 mod padding;
 mod pieces;
+mod repeats;
 mod rewrite;
 mod secrets;
 mod storage;

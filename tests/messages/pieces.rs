@@ -95,10 +95,12 @@ proptest! {
         let apart: Vec<&[u8]> = given.iter().flatten().flatten().map(Vec::as_slice).collect();
         let tags = [TaggedField { tag: 9, bytes: b"tag" }];
 
+        let mut indexes = 0..;
         let partitions: Vec<Vec<_>> = given
             .iter()
             .map(|topic| {
-                let partitions = topic.iter().map(|records| PartitionProduceData {
+                let partitions = topic.iter().zip(&mut indexes).map(|(records, index)| PartitionProduceData {
+                    index,
                     records: records.as_deref().map(Records::from),
                     ..Default::default()
                 });

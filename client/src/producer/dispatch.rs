@@ -17,9 +17,9 @@ use crate::machine::{Machine, Socket};
 use crate::platform::SIZES;
 use crate::slot::{BatchSlot, PartitionSlot, SocketSlot, Table};
 use core::ops::{ControlFlow, Range};
-use kafka_view::ApiKey;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::HEADER_LEN;
+use kafka_view::{ApiKey, UncheckedPartitions};
 
 /// The most batches in one request. Each is for another partition.
 pub(super) const BATCHES_PER_REQUEST: usize = SIZES.partitions_per_request;
@@ -365,6 +365,8 @@ impl<'m> ProduceDispatcher<'m> {
         let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
         let extra_time_ms = extra_timeout_ms(accumulator, batches);
+        // A walk visits each partition once. Its order is arbitrary, so the encoder's check would be quadratic.
+        let request = UncheckedPartitions(&request);
         sender.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }

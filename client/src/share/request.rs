@@ -3,6 +3,9 @@
 //!
 //! `next_request.rs` chooses the kind of request. This file selects the partitions that fit into the request, and updates
 //! their state as it encodes them.
+//!
+//! A selection has each partition once. Its order is arbitrary, which would make the encoder's check for repeats quadratic, so the
+//! requests skip that check.
 
 use super::acks::MAX_ACK_RANGES;
 use super::acquisition::{AcquisitionBudget, AcquisitionLimits, max_buffered_bytes, response_memory_len};
@@ -22,7 +25,7 @@ use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeT
 use kafka_view::messages::share_fetch::{
     FINAL_EPOCH, FetchPartition, FetchTopic, ForgottenTopic, ShareAcquireMode, ShareFetchRequest,
 };
-use kafka_view::{ApiKey, Str};
+use kafka_view::{ApiKey, Str, UncheckedPartitions};
 
 /// An upper bound for the bytes of a partition in a ShareFetch, even if the request also lists it as forgotten.
 const SHARE_FETCH_PARTITION_LEN: usize = 46;
@@ -329,7 +332,7 @@ impl ShareRequestSender<'_, '_> {
             forgotten_topics_data: forgotten_topics.into(),
             ..Default::default()
         };
-        let sent_request = sender.send(&mut self.brokers.sockets, &request, max_wait_ms)?;
+        let sent_request = sender.send(&mut self.brokers.sockets, &UncheckedPartitions(&request), max_wait_ms)?;
         if is_idle_poll {
             sent_request.mark_as_idle_poll(&mut self.brokers.sockets);
         }
@@ -393,7 +396,7 @@ impl ShareRequestSender<'_, '_> {
             topics: topics.into(),
             ..Default::default()
         };
-        sender.send(&mut self.brokers.sockets, &request, 0)
+        sender.send(&mut self.brokers.sockets, &UncheckedPartitions(&request), 0)
     }
 
     /// Fetches acquired records that did not fit into the record buffer.

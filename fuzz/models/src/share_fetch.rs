@@ -18,8 +18,6 @@ mod response;
 mod settings;
 mod view;
 
-pub use request::repeats_partition;
-
 use crate::{BodyReader, Input, decode_checked, with_buffers};
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;

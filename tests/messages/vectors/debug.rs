@@ -236,6 +236,7 @@ fn debug_of_all_other_types() {
         ArrayIter: view.topics.iter();
         Items: value.topics;
         EncodeWith: changing;
+        UncheckedPartitions: kafka_view::UncheckedPartitions(&value);
         TaggedField: tags[0];
         TaggedFields: TaggedFields::from(&tags);
         TaggedFieldsIter: TaggedFields::from(&tags).iter();
@@ -494,7 +495,7 @@ impl rewrite::Editor for Shows<'_> {
 fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
     const INTERNAL: [&str; 8] =
-        ["Search", "PreviousPartition", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
+        ["Search", "RepeatSearch", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {

@@ -4,7 +4,7 @@ use crate::{input, number, output, show};
 use core::hint::black_box;
 use kafka_view::messages::offset_fetch::*;
 use kafka_view::messages::produce::*;
-use kafka_view::{Decode, Encode, ErrorCode, Request, array_from_fn, array_from_iter, frame};
+use kafka_view::{Decode, Encode, ErrorCode, Request, UncheckedPartitions, array_from_fn, array_from_iter, frame};
 
 pub fn run() {
     let mut out = [0; 256];
@@ -29,6 +29,10 @@ fn nested(out: &mut [u8]) {
     output(request.best_version(number()..=number()));
     output(request.encode(number(), out));
     output(frame::request_pieces(&request, number(), 1, None, out).map(|pieces| pieces.for_each(output)));
+    let unchecked = UncheckedPartitions(&request);
+    show(&unchecked);
+    output(unchecked.best_version(number()..=number()));
+    output(frame::request_pieces(&unchecked, number(), 1, None, out).map(|pieces| pieces.for_each(output)));
 }
 
 fn changed(out: &mut [u8]) {

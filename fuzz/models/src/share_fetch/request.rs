@@ -7,6 +7,7 @@ use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeT
 use kafka_view::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchRequestView};
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements};
 use kafka_view::{Encode, EncodeErrorKind, Uuid};
+use std::collections::BTreeSet;
 
 /// Uses the choices twice: as the fields of a request, and as acknowledgements in any order.
 pub fn check(input: Input<'_>, settings: &Settings) {
@@ -26,7 +27,7 @@ pub fn check(input: Input<'_>, settings: &Settings) {
     }
 }
 
-/// A decoded request can always be encoded. The same partitions as values cannot if one follows itself.
+/// A decoded request can always be encoded. The same partitions as values cannot if one is repeated.
 fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
     encode_checked(&ShareFetchRequest::from(*view), version);
 
@@ -39,13 +40,13 @@ fn check_duplicates(view: &ShareFetchRequestView<'_>, version: i16) {
     assert_eq!(error.map(|error| error.kind), repeats_partition(view).then_some(EncodeErrorKind::DuplicatePartition));
 }
 
-/// Whether a partition follows itself. A topic without partitions does not separate the two.
-pub fn repeats_partition(request: &ShareFetchRequestView<'_>) -> bool {
-    let mut keys = Vec::new();
-    for topic in request.topics {
-        keys.extend(topic.partitions.iter().map(|partition| (topic.topic_id, partition.partition_index)));
-    }
-    keys.windows(2).any(|pair| pair[0] == pair[1])
+/// Whether the request lists a partition twice.
+fn repeats_partition(request: &ShareFetchRequestView<'_>) -> bool {
+    let mut seen = BTreeSet::new();
+    request
+        .topics
+        .iter()
+        .any(|topic| topic.partitions.iter().any(|partition| !seen.insert((topic.topic_id, partition.partition_index))))
 }
 
 fn check_acks<const N: usize>(mut input: Input<'_>) {

@@ -7,7 +7,7 @@ use super::request::{Reply, Request, code, each, require};
 use kafka_view::messages::share_acknowledge::{self, ShareAcknowledgeRequestView, ShareAcknowledgeResponse};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::{ErrorCode, Uuid};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// As long as Kafka's messages for a failed acknowledgement.
 const ERROR_MESSAGE: &str = "This acknowledgement failed, because its member does not hold all of these records now.";
@@ -197,9 +197,11 @@ impl Cluster {
         let session = self.continue_session(node, member, epoch)?;
 
         let mut results = AcknowledgeResults::new();
+        let mut named = BTreeSet::new();
         for (topic, partition) in
             view.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
         {
+            assert!(named.insert((topic.topic_id, partition.partition_index)), "a request names a partition twice");
             let at = self.find_by_id(topic.topic_id, partition.partition_index)?;
             if !self.share_sessions[session].partitions.contains(&at) {
                 self.share_sessions[session].partitions.push(at);
@@ -207,7 +209,7 @@ impl Cluster {
             if !partition.acknowledgement_batches.is_empty() {
                 assert_ne!(epoch, INITIAL_EPOCH, "the first request of a session must not acknowledge");
                 let result = self.acknowledge(request, member, at, partition.acknowledgement_batches, false);
-                assert_eq!(results.insert(at, code(&result)), None, "a request should name a partition once");
+                results.insert(at, code(&result));
             }
         }
         for topic in view.forgotten_topics_data {
@@ -243,8 +245,10 @@ impl Cluster {
                 return request.reply(&ShareAcknowledgeResponse { error_code, ..Default::default() });
             }
         };
+        let mut named = BTreeSet::new();
         let results = each(view.topics, |topic| {
             each(topic.partitions, |partition| {
+                assert!(named.insert((topic.topic_id, partition.partition_index)), "a request names a partition twice");
                 let result = self.find_by_id(topic.topic_id, partition.partition_index).and_then(|at| {
                     self.acknowledge(request, member, at, partition.acknowledgement_batches, view.is_renew_ack)
                 });
