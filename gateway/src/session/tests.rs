@@ -76,7 +76,8 @@ fn produce(acks: i16, topics: usize, len: usize) -> Vec<u8> {
     let records = vec![7; len];
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
     let topic = TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() };
-    request(&ProduceRequest { acks, topic_data: vec![topic; topics].as_slice().into(), ..Default::default() }, 9)
+    let topics = vec![topic; topics];
+    request(&kafka_view::UncheckedPartitions(&ProduceRequest { acks, ..ProduceRequest::new(&topics) }), 9)
 }
 
 #[tokio::test(start_paused = true)]

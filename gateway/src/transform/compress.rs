@@ -61,7 +61,8 @@ mod tests {
         let topics = [1, 2].map(|n| TopicProduceData { partition_data: partitions[..n].into(), ..Default::default() });
         let original = ProduceRequest { topic_data: (&topics).into(), ..Default::default() };
         let mut request_frame = Vec::new();
-        frame::append_request(&original, 9, 1, Some("c".into()), &mut request_frame).unwrap();
+        frame::append_request(&kafka_view::UncheckedPartitions(&original), 9, 1, Some("c".into()), &mut request_frame)
+            .unwrap();
         request_frame.extend(b"more");
 
         for codec in [Codec::Gzip, Codec::Lz4, Codec::Zstd] {

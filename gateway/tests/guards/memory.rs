@@ -99,6 +99,7 @@ fn a_refusal_takes_only_its_own_size_from_the_pool() {
         let partitions = vec![PartitionProduceData::default(); count];
         let topics = [TopicProduceData { partition_data: partitions.as_slice().into(), ..Default::default() }];
         let request = ProduceRequest { acks, topic_data: (&topics).into(), ..Default::default() };
+        let request = kafka_view::UncheckedPartitions(&request);
         assert_eq!(gateway.client().survives(&content_of(&request, 9)), survives, "{count}");
     }
     gateway.wait_for("exceeds the listener's memory: raise limits.memory");

@@ -64,7 +64,8 @@ fn earlier_requests_get_their_responses() {
 #[test]
 fn fields_after_streamed_records_are_checked() {
     let records = vec![7; 1_500_000];
-    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }; 2];
+    let partitions =
+        [0, 1].map(|index| PartitionProduceData { index, records: Some(records[..].into()), ..Default::default() });
     let topic = TopicProduceData { partition_data: (&partitions).into(), ..Default::default() };
     let classic = content_of(&ProduceRequest::new(&[topic]), 8);
     let flexible = content_of(&ProduceRequest::new(&[TopicProduceData { topic_id: TOPICS[0].1, ..topic }]), 13);

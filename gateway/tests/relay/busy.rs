@@ -121,7 +121,7 @@ fn produce<const N: usize>(names: [&str; N], len: usize) -> Vec<u8> {
     let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
     let topics = crate::relay::topics_with(names.map(|name| (name, Uuid::ZERO)), &partitions);
     let request = ProduceRequest { acks: 0, topic_data: (&topics).into(), ..Default::default() };
-    support::framed(&support::content_of(&request, VERSION))
+    support::framed(&support::content_of(&kafka_view::UncheckedPartitions(&request), VERSION))
 }
 
 /// A response with records of this length.

@@ -44,7 +44,7 @@ fn a_backlog_of_several_topics_passes_in_little_memory() {
     let topics = topics_with([("x", Uuid::ZERO), (&long, Uuid::ZERO), ("y", Uuid::ZERO)], &partitions);
     for (version, acks) in [(7, -1), (9, 0), (12, 1)] {
         let request = ProduceRequest { acks, topic_data: (&topics).into(), ..Default::default() };
-        assert!(client.survives(&content_of(&request, version)));
+        assert!(client.survives(&content_of(&kafka_view::UncheckedPartitions(&request), version)));
         let body = last_body(&broker, ApiKey::PRODUCE);
         let arrived = ProduceRequestView::decode(&body, version).unwrap().topic_data;
         let expected = ["x", &long, "y"].map(|name| format!("a.{name}"));
@@ -72,7 +72,8 @@ fn topic_ids_after_large_records_are_masked_unless_they_are_the_tenants() {
 
     // Without other unknown IDs, the second request on a connection needs no lookup. So the prepared answer is the request's.
     let (mut client, topics) = (gateway.client(), topics_with([("", own), ("", own)], &partitions));
-    client.call(&ProduceRequest { topic_data: (&topics).into(), ..request }, 13, |_| ());
+    let repeating = ProduceRequest { topic_data: (&topics).into(), ..request };
+    client.call(&kafka_view::UncheckedPartitions(&repeating), 13, |_| ());
     let answers = [own, mask(foreign)].map(|topic_id| TopicProduceResponse { topic_id, ..Default::default() });
     broker.answer_with(&ProduceResponse { responses: (&answers).into(), ..Default::default() }, 13);
     let topics = topics_with([("", own), ("", foreign)], &partitions);

@@ -33,7 +33,7 @@ fn a_listener_can_be_read_only() {
     let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
     let mut client = gateway.client();
     for _ in 0..2 {
-        client.call(&request, 13, |response| {
+        client.call(&kafka_view::UncheckedPartitions(&request), 13, |response| {
             let topic = response.responses.iter().next().unwrap();
             let errors: Vec<_> = topic.partition_responses.iter().map(|partition| partition.error_code).collect();
             assert_eq!((topic.topic_id, errors), (TOPICS[0].1, vec![ErrorCode::TOPIC_AUTHORIZATION_FAILED; 2]));

@@ -59,7 +59,7 @@ fn a_payload_is_cleared_before_it_arrives() {
     let partitions = [PartitionProduceData { records: Some([7; 10_000][..].into()), ..Default::default() }; 2];
     let topics = [TopicProduceData { partition_data: (&partitions).into(), ..Default::default() }; 2];
     let (request, mut frame) = (ProduceRequest { topic_data: (&topics).into(), ..Default::default() }, Vec::new());
-    frame::append_request(&request, 13, 1, None, &mut frame).unwrap();
+    frame::append_request(&kafka_view::UncheckedPartitions(&request), 13, 1, None, &mut frame).unwrap();
     let (len, payload) = (frame.len(), frame.iter().position(|byte| *byte == 7).unwrap());
     let mut check = RequestValidator::new(&frame[PREFIX..100], len, ALLOW).unwrap();
     assert_eq!(check.clear(&frame[..100], len), Ok(payload + 10_000));

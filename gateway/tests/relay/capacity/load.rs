@@ -94,7 +94,7 @@ pub fn produce(topics: usize, partitions: usize, batch: &[u8], version: i16) -> 
         TopicProduceData { name: "0".into(), topic_id: topic_id(0), partition_data, ..Default::default() };
         topics
     ];
-    frame(&ProduceRequest { acks: 1, topic_data: topics.as_slice().into(), ..Default::default() }, version)
+    frame(&kafka_view::UncheckedPartitions(&ProduceRequest { acks: 1, ..ProduceRequest::new(&topics) }), version)
 }
 
 pub fn fetch(topics: Range<usize>, version: i16) -> Vec<u8> {
