@@ -237,6 +237,7 @@ fn debug_of_all_other_types() {
         ArrayIter: view.topics.iter();
         Items: value.topics;
         EncodeWith: changing;
+        UncheckedPartitions: kafka_view::UncheckedPartitions(&value);
         TaggedField: tags[0];
         TaggedFields: TaggedFields::from(&tags);
         TaggedFieldsIter: TaggedFields::from(&tags).iter();
@@ -499,7 +500,7 @@ impl rewrite::Editor for Shows<'_> {
 fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
     const INTERNAL: [&str; 8] =
-        ["Search", "PreviousPartition", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
+        ["Search", "RepeatSearch", "Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
     /// Only a part of `Requests`, whose output leaves it out. Other crates cannot get at one.
     const OF_RELAYS: &str = "RequestObserver";
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
