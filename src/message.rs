@@ -8,7 +8,7 @@
 //! message! {
 //!     /// What the message is for.
 //!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker
-//!         [; topics METHOD] [; since METHOD] [; until METHOD] [; old_transactions METHOD] [; distinct FIELD by METHOD] {
+//!         [; topics METHOD] [; since METHOD] [; old_transactions METHOD] [; distinct FIELD by METHOD] {
 //!         /// What the field means.
 //!         KafkaName rust_name: TYPE [nullable[(VERSIONS)]] [@(VERSIONS)] [= DEFAULT]
 //!             [, RULE] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
