@@ -109,7 +109,7 @@ type Halt = window::Halt<ReadError>;
 /// - [`skip`](Self::skip) skips the rest of either field, [`skip_batch`](Self::skip_batch) the rest of a batch, and
 ///   [`skip_rest`](Self::skip_rest) the rest of the message, up to the next frame.
 ///
-/// Two kinds of records are an error in [`Next::Records`], unless you ask for them:
+/// Two kinds of records cause an error in [`Next::Records`], unless you ask for them:
 ///
 /// | records | error | what is skipped | to read them |
 /// |---|---|---|---|
@@ -154,8 +154,8 @@ enum Content {
 pub enum Next<'x, E> {
     /// A struct, or a part of a struct.
     Event(E),
-    /// An event of a records field. After an error, reading continues with the next record if only one was too large for the
-    /// window. Otherwise it continues with the end of the batch, or after the field if the start of the next batch is unknown.
+    /// An event of a records field. After a record that is too large for the window, reading continues with the next record. After
+    /// any other error, the rest of the batch is skipped, or the rest of the field if the start of the next batch is unknown.
     /// Error offsets count from the start of the field.
     Records(Result<BatchEvent<'x>, ReadError>),
     /// A piece of a bytes field.

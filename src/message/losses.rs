@@ -52,28 +52,28 @@ pub(crate) fn have_all_failed(contains: impl Fn(Search<'_>) -> bool) -> bool {
 
 /// Whether the topics list a partition twice. Kafka would ignore the records or acknowledgements of all but the last one.
 ///
-/// It compares topics by name if it gets a buffer, and otherwise by ID. Each pass clears the partition that it picks. If the topic's
-/// partitions ascend from there, it clears the rest of the entry too.
+/// It compares topics by name if it gets a buffer, and otherwise by ID. Each pass rules out a repeat of the partition that it picks.
+/// If the topic's partitions ascend from there, it does so for the rest of the entry too.
 ///
-/// `message_len` exceeds the number of partitions, so it only ends the search of a generated array that keeps growing.
+/// `message_len` limits the passes, so that a generated array that keeps growing cannot hang the search.
 #[inline(never)]
 pub(crate) fn repeats_partition<'a, T: Copy + From<V> + Write, V: Read<'a>>(
     topics: &Items<'a, T, V>,
     name: Option<&NameBuffer>,
     message_len: usize,
 ) -> bool {
-    let mut cleared_entries = 0;
-    let mut cleared_partitions = 0;
+    let mut checked_entries = 0;
+    let mut checked_partitions = 0;
     for _ in 0..message_len {
-        let search = RepeatSearch::new(cleared_entries, cleared_partitions, name);
+        let search = RepeatSearch::new(checked_entries, checked_partitions, name);
         if topics.contains(Search::Repeated(&search)) {
             return true;
         }
         if !search.is_ascending() {
-            cleared_partitions = cleared_partitions.wrapping_add(1);
+            checked_partitions = checked_partitions.wrapping_add(1);
         } else if search.has_other_topic() {
-            cleared_entries = search.entry().wrapping_add(1);
-            cleared_partitions = 0;
+            checked_entries = search.entry().wrapping_add(1);
+            checked_partitions = 0;
         } else {
             break;
         }

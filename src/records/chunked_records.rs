@@ -225,7 +225,7 @@ impl ChunkedRecords {
         };
     }
 
-    /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
+    /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable record or entry.
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(crate) fn next<'x>(
         &mut self,

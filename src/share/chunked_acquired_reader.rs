@@ -97,7 +97,7 @@ use core::ops::RangeInclusive;
 ///
 /// After a configuration error, do not restart automatically.
 ///
-/// A partition may be queued several times. Join its ranges, because Kafka ignores all but its last entry in a request.
+/// A partition may be queued several times. Join its ranges, because a request that lists a partition twice fails to encode.
 ///
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
 /// `N` unreadable batches or records, the rest of the partition may be released instead of confirmed.

@@ -50,8 +50,8 @@ pub enum Step<'x, const N: usize> {
     Report(ShareError),
     /// Send these acknowledgements. They are never empty, and the next step clears them.
     ///
-    /// A partition can have several such steps. If you collect them for one request, join their ranges, because Kafka silently
-    /// ignores all but the last entry of a partition.
+    /// A partition can have several such steps. If you collect them for one request, join their ranges, because a request that
+    /// lists a partition twice fails to encode.
     Send(&'x Acknowledgements<N>),
 }
 

@@ -36,7 +36,7 @@ use core::{fmt, marker::PhantomData};
 ///   twice or lose it. Act first, and then encode the results.
 /// - In a Produce, ShareFetch or ShareAcknowledge request, it also runs for the check for
 ///   [repeated partitions](crate::EncodeErrorKind::DuplicatePartition). One topic with ascending partitions adds one run to each
-///   pass of the encoder. Several such topics add one run each. Any other order adds up to one run for each partition, which takes
+///   pass of the encoder. Several such topics add one run each. Any other order adds up to one run for each partition. Both take
 ///   quadratic time.
 /// - It should yield the same elements each time. If it does not, you get either a well-formed message or
 ///   [`ElementsChanged`](crate::EncodeErrorKind::ElementsChanged).

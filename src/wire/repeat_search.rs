@@ -18,7 +18,7 @@ pub(crate) type NameBuffer = RefCell<heapless::Vec<u8, MAX_NAME_LEN>>;
 pub struct RepeatSearch<'s> {
     /// The number of entries so far.
     entries_seen: Cell<usize>,
-    /// The entries before this one are skipped. It moves on until it is the entry of the picked partition.
+    /// The first entry to search. Once a partition is picked, it is that partition's entry.
     entry: Cell<usize>,
     /// How many partitions come before the one to pick.
     partitions_to_skip: Cell<usize>,
@@ -28,7 +28,7 @@ pub struct RepeatSearch<'s> {
     topic_id: Cell<Uuid>,
     /// The index of the picked partition.
     picked: Cell<Option<i32>>,
-    /// The highest index of the topic, from the picked partition on. Until then, no index exceeds it.
+    /// The highest index of the topic, from the picked partition on. It is `i32::MAX` until a partition is picked.
     highest: Cell<i32>,
     is_ascending: Cell<bool>,
     has_other_topic: Cell<bool>,

@@ -3,7 +3,7 @@
 //! Everything is decompressed in two ways that must agree: into one buffer, and through windows of several sizes.
 
 use crate::support::boundaries::numbers;
-use crate::support::cases::one_of;
+use crate::support::cases::{is_thorough, one_of};
 use crate::support::content::{KINDS, content};
 use crate::support::rng::Rng;
 use crate::support::varints::varint;
@@ -136,9 +136,24 @@ fn ways() -> Vec<Way> {
     ways
 }
 
-/// Every second way, unless the tests are thorough. That leaves at least two for each codec.
+/// The ways that are closest to those of producers. Thorough tests take all, and so does the code for microcontrollers.
 fn some_ways() -> impl Iterator<Item = Way> {
-    ways().into_iter().step_by(one_of(2))
+    const USUAL: [&str; 8] = [
+        "gzip 1",
+        "gzip 6",
+        "snappy raw",
+        "snappy xerial 32768",
+        "lz4 independent 65536 false 0",
+        "lz4 linked 65536 true 0 size",
+        "zstd 1 false 0",
+        "zstd 3 true 0 size",
+    ];
+    let mut ways = ways();
+    if !is_thorough() && !kafka_view::IS_MICROCONTROLLER {
+        ways.retain(|way| USUAL.contains(&way.name.as_str()));
+        assert_eq!(ways.len(), USUAL.len());
+    }
+    ways.into_iter()
 }
 
 // The two ways to decompress.

@@ -24,7 +24,7 @@ pub trait Worker {
     /// Drops the staged records at the end of a partition.
     fn discard(&mut self);
     /// Keeps acknowledgements for the next request. A partition with many ranges has several sets, in ascending order. Join
-    /// them, because Kafka ignores all but the last entry of a partition.
+    /// them, because a request that lists a partition twice fails to encode.
     fn queue(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
     /// Notes a partition whose fetch or acknowledgements have failed, or a damaged batch, which is released.
     fn report(&mut self, partition: i32, error: ShareError);

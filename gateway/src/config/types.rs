@@ -260,7 +260,7 @@ impl Listener {
     /// Whether other machines can connect without a certificate, although `allow_anonymous` is not set.
     pub fn is_open_by_default(&self) -> bool {
         let has_mtls = self.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
-        // A balancer brings in clients from other machines, even over loopback. Only they need other hosts to be advertised.
+        // A balancer brings in clients from other machines, even over loopback. A listener advertises another host only for such clients.
         let advertises_loopback = is_loopback_host(&self.advertised_host()) && self.node_names().is_none();
         let is_local = is_loopback(self.listen.ip()) && !self.proxy_protocol && advertises_loopback;
         !is_local && !has_mtls && !self.allow_anonymous
