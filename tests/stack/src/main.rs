@@ -284,6 +284,8 @@ fn codecs(table: &mut Table) {
             batch[8..12].copy_from_slice(&size.to_be_bytes());
             batch[22] = codec.id();
             batch[60] = 9;
+            let crc = kafka_view::records::crc32c(&batch[21..]);
+            batch[17..21].copy_from_slice(&crc.to_be_bytes());
             let batch = Batches::new(&batch).next().unwrap().unwrap();
             table.measure(names[2], "", || {
                 let mut decompressor = Decompressor::new(&mut out, u64::MAX);
