@@ -1,3 +1,13 @@
+// On a poor link, each sender gets its whole backlog at once. A consumer reads batches of 16 KiB, and a share consumer accepts each
+// job at once. The clock stops at poorLimit, or when all records have arrived, or when a producer has given up on the rest.
+//
+// Like a modem with a large buffer, a link accepts any amount of data at once, and sends it at its rate in each direction. A tunnel
+// still delivers what a client wrote before it closed the connection. On a link whose rate drops, the clock starts after the drop.
+//
+// A row's fill is the stored bytes of the records that arrived for the first time, as a share of what the link could carry. The
+// results vary from run to run. Each break wastes the part of a request that has already crossed the link. It also ends a share
+// session, so the broker delivers the unacknowledged jobs again.
+
 package main
 
 import (
