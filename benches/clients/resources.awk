@@ -1,4 +1,7 @@
-# Copies the rates of `run`, and replaces its tables of CPU, memory and traffic with the range of their ratios.
+# Summarizes the results of `run`. It keeps only the worst row of the rates, because single rows are noisy, and replaces the tables of
+# CPU, memory and traffic with the range of their ratios.
+/^### / { is_rate = /records per second/ }
+is_rate && /^[|] `/ && !/worst: |error/ { next }
 /^### CPU/ { is_past_rates = 1 }
 !is_past_rates { print; next }
 /^### / { table = $2 }
