@@ -1,4 +1,4 @@
-//! The limits on what the command holds in memory. They are chosen for 1 GiB. The manual has a table of them.
+//! The limits on what the command holds in memory. They are chosen for 1 GiB. The manual names the main ones.
 
 use std::fmt;
 use std::io::{self, Write};
