@@ -1,3 +1,36 @@
+// The sweep looks for bugs in the client in random combinations of ordinary conditions, on real clusters. draw.go draws each
+// combination, which a Client and librdkafka both run. A seed fixes the conditions and the records, but not the timing. The clients
+// keep their defaults, except that librdkafka is idempotent, uses Java's partitioner and KIP-848, and allows large records.
+//
+// A draw has FAILED for one of these reasons:
+//
+//   - A stall: no record is finished for 25 s, or for 55 s under a quota. That time starts over when a connection breaks, and is
+//     30 s longer if a connection goes silent. The clock stops while a broker is down.
+//   - A crawl: the client exceeds the time limit, and librdkafka needs at most half of it. The limit is a minute, or two under a quota.
+//   - Unfinished offsets: 85 s after a member's last job, the brokers still lack a commit or an acknowledgement.
+//   - An unreadable record: a consumer reports Unreadable, or returns a wrong value.
+//   - A false outcome: the topic contradicts an outcome or its offset, or an outcome is Unknown although a resend was safe.
+//   - A loss: a valid record is missing, out of order, or refused. A producer may refuse the batch of a record from the future:
+//     consecutive records of one partition that include it, and fit in 1,000,000 bytes.
+//   - A duplicate: a record arrives twice. After a broken connection, a group may repeat jobs, and an outbox may repeat old records
+//     that it counts.
+//
+// A draw is REPORTED, and needs a repair or an explanation, in these cases:
+//
+//   - It exceeds the time limit.
+//   - It takes three times librdkafka's time, and at least 3 s more.
+//   - It takes twice librdkafka's bytes, and at least 20 KB more. Heartbeats do not count, because the clusters ask for one every second.
+//   - The outbox stores duplicates, even if its guarantees allow them.
+//   - A client finishes without the draw's event: no connection broke, or the bad record was not refused.
+//   - librdkafka fails, other than by stalling or running out of time.
+//
+// The sweep has these limits:
+//
+//   - Up to eight draws run at a time, and a busy machine can slow a broker down. Repeat a seed alone before you trust its time.
+//   - librdkafka runs through Python, and kafka-view is only lightly optimized, so neither reaches its peak rate.
+//   - If librdkafka does not finish, there is no comparison. That is usual after a silent connection, because its timeout is a minute.
+//   - A group has one member, which reads a backlog. The sweep does not check rebalances, and only share consumers read compacted topics.
+
 package main
 
 import (
