@@ -36,6 +36,7 @@ use crate::schema::api_notes;
 use crate::wire::Search;
 use crate::{Array, ArrayIter, BrokerError, ErrorScope, Items, Str, Uuid};
 
+// src/message.rs explains the grammar of these declarations.
 message! {
     /// Reads the committed offsets of consumer groups: of one up to version 7, of several since version 8 (KIP-709).
     request OffsetFetchRequest, OffsetFetchRequestView, OffsetFetchRequestEvent:
