@@ -101,7 +101,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             batches: TableStorage::filled(VACANT_BATCH_ROW),
             sequencers: TableStorage::filled(PartitionSequencer::NEW),
             topics: TableStorage::filled(TopicPartitionerState::NEW),
-            payloads: TableStorage::from_fn(|| ProducePayload::EMPTY),
+            payloads: TableStorage::filled(ProducePayload::EMPTY),
             host: HostOnly::new(|| ProducerHostStorage {
                 ready_queues: ReadyQueuesStorage::new(),
                 partial_responses: TableStorage::from_fn(|| None),
