@@ -37,6 +37,7 @@ keys! { GENERAL:
     MAX_IN_FLIGHT        "max.in.flight.requests.per.connection" "max.in.flight";
     COMPRESSION          "compression.type" "compression.codec";
     DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
+    PRODUCER_EXPIRY      "producer.id.expiration.ms";
     TRANSACTIONAL_ID     "transactional.id";
     PARTITIONER          "partitioner";
     PARTITIONER_CLASS    "partitioner.class";

@@ -264,6 +264,7 @@ impl Properties {
             &mut config.delivery_timeout_ms,
             PropertyPair::parse_optional_time_limit,
         )?;
+        pairs.parse_into(keys::PRODUCER_EXPIRY, &mut config.producer_expiry_ms, PropertyPair::parse_positive_u32)?;
         Ok(config)
     }
 

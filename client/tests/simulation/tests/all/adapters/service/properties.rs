@@ -239,7 +239,7 @@ fn both_spellings_give_the_same_settings() {
         topic.metadata.refresh.interval.ms=4\nrequest.required.acks=1\nqueue.buffering.max.ms=5.0\nmax.in.flight=1000000\n\
         compression.codec=lz4\nmessage.timeout.ms=7\nauto.offset.reset=largest\nfetch.wait.max.ms=8\nfetch.message.max.bytes=9";
     let common = "socket.connection.setup.timeout.ms=10\nallow.auto.create.topics=true\nbatch.size=11\ngroup.id=g\n\
-        isolation.level=read_committed\nfetch.min.bytes=12\nfetch.max.bytes=13";
+        isolation.level=read_committed\nfetch.min.bytes=12\nfetch.max.bytes=13\nproducer.id.expiration.ms=14";
     for lines in [java, librdkafka] {
         let properties = parse(&format!("{lines}\n{common}"));
         let (it, out, of) =
@@ -251,6 +251,7 @@ fn both_spellings_give_the_same_settings() {
             (out.delivery_timeout_ms, out.batch_size, format!("{:?}", out.compression)),
             (Some(7), 11, "Some(Lz4)".into())
         );
+        assert_eq!(out.producer_expiry_ms, 14);
         assert_eq!((of.group, of.reset, of.read_committed), (Some("g"), Reset::Latest, true));
         assert_eq!((of.max_wait_ms, of.max_partition_bytes, of.min_bytes, of.max_bytes), (8, Some(9), 12, 13));
         assert_eq!(properties.unsupported().next(), None);
