@@ -2,6 +2,7 @@
 //!
 //! `cargo run --release --example shared_rate -- localhost:9092 bench [RECORDS]`
 
+use kafka_view_client::Client;
 use kafka_view_client::adapters::{Producer, TokioNetwork};
 use kafka_view_client::owned::SharedProducer;
 use kafka_view_client::producer::{Memory, ProducerConfig};
@@ -28,7 +29,7 @@ async fn main() -> Result<()> {
     let mut ratios = Vec::new();
     for _ in 0..RUNS {
         let plain = plain_rate(&config, topic, records_per_task * TASKS).await?;
-        let shared = shared_rate(&config, topic, records_per_task).await?;
+        let shared = shared_rate(broker, topic, records_per_task).await?;
         println!("plain {plain:.0} records/s, shared {shared:.0} records/s");
         ratios.push(shared / plain);
     }
@@ -48,8 +49,8 @@ async fn plain_rate(config: &ProducerConfig<'_>, topic: &str, count: u32) -> Res
     Ok(f64::from(count) / start.elapsed().as_secs_f64())
 }
 
-async fn shared_rate(config: &ProducerConfig<'_>, topic: &str, records_per_task: u32) -> Result<f64> {
-    let producer = SharedProducer::connect(TokioNetwork::new()?, config, MEMORY_LEN).await?;
+async fn shared_rate(broker: &str, topic: &str, records_per_task: u32) -> Result<f64> {
+    let producer = Client::new(broker).memory(MEMORY_LEN).tokio().shared_producer().await?;
     let start = Instant::now();
     let tasks =
         Vec::from_iter((0..TASKS).map(|_| tokio::spawn(send(producer.clone(), topic.into(), records_per_task))));

@@ -380,6 +380,9 @@ pub enum Invalid {
     ///
     /// The code is the broker's, `UNSUPPORTED_VERSION` if it lacks the API, or `NONE` if its response is of no use.
     StartOffsetUnreadable(ErrorCode),
+    /// The producer was created before a `fork`, and belongs to the parent process.
+    #[cfg(feature = "std")]
+    Forked,
 }
 
 /// Ends the message of an error that keeps a share consumer from checking its group's start offset.
@@ -408,6 +411,8 @@ impl fmt::Display for Invalid {
             Invalid::Receipt => "the receipt is not for a single record",
             Invalid::NothingToDefer => "call defer once, right after receiving a record",
             Invalid::Closed => "the client is closed",
+            #[cfg(feature = "std")]
+            Invalid::Forked => "the producer belongs to the parent process; create a new one after the fork",
             Invalid::JobLimit => "the limit of concurrent jobs must not be 0",
             Invalid::Outbox => "an outbox needs an idempotent producer without delivery_timeout_ms",
             Invalid::Geometry => {

@@ -51,4 +51,4 @@ pub use record::Record;
 pub(crate) use retry::{MAX_REFUSED_PROBES, RetryHistory};
 pub use state::Producer;
 #[cfg(feature = "std")]
-pub(crate) use {delivery::FailureContext, outcome::GiveUpReason};
+pub(crate) use {config::DEFAULT_DELIVERY_TIMEOUT_MS, delivery::FailureContext, outcome::GiveUpReason};

@@ -46,6 +46,8 @@ impl Network for Replay<'_> {
         [0; 32] // there is no login
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, _socket: usize, _address: Address<'_>, _deadline: u64) -> Result<(), NetworkError> {
         Ok(())
     }

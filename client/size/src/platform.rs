@@ -54,6 +54,8 @@ impl Network for Device {
         unknown()
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
         io((socket, address, deadline))
     }

@@ -226,6 +226,8 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         core::mem::replace(&mut self.entropy, zerocopy::transmute!(words))
     }
 
+    fn prepare_connect(&mut self, _: &crate::Config<'_>) {}
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let entry = self.sockets.get_mut(socket).ok_or(NetworkError::Other)?;
         *entry = None;

@@ -7,9 +7,7 @@ mod report;
 pub(crate) use call::ProducerCall;
 #[cfg(feature = "tokio")]
 pub(crate) use call::SEND_RETRY_MS;
-pub(crate) use report::DeliveryReport;
-#[cfg(feature = "std")]
-pub(crate) use report::ThreadState;
+use report::DeliveryReport;
 
 use super::network::Network;
 use crate::error::Error;
@@ -23,12 +21,12 @@ use kafka_view::records::RecordBatch;
 /// It works only during its calls, so a record leaves sooner if you wait in [`run_for`](Self::run_for). Pauses between the calls
 /// count against no delivery timeout. [`flush`](Self::flush) before you drop it: queued records are dropped with it.
 ///
-/// Records that are not stored make a later call fail with [`ProduceError::Undelivered`]. To see each outcome, add a
-/// handler `H` with [`on_delivery`](Self::on_delivery).
+/// Records that are not stored make a later call fail with [`ProduceError::Undelivered`]: a flush, `run_for`, or a `send` to the
+/// topic that failed last. To see each outcome, add a handler `H` with [`on_delivery`](Self::on_delivery).
 pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)> {
     pub(crate) machine: producer::Producer<'m>,
     pub(crate) network: N,
-    report: DeliveryReport,
+    pub(crate) report: DeliveryReport,
     handler: Option<H>,
 }
 
@@ -67,11 +65,7 @@ impl<'m, N: Network> Producer<'m, N> {
 
     /// Passes every outcome to `handler`. After that, only [`flush`](Self::flush) reports undelivered records.
     pub fn on_delivery<H: FnMut(&mut Delivery<'_, '_>)>(self, handler: H) -> Producer<'m, N, H> {
-        self.with_handler(Some(handler))
-    }
-
-    pub(crate) fn with_handler<H>(self, handler: Option<H>) -> Producer<'m, N, H> {
-        Producer { machine: self.machine, network: self.network, report: self.report, handler }
+        Producer { machine: self.machine, network: self.network, report: self.report, handler: Some(handler) }
     }
 }
 
@@ -106,8 +100,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
-    /// retrying is unlikely to fix. The producer stays usable.
+    /// The record is invalid or can never fit, its topic is the latest whose records were not delivered, or the client has an
+    /// error that retrying is unlikely to fix. The producer stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
         self.call().send_record(record).await
     }
@@ -197,33 +191,9 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    pub(crate) fn call(&mut self) -> call::ProducerCall<'_, 'm, N, H> {
+    fn call(&mut self) -> call::ProducerCall<'_, 'm, N, H> {
         let Producer { machine, network, report, handler } = self;
-        call::ProducerCall { machine, network, report, handler }
-    }
-}
-
-#[cfg(feature = "std")]
-impl<'m, N> Producer<'m, N> {
-    /// Begins a call with a handler that is kept outside the producer, because it may not be `Send`.
-    pub(crate) fn call_with<'a, H>(&'a mut self, handler: &'a mut Option<H>) -> ProducerCall<'a, 'm, N, H> {
-        ProducerCall { machine: &mut self.machine, network: &mut self.network, report: &mut self.report, handler }
-    }
-}
-
-#[cfg(feature = "std")]
-impl<N, H> Producer<'_, N, H> {
-    pub(crate) fn report(&self) -> &DeliveryReport {
-        &self.report
-    }
-}
-
-#[cfg(feature = "std")]
-impl<'a, 'm, N: Network, H: FnMut(&mut Delivery<'_, '_>)> From<&'a mut Producer<'m, N, H>>
-    for ProducerCall<'a, 'm, N, H>
-{
-    fn from(producer: &'a mut Producer<'m, N, H>) -> Self {
-        producer.call()
+        call::ProducerCall { machine, network, report, handler, has_thread: false }
     }
 }
 

@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::vec::Vec;
 
 /// The IP addresses to which a network on a host may connect.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Reach {
     Anywhere,
     /// The client would send its password or token without TLS.

@@ -1,67 +1,116 @@
-//! A `StdNetwork` for a thread that must stay responsive: another thread can end its wait, and DNS lookups do not block it.
+//! The `StdNetwork` of a `Client`. Another thread can end its wait, and neither DNS lookups nor a connector need block it.
 
 use super::dial::ConnectDeadline;
 use super::host::{NetworkDiagnostics, insert_socket};
 use super::network::Network;
-use super::std_network::StdNetwork;
+use super::std_network::{StdNetwork, StdStream};
 use crate::address::Address;
 use crate::config::Config;
 use crate::error::NetworkError;
 use crate::time::Time;
+use core::any::Any;
 use core::fmt;
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::boxed::Box;
+use std::io::{self, Read, Write};
+use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
 use std::string::String;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::thread;
 use std::vec::{IntoIter, Vec};
-use std::{io, thread};
 
-/// Once it has been made responsive, it looks up each host name on a short-lived thread. Until the lookup has ended, its socket is
-/// not ready.
+/// Once it has been made responsive, it looks up each host name on a short-lived thread. It always calls a connector on such a
+/// thread. Until the thread has ended, its socket is not ready.
 pub(crate) struct ThreadedDnsNetwork {
-    inner: StdNetwork,
+    inner: StdNetwork<BoxedStream>,
     /// Without a waker, the network starts no threads, and lookups block.
     waker: Option<Arc<mio::Waker>>,
-    lookups: Vec<Option<DnsLookup>>,
+    open: Option<Arc<OpenTcp>>,
+    attempts: Vec<Option<ThreadedAttempt>>,
 }
 
-/// A connect that waits for its host's IP addresses.
-struct DnsLookup {
+/// The two closures of a blocking `Client`'s connector.
+#[derive(Clone)]
+pub(crate) struct StdConnector {
+    pub open: Arc<OpenTcp>,
+    pub wrap: Arc<WrapTcp>,
+}
+
+type OpenTcp = dyn Fn(&str, u16) -> io::Result<TcpStream> + Send + Sync;
+type WrapTcp = dyn Fn(&str, StdStream) -> io::Result<BoxedStream> + Send + Sync;
+
+/// A [`StdStream`], or the stream of a connector.
+pub(crate) type BoxedStream = Box<dyn AnyStream>;
+
+pub(crate) trait AnyStream: Read + Write + Send + Any {}
+
+impl<S: Read + Write + Send + Any> AnyStream for S {}
+
+/// A connect that waits for its thread.
+struct ThreadedAttempt {
     host: String,
     port: u16,
     deadline: ConnectDeadline,
-    result: Receiver<io::Result<IntoIter<SocketAddr>>>,
+    result: Receiver<AttemptResult>,
+}
+
+enum AttemptResult {
+    Resolved(io::Result<IntoIter<SocketAddr>>),
+    Opened(io::Result<TcpStream>),
 }
 
 impl ThreadedDnsNetwork {
-    pub fn new(inner: StdNetwork) -> Self {
-        ThreadedDnsNetwork { inner, waker: None, lookups: Vec::new() }
+    pub fn new(connector: Option<StdConnector>) -> io::Result<Self> {
+        let Some(StdConnector { open, wrap }) = connector else {
+            let reset_on_close = |stream: &BoxedStream| {
+                (&**stream as &dyn Any).downcast_ref().map(StdStream::reset_on_close);
+            };
+            let inner = StdNetwork::<BoxedStream>::plain(|tcp| Box::new(tcp), reset_on_close)?;
+            return Ok(ThreadedDnsNetwork { inner, waker: None, open: None, attempts: Vec::new() });
+        };
+        let inner = StdNetwork::with_streams(move |host, tcp| wrap(host, tcp))?;
+        let waker = Some(Arc::new(inner.new_waker()?));
+        Ok(ThreadedDnsNetwork { inner, waker, open: Some(open), attempts: Vec::new() })
     }
 
-    /// Moves the lookups to threads, and returns the waker that ends the current or the next `wait`. Call it only once.
+    #[cfg(feature = "rustls")]
+    pub fn with_tls(self, tls: Option<super::Tls>) -> Self {
+        ThreadedDnsNetwork { inner: self.inner.with_tls(tls), ..self }
+    }
+
+    /// Moves the lookups to threads, and returns the waker that ends the current or the next `wait`.
     pub fn make_responsive(&mut self) -> io::Result<Arc<mio::Waker>> {
-        let waker = Arc::new(self.inner.new_waker()?);
-        self.waker = Some(Arc::clone(&waker));
-        Ok(waker)
+        let waker = match self.waker.take() {
+            Some(waker) => waker,
+            None => Arc::new(self.inner.new_waker()?),
+        };
+        Ok(Arc::clone(self.waker.insert(waker)))
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
         self.inner.diagnostics()
     }
 
-    /// Returns whether a socket still waits for DNS. If its lookup has just ended, this starts to connect.
-    fn is_resolving(&mut self, socket: usize) -> Result<bool, NetworkError> {
-        let Some(Some(lookup)) = self.lookups.get(socket) else { return Ok(false) };
-        let Ok(resolved) = lookup.result.try_recv() else { return Ok(true) };
-        let address = Address { host: &lookup.host, port: lookup.port };
-        let result = self.inner.connect_resolved(socket, address, resolved, lookup.deadline.clone());
-        self.forget_lookup(socket);
+    /// Returns whether a socket still waits for its thread. If that thread has just ended, this continues to connect.
+    fn is_waiting(&mut self, socket: usize) -> Result<bool, NetworkError> {
+        let Some(Some(attempt)) = self.attempts.get(socket) else { return Ok(false) };
+        let address = Address { host: &attempt.host, port: attempt.port };
+        let deadline = || attempt.deadline.clone();
+        let result = match attempt.result.try_recv() {
+            Ok(AttemptResult::Resolved(resolved)) => self.inner.connect_resolved(socket, address, resolved, deadline()),
+            Ok(AttemptResult::Opened(opened)) => self.inner.adopt(socket, address, opened, deadline()),
+            Err(TryRecvError::Empty) => return Ok(true),
+            Err(TryRecvError::Disconnected) => {
+                self.inner.adopt(socket, address, Err(io::Error::other("the connector has panicked")), deadline())
+            }
+        };
+        self.forget_attempt(socket);
         result.map(|()| false)
     }
 
-    fn forget_lookup(&mut self, socket: usize) {
-        if let Some(lookup) = self.lookups.get_mut(socket) {
-            *lookup = None;
+    fn forget_attempt(&mut self, socket: usize) {
+        if let Some(attempt) = self.attempts.get_mut(socket) {
+            *attempt = None;
         }
     }
 }
@@ -82,60 +131,70 @@ impl Network for ThreadedDnsNetwork {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let is_name = address.host.parse::<IpAddr>().is_err();
-        let Some(waker) = self.waker.clone().filter(|_| is_name) else {
+        let may_block = self.open.is_some() || address.host.parse::<IpAddr>().is_err();
+        let Some(waker) = self.waker.clone().filter(|_| may_block) else {
             return self.inner.connect(socket, address, deadline_ms).await;
         };
         let deadline = self.inner.host().start_attempt(deadline_ms);
+        let open = self.open.clone();
+        if open.is_some() {
+            // A connector reports no steps, so a dead host cannot be told from a slow link, and must not get more time.
+            deadline.on_resolved();
+        }
         let (sender, result) = channel();
         let target = (String::from(address.host), address.port);
-        let spawned = thread::Builder::new().name("kafka-view-dns".into()).spawn(move || {
+        let spawned = thread::Builder::new().name("kafka-view-connect".into()).spawn(move || {
+            let result = match open {
+                Some(open) => AttemptResult::Opened(open(&target.0, target.1)),
+                None => AttemptResult::Resolved(target.to_socket_addrs()),
+            };
             // The connect may have timed out meanwhile.
-            if sender.send(target.to_socket_addrs()).is_ok() {
+            if sender.send(result).is_ok() {
                 let _ = waker.wake();
             }
         });
         if let Err(error) = spawned {
             return self.inner.connect_resolved(socket, address, Err(error), deadline);
         }
-        let lookup = DnsLookup { host: address.host.into(), port: address.port, deadline, result };
-        insert_socket(&mut self.lookups, socket, lookup);
+        let attempt = ThreadedAttempt { host: address.host.into(), port: address.port, deadline, result };
+        insert_socket(&mut self.attempts, socket, attempt);
         Ok(())
     }
 
     fn connect_deadline_ms(&mut self, socket: usize) -> Option<u64> {
-        match self.lookups.get(socket) {
-            Some(Some(lookup)) => Some(self.inner.host().expiry_of(&lookup.deadline)),
+        match self.attempts.get(socket) {
+            Some(Some(attempt)) => Some(self.inner.host().expiry_of(&attempt.deadline)),
             _ => self.inner.connect_deadline_ms(socket),
         }
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
-        if self.is_resolving(socket)? { Ok(0) } else { self.inner.write(socket, pieces, deadline_ms).await }
+        if self.is_waiting(socket)? { Ok(0) } else { self.inner.write(socket, pieces, deadline_ms).await }
     }
 
     fn has_keepalive(&self) -> bool {
-        self.inner.has_keepalive()
+        // The probes would reach only the near end of a tunnel.
+        self.open.is_none() && self.inner.has_keepalive()
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        if self.is_resolving(socket)? { Ok(0) } else { self.inner.read(socket, buffer).await }
+        if self.is_waiting(socket)? { Ok(0) } else { self.inner.read(socket, buffer).await }
     }
 
     fn close(&mut self, socket: usize) {
-        self.forget_lookup(socket);
+        self.forget_attempt(socket);
         self.inner.close(socket);
     }
 
     fn abort(&mut self, socket: usize) {
-        if let Some(lookup) = self.lookups.get_mut(socket).and_then(Option::take) {
-            lookup.deadline.on_timed_out();
+        if let Some(attempt) = self.attempts.get_mut(socket).and_then(Option::take) {
+            attempt.deadline.on_timed_out();
         }
         self.inner.abort(socket);
     }
 
     async fn disconnect(&mut self, socket: usize) {
-        self.forget_lookup(socket);
+        self.forget_attempt(socket);
         self.inner.disconnect(socket).await;
     }
 

@@ -262,6 +262,12 @@ impl<'m> Context<'m> {
         self.unreported_error.is_some() || self.are_tables_corrupt()
     }
 
+    /// The error that `take_error` would return.
+    #[cfg(feature = "std")]
+    pub fn unreported_error(&self) -> Option<Error> {
+        if self.are_tables_corrupt() { Some(Error::Internal) } else { self.unreported_error }
+    }
+
     /// Returns and clears the error for the application. A corrupt client keeps returning [`Error::Internal`].
     pub fn take_error(&mut self) -> Option<Error> {
         if self.are_tables_corrupt() { Some(Error::Internal) } else { self.unreported_error.take() }

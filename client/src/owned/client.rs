@@ -7,12 +7,12 @@ use super::error::{ErrorFacts, ErrorKind};
 use super::group::GroupConsumer;
 #[cfg(all(feature = "file", unix))]
 use super::outbox::Outbox;
-use super::pipeline::Pipeline;
+use super::pipeline::{Pipeline, PipelineSide};
 use super::producer::Producer;
 use super::runtime::Std;
 #[cfg(feature = "tokio")]
 use super::runtime::Tokio;
-use super::settings::{ApplySettings, BaseSettings, ClientSettings};
+use super::settings::{BaseSettings, ClientSettings};
 use super::share::ShareConsumer;
 #[cfg(feature = "tokio")]
 use super::shared::SharedProducer;
@@ -51,7 +51,7 @@ use std::sync::Arc;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// The clients block by default. After [`tokio`](Self::tokio), they are async, with the same methods:
+/// The clients block by default. After [`tokio`](Self::tokio), they are async:
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), kafka_view_client::ClientError> {
@@ -76,7 +76,7 @@ use std::sync::Arc;
 /// To start while the cluster is down, use [`lazy`](Self::lazy). An outbox always starts without the cluster.
 #[must_use]
 pub struct Client<N = Std> {
-    settings: ClientSettings,
+    pub(super) settings: ClientSettings,
     network: PhantomData<fn() -> N>,
 }
 
@@ -152,7 +152,7 @@ impl<N> Client<N> {
     /// Logs in with SASL, as in `Sasl::scram_sha_512(user, password)`. The credentials are copied.
     ///
     /// PLAIN and OAUTHBEARER send the password or token itself. Without [`tls`](Self::tls), they therefore work only on loopback,
-    /// unless you call [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
+    /// and not through a connector, unless you call [`allow_plaintext_secrets`](Self::allow_plaintext_secrets).
     ///
     /// Wrap a [`TokenSource`](crate::TokenSource) of your own in an `Arc`, so that it can be copied too.
     pub fn sasl(mut self, sasl: Sasl<'_>) -> Self {
@@ -278,39 +278,11 @@ impl<N> Client<N> {
 /// Generates the constructors that the blocking and the async form have in common.
 macro_rules! constructors {
     ($network:ident, $new_network:ident $(, $async:ident . $await:ident, $send:ident)?) => {
-        /// Creates a producer, and [checks the cluster](Client#mistakes-show-at-the-start).
-        pub $($async)? fn producer(&self) -> Result<Producer<$network>, ClientError> {
-            self.start_producer(None)$(.$await)?
-        }
-
-        /// Like `producer`, and passes the outcome of every batch to `handler`. Only `flush` then reports undelivered records.
-        /// The handler runs only inside your calls of the producer.
-        pub $($async)? fn producer_with_handler<H>(&self, handler: H) -> Result<Producer<$network, H>, ClientError>
-        where
-            H: FnMut(&mut Delivery<'_, '_>) $(+ $send)? + 'static,
-        {
-            self.start_producer(Some(handler))$(.$await)?
-        }
-
-        $($async)? fn start_producer<H>(&self, handler: Option<H>) -> Result<Producer<$network, H>, ClientError>
-        where
-            H: FnMut(&mut Delivery<'_, '_>) $(+ $send)? + 'static,
-        {
-            let settings = &self.settings;
-            let config = settings.producer_config()?;
-            let mut producer = Producer::<$network, H>::start(self.network(&config.client)?, &config, settings, handler)?;
-            if !settings.is_lazy {
-                producer.ready()$(.$await)??;
-            }
-            Ok(producer)
-        }
-
         /// Creates a consumer of the partitions that you assign to it, and [checks the cluster](Client#mistakes-show-at-the-start).
         pub $($async)? fn consumer(&self) -> Result<Consumer<$network>, ClientError> {
             let settings = &self.settings;
             let config = settings.consumer_config()?;
-            let mut consumer = Consumer::new(self.network(&config.client)?, &config, settings.memory_len)?;
-            consumer.apply_settings(settings);
+            let mut consumer = Consumer::new(settings.$new_network(&config.client)?, &config, settings)?;
             if !settings.is_lazy {
                 consumer.ready()$(.$await)??;
             }
@@ -322,8 +294,7 @@ macro_rules! constructors {
         pub $($async)? fn group_consumer(&self, group: &str, topics: &[&str]) -> Result<GroupConsumer<$network>, ClientError> {
             let settings = &self.settings;
             let config = settings.group_config(group, topics)?;
-            let mut member = GroupConsumer::new(self.network(&config.consumer.client)?, &config, settings.memory_len)?;
-            member.apply_settings(settings);
+            let mut member = GroupConsumer::new(settings.$new_network(&config.consumer.client)?, &config, settings)?;
             if !settings.is_lazy {
                 member.ready()$(.$await)??;
             }
@@ -349,8 +320,7 @@ macro_rules! constructors {
         {
             let settings = &self.settings;
             let config = settings.share_config(group, topics)?;
-            let mut member = ShareConsumer::with_handler(self.network(&config.client)?, &config, settings.memory_len, handler)?;
-            member.apply_settings(settings);
+            let mut member = ShareConsumer::new(settings.$new_network(&config.client)?, &config, settings, handler)?;
             if !settings.is_lazy {
                 member.ready()$(.$await)??;
             }
@@ -360,28 +330,44 @@ macro_rules! constructors {
         /// Creates a member of a consumer group together with a producer, to consume, transform and produce. It
         /// [checks the cluster](Client#mistakes-show-at-the-start), and joins the group.
         pub $($async)? fn pipeline(&self, group: &str, topics: &[&str]) -> Result<Pipeline<$network>, ClientError> {
+            self.pipeline_to(self, group, topics)$(.$await)?
+        }
+
+        /// Like `pipeline`, with a producer that has the cluster and the settings of `output`. It checks both clusters, unless one
+        /// of the two `Client`s is [lazy](Self::lazy).
+        pub $($async)? fn pipeline_to(&self, output: &Self, group: &str, topics: &[&str]) -> Result<Pipeline<$network>, ClientError> {
             let settings = &self.settings;
-            let input = settings.group_config(group, topics)?;
-            let output = settings.producer_config()?;
-            let input_network = self.network(&input.consumer.client)?;
-            let output_network = self.network(&output.client)?;
-            let mut pipeline = Pipeline::new(input_network, &input, output_network, &output, settings.memory_len)?;
-            pipeline.apply_settings(settings);
-            if !settings.is_lazy {
+            let config = settings.group_config(group, topics)?;
+            let consumer = PipelineSide { network: settings.$new_network(&config.consumer.client)?, config, settings };
+            let settings = &output.settings;
+            let config = settings.producer_config()?;
+            let producer = PipelineSide { network: settings.$new_network(&config.client)?, config, settings };
+            let mut pipeline = Pipeline::new(consumer, producer)?;
+            if !self.settings.is_lazy && !output.settings.is_lazy {
                 pipeline.ready()$(.$await)??;
             }
             Ok(pipeline)
-        }
-
-        fn network(&self, config: &Config<'_>) -> Result<$network, ClientError> {
-            self.settings.check_reach(config)?;
-            Ok($network(self.settings.$new_network()?))
         }
     };
 }
 
 /// Blocking clients. Each method fails if a setting is invalid, or if a check of the cluster fails.
 impl Client {
+    /// Creates a producer, and [checks the cluster](Client#mistakes-show-at-the-start). It starts a thread, which sends the records
+    /// in the background.
+    pub fn producer(&self) -> Result<Producer<Std>, ClientError> {
+        Producer::start(&self.settings, None)
+    }
+
+    /// Like `producer`, and passes the outcome of every batch to `handler`. Only `flush` then reports undelivered records.
+    /// The handler runs only inside your calls of the producer.
+    pub fn producer_with_handler<H>(&self, handler: H) -> Result<Producer<Std, H>, ClientError>
+    where
+        H: FnMut(&mut Delivery<'_, '_>) + 'static,
+    {
+        Producer::start(&self.settings, Some(handler))
+    }
+
     constructors!(Std, std_network);
 
     /// Opens an outbox, and creates its file if that is missing. It does not contact the cluster; call `ready` for that.
@@ -403,7 +389,7 @@ impl Client<Tokio> {
     /// Creates a producer that any number of tasks can share, and [checks the cluster](Client#mistakes-show-at-the-start). It
     /// spawns a task, which sends the records in the background.
     pub async fn shared_producer(&self) -> Result<SharedProducer<Tokio>, ClientError> {
-        let producer = SharedProducer::with_settings(&self.settings)?;
+        let producer = SharedProducer::start(&self.settings)?;
         if !self.settings.is_lazy {
             producer.ready().await?;
         }

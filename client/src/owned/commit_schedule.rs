@@ -6,39 +6,19 @@ use crate::adapters::{GroupConsumer, Network, Producer};
 use crate::error::Error;
 use crate::group::{ConsumeError, Event};
 use crate::producer::ProduceError;
-use core::fmt;
 
 /// Why a call to a [`Pipeline`](super::Pipeline) failed.
-#[derive(Clone, Copy, Debug, PartialEq)]
-#[non_exhaustive]
-pub enum PipelineError {
+#[derive(Clone, Copy)]
+pub(super) enum PipelineError {
     /// The consumer failed. The pipeline stays usable.
     Consume(ConsumeError),
-    /// The producer failed. After [`ProduceError::Undelivered`], the pipeline commits nothing more, and keeps returning that
-    /// error. Close the pipeline then. The next owner of its partitions gets the uncommitted inputs again.
+    /// The producer failed. After [`ProduceError::Undelivered`], the pipeline commits nothing more.
     Produce(ProduceError),
 }
-
-impl fmt::Display for PipelineError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            PipelineError::Consume(error) => write!(f, "input: {error}"),
-            PipelineError::Produce(error) => write!(f, "output: {error}"),
-        }
-    }
-}
-
-impl core::error::Error for PipelineError {}
 
 impl From<ConsumeError> for PipelineError {
     fn from(error: ConsumeError) -> Self {
         PipelineError::Consume(error)
-    }
-}
-
-impl From<ProduceError> for PipelineError {
-    fn from(error: ProduceError) -> Self {
-        PipelineError::Produce(error)
     }
 }
 

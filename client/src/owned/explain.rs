@@ -4,6 +4,8 @@ use super::error::{ClientError, ErrorFacts, ErrorKind};
 use crate::adapters::NetworkDiagnostics;
 use crate::cluster::ClusterClient;
 use crate::consumer::ConsumeError;
+#[cfg(feature = "tokio")]
+use crate::group::ServeError;
 
 /// A client that knows the circumstances of its errors.
 pub(super) trait Explain {
@@ -18,6 +20,18 @@ pub(super) fn explain<'m>(
     network: &NetworkDiagnostics<'_>,
 ) -> ClientError {
     ClientError::new(kind, ErrorFacts::collect(kind, None, client, network))
+}
+
+/// Explains the error that has ended a member's `serve`.
+#[cfg(feature = "tokio")]
+pub(super) fn explain_serve_error(member: &impl Explain, error: ServeError) -> ClientError {
+    match error {
+        ServeError::Consume(error) => member.explain(error),
+        ServeError::Job { topic, partition, offset, error } => {
+            let facts = ErrorFacts { topic: Some(topic), source: Some(error.into()), ..ErrorFacts::default() };
+            ClientError::new(ErrorKind::Job { partition, offset }, facts)
+        }
+    }
 }
 
 /// The explanation of the error that a consumer returns next, if one is waiting.

@@ -105,7 +105,7 @@ impl FailureReports {
 
     fn error_for(&self, counts: FailureCounts) -> Option<ProduceError> {
         let cause = self.latest_cause.filter(|_| counts != FailureCounts::default())?;
-        Some(ProduceError::Undelivered { refused: counts.refused, unknown: counts.unknown, cause })
+        Some(ProduceError::undelivered(counts.refused, counts.unknown, cause))
     }
 }
 
@@ -166,7 +166,7 @@ mod tests {
                     }
                 }
                 *first = is_reported.len();
-                let expected = ProduceError::Undelivered { refused, unknown: 0, cause: Error::TimedOut };
+                let expected = ProduceError::undelivered(refused, 0, Error::TimedOut);
                 let report = reports.report(*handle, reports.start_of(*handle), scope);
                 assert_eq!(report.err(), (refused > 0).then_some(expected), "seed {seed}");
             }

@@ -137,12 +137,12 @@ impl Drop for MonitorFeed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::adapters::{Blocking, Network};
+    use crate::adapters::{Network, block_on};
     use crate::address::Address;
     use crate::error::NetworkError;
     use crate::group::{GroupConfig, GroupConsumer, Memory};
     use crate::machine::Machine;
-    use crate::owned::{self, runtime::HostNetwork};
+    use crate::owned::{self, Client, runtime::HostNetwork};
     use crate::share::ShareConfig;
     use crate::time::Time;
     use std::cell::OnceCell;
@@ -166,6 +166,8 @@ mod tests {
         fn entropy(&mut self) -> [u8; 32] {
             [0; 32]
         }
+
+        fn prepare_connect(&mut self, _: &crate::Config<'_>) {}
 
         async fn connect(&mut self, _: usize, _: Address<'_>, _: u64) -> Result<(), NetworkError> {
             Ok(())
@@ -196,8 +198,6 @@ mod tests {
         }
     }
 
-    impl Blocking for IdleNetwork {}
-
     impl HostNetwork for IdleNetwork {
         const IS_BLOCKING: bool = true;
 
@@ -219,9 +219,9 @@ mod tests {
             config.consumer.client.request_timeout_ms = TIMEOUT_MS;
             let network = IdleNetwork { session_timeout_ms, ..IdleNetwork::default() };
             let monitor = Rc::clone(&network.monitor);
-            let mut member = owned::GroupConsumer::new(network, &config, 4 << 20).unwrap();
+            let mut member = owned::GroupConsumer::new(network, &config, &Client::new("").settings).unwrap();
             monitor.set(member.monitor()).unwrap();
-            assert!(member.recv_timeout(IDLE_TIME).unwrap().is_none());
+            assert!(member.with(|client| block_on(client.recv_timeout(IDLE_TIME)).unwrap().is_none()));
         }
     }
 
@@ -233,9 +233,9 @@ mod tests {
         // Kafka's default for `share.session.timeout.ms`.
         let network = IdleNetwork { session_timeout_ms: 45_000, ..IdleNetwork::default() };
         let monitor = Rc::clone(&network.monitor);
-        let mut worker = owned::ShareConsumer::new(network, &config, 4 << 20).unwrap();
+        let mut worker = owned::ShareConsumer::new(network, &config, &Client::new("").settings, |_| ()).unwrap();
         monitor.set(worker.monitor()).unwrap();
-        assert!(worker.recv_timeout(IDLE_TIME).unwrap().is_none());
+        assert!(worker.with(|client| block_on(client.recv_timeout(IDLE_TIME)).unwrap().is_none()));
     }
 
     #[test]

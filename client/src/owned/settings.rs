@@ -3,11 +3,14 @@
 //! A configuration starts from the defaults or the properties. The builder's plain settings come next, and its closures last.
 
 use super::error::{ClientError, ErrorFacts};
+use super::runtime::Std;
+#[cfg(feature = "tokio")]
+use super::{connector::TokioConnector, runtime::BoxedAsyncStream, runtime::Tokio};
 #[cfg(feature = "rustls")]
 use crate::adapters::Tls;
+use crate::adapters::{Reach, StdConnector, ThreadedDnsNetwork};
 #[cfg(feature = "tokio")]
-use crate::adapters::TokioNetwork;
-use crate::adapters::{Reach, StdNetwork, ThreadedDnsNetwork};
+use crate::adapters::{TokioNetwork, dial::reset_on_close};
 use crate::address::Address;
 use crate::cluster::{ClusterClient, is_legal_topic_name};
 use crate::config::Config;
@@ -21,6 +24,7 @@ use crate::producer::ProducerConfig;
 use crate::properties::Properties;
 use crate::sasl::OwnedSasl;
 use crate::share::ShareConfig;
+use std::io;
 use std::string::String;
 use std::sync::Arc;
 use std::vec::Vec;
@@ -49,6 +53,9 @@ pub(super) struct ClientSettings {
     pub sasl: Option<Result<Arc<OwnedSasl>, Invalid>>,
     #[cfg(feature = "rustls")]
     pub tls: Option<Tls>,
+    pub std_connector: Option<StdConnector>,
+    #[cfg(feature = "tokio")]
+    pub tokio_connector: Option<TokioConnector>,
     pub offset_group: Option<String>,
     pub memory_len: usize,
     pub memory_limit: usize,
@@ -65,12 +72,6 @@ pub(super) struct ClientSettings {
     pub outbox_len: u64,
     #[cfg(all(feature = "file", unix))]
     pub on_refusal: Option<RefusalHandler>,
-}
-
-/// An owned client that a `Client` can create.
-pub(super) trait ApplySettings {
-    /// Gives a new client the settings that are not part of its configuration.
-    fn apply_settings(&mut self, settings: &ClientSettings);
 }
 
 /// What every configuration starts from.
@@ -90,6 +91,9 @@ impl ClientSettings {
             sasl: None,
             #[cfg(feature = "rustls")]
             tls: None,
+            std_connector: None,
+            #[cfg(feature = "tokio")]
+            tokio_connector: None,
             offset_group: None,
             memory_len: DEFAULT_MEMORY_LEN,
             memory_limit: DEFAULT_MEMORY_LIMIT,
@@ -109,32 +113,63 @@ impl ClientSettings {
         }
     }
 
-    pub fn std_network(&self) -> Result<ThreadedDnsNetwork, ClientError> {
-        let network = StdNetwork::new()?;
+    pub fn std_network(&self, config: &Config<'_>) -> Result<Std, ClientError> {
+        self.check_connection(
+            config,
+            self.std_connector.is_some(),
+            "an outbox needs a blocking connector, set before `Client::tokio`",
+        )?;
+        let network = ThreadedDnsNetwork::new(self.std_connector.clone())?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(ThreadedDnsNetwork::new(network))
+        Ok(Std(network))
     }
 
     #[cfg(feature = "tokio")]
-    pub fn tokio_network(&self) -> Result<TokioNetwork, ClientError> {
-        let network = TokioNetwork::new()?;
+    pub fn tokio_network(&self, config: &Config<'_>) -> Result<Tokio, ClientError> {
+        self.check_connection(
+            config,
+            self.tokio_connector.is_some(),
+            "an async client needs an async connector, set after `Client::tokio`",
+        )?;
+        let network = match self.tokio_connector.clone() {
+            Some(connect) => TokioNetwork::with_connector(move |host, port| connect(host, port))?,
+            None => {
+                let reset = |stream: &BoxedAsyncStream| {
+                    (&**stream as &dyn core::any::Any).downcast_ref::<tokio::net::TcpStream>().map(reset_on_close);
+                };
+                TokioNetwork::<BoxedAsyncStream>::plain(|tcp| std::boxed::Box::new(tcp), reset)?
+            }
+        };
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(network)
+        Ok(Tokio(network))
     }
 
-    /// Fails if the network would refuse to connect to a bootstrap server, so that an outbox or a lazy client shows the mistake at
-    /// its start too.
-    pub fn check_reach(&self, config: &Config<'_>) -> Result<(), ClientError> {
+    /// Fails if a network would bypass the connector, or would refuse to connect to a bootstrap server. So an outbox or a lazy client
+    /// shows the mistake at its start too.
+    fn check_connection(&self, config: &Config<'_>, uses_connector: bool, remedy: &str) -> Result<(), ClientError> {
+        if self.has_connector() && !uses_connector {
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, remedy).into());
+        }
         let reach = Reach::of(config, self.has_tls());
-        match Address::parse_list(config.bootstrap).flatten().find(|server| !reach.includes_host(server.host)) {
+        // Through a connector, even a loopback address can lead anywhere.
+        let is_within_reach = |host| if uses_connector { reach == Reach::Anywhere } else { reach.includes_host(host) };
+        match Address::parse_list(config.bootstrap).flatten().find(|server| !is_within_reach(server.host)) {
             Some(server) => {
                 let facts = ErrorFacts::of_bootstrap_server(server);
                 Err(ClientError::new(Error::from(NetworkError::PlaintextLogin).into(), facts))
             }
             None => Ok(()),
         }
+    }
+
+    fn has_connector(&self) -> bool {
+        #[cfg(feature = "tokio")]
+        if self.tokio_connector.is_some() {
+            return true;
+        }
+        self.std_connector.is_some()
     }
 
     fn has_tls(&self) -> bool {

@@ -1,20 +1,17 @@
 //! The background task of a shared producer. It alternates between I/O under the lock and waiting without the lock.
 
 use super::reply::lock;
+use super::runtime::Tokio;
 use super::shared_state::SharedProducerState;
-use crate::adapters::{Network, TokioNetwork};
+use crate::adapters::Network;
 use core::future::poll_fn;
 use core::task::Poll;
 use std::sync::{Arc, Mutex};
-use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Runs the producer until it is closed and every record has its outcome.
 ///
 /// The `wait` of a `TokioNetwork` returns whenever the task is woken, so a sender can interrupt the wait with the task's waker.
-pub(super) fn producer_task<S: AsyncRead + AsyncWrite + Unpin>(
-    state: Arc<Mutex<SharedProducerState>>,
-    mut network: TokioNetwork<S>,
-) -> impl Future<Output = ()> {
+pub(super) fn producer_task(state: Arc<Mutex<SharedProducerState>>, mut network: Tokio) -> impl Future<Output = ()> {
     // The guard is created outside the future, so that its `Drop` runs even if the task is dropped before its first poll.
     let guard = FailPendingRecordsOnDrop(state);
     async move {

@@ -16,6 +16,9 @@ pub(super) const TOPIC_OVERHEAD: usize = 8;
 /// An upper bound for the bytes of each partition in such a message, without its records.
 pub(super) const PARTITION_OVERHEAD: usize = 40;
 
+/// The default of Java's `delivery.timeout.ms`.
+pub(crate) const DEFAULT_DELIVERY_TIMEOUT_MS: u32 = 120_000;
+
 /// Azure Event Hubs recommends this limit, and closes the connection above 1,046,528 bytes.
 const DEFAULT_MAX_REQUEST_SIZE: usize = 1_000_000;
 
@@ -76,7 +79,7 @@ impl<'a> ProducerConfig<'a> {
             max_request_size: None,
             max_in_flight: MAX_IN_FLIGHT,
             compression: None,
-            delivery_timeout_ms: Some(120_000),
+            delivery_timeout_ms: Some(DEFAULT_DELIVERY_TIMEOUT_MS),
             producer_expiry_ms: 86_400_000,
             log_append_time: false,
         }

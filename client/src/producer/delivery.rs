@@ -45,7 +45,7 @@ impl StoredBatchCopy {
 
 /// What the explanation of a failed delivery needs after the delivery is dropped.
 #[cfg(feature = "std")]
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct FailureContext {
     pub topic: heapless::String<{ crate::cluster::MAX_TOPIC_NAME_LEN }>,
     pub partition: Option<i32>,

@@ -61,7 +61,39 @@ pub enum ProduceError {
         unknown: usize,
         /// The error of the first of these records. With a shared producer, it is the error of the last.
         cause: Error,
+        /// Whether the error has ended a `send`. That call's own record was not queued, and is in neither count.
+        has_ended_send: bool,
     },
+}
+
+impl ProduceError {
+    pub(crate) fn undelivered(refused: usize, unknown: usize, cause: Error) -> Self {
+        ProduceError::Undelivered { refused, unknown, cause, has_ended_send: false }
+    }
+
+    /// Adds records to the totals, unless they were stored.
+    pub(crate) fn count(totals: &mut Option<Self>, outcome: Outcome, records: usize) {
+        let (Outcome::Refused(cause) | Outcome::Unknown(cause)) = outcome else { return };
+        if let ProduceError::Undelivered { refused, unknown, .. } = totals.get_or_insert(Self::undelivered(0, 0, cause))
+        {
+            let count = if matches!(outcome, Outcome::Refused(_)) { refused } else { unknown };
+            *count = count.saturating_add(records);
+        }
+    }
+
+    /// The same error, as the result of a `send`.
+    pub(crate) fn ending_send(mut self) -> Self {
+        if let ProduceError::Undelivered { has_ended_send, .. } = &mut self {
+            *has_ended_send = true;
+        }
+        self
+    }
+
+    /// What the message has to say first.
+    pub(crate) fn preface(self) -> &'static str {
+        let has_ended_send = matches!(self, ProduceError::Undelivered { has_ended_send: true, .. });
+        if has_ended_send { "this record was not queued, because of earlier ones: " } else { "" }
+    }
 }
 
 impl From<Error> for ProduceError {
@@ -74,7 +106,8 @@ impl fmt::Display for ProduceError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ProduceError::Client(error) => error.fmt(f),
-            ProduceError::Undelivered { refused, unknown, cause } => {
+            ProduceError::Undelivered { refused, unknown, cause, .. } => {
+                f.write_str(self.preface())?;
                 write!(f, "records were not confirmed ({refused} refused, {unknown} unknown): {cause}")
             }
         }

@@ -317,6 +317,16 @@ impl<'m> Producer<'m> {
         }
     }
 
+    /// Describes the next delivery if it has failed, and leaves it in its queue.
+    #[cfg(feature = "std")]
+    pub(crate) fn peek_failed_delivery(&mut self) -> Option<(super::ProduceError, super::FailureContext)> {
+        // Its drop would free the batch.
+        let delivery = core::mem::ManuallyDrop::new(self.delivery()?);
+        let mut error = None;
+        super::ProduceError::count(&mut error, delivery.outcome(), delivery.count());
+        Some((error?, delivery.failure_context()))
+    }
+
     /// The number of accepted records whose delivery has not been taken.
     #[cfg(feature = "std")]
     pub(crate) fn queued_record_count(&self) -> usize {

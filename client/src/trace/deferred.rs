@@ -32,9 +32,16 @@ pub(crate) fn has_pending() -> bool {
     PENDING.with_borrow(|pending| !pending.is_empty())
 }
 
+/// Keeps `write` for the next `write_pending`.
+pub(crate) fn defer(write: impl FnOnce() + 'static) {
+    PENDING.with_borrow_mut(|pending| pending.push(Box::new(write)));
+}
+
 /// Passes this thread's deferred records to the logger, which may block.
 pub(crate) fn write_pending() {
-    PENDING.take().into_iter().for_each(|write| write());
+    while has_pending() {
+        PENDING.take().into_iter().for_each(|write| write());
+    }
 }
 
 #[cfg(feature = "log")]
@@ -43,8 +50,7 @@ pub(crate) fn write_or_defer(level: log::Level, origin: &'static Origin, message
         return write(level, origin, message);
     }
     let message = std::fmt::format(message);
-    let record = Box::new(move || write(level, origin, format_args!("{message}")));
-    PENDING.with_borrow_mut(|pending| pending.push(record));
+    defer(move || write(level, origin, format_args!("{message}")));
 }
 
 #[cfg(feature = "log")]

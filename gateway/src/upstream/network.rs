@@ -153,6 +153,10 @@ impl adapters::Network for Network {
         self.inner.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &kafka_view_client::Config<'_>) {
+        self.inner.prepare_connect(config);
+    }
+
     async fn connect(
         &mut self,
         socket: usize,

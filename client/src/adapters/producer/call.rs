@@ -4,8 +4,6 @@
 //! fn` costs flash.
 
 use super::report::DeliveryReport;
-#[cfg(feature = "std")]
-use super::report::ThreadState;
 use crate::adapters::driver::{CallPhase, disconnect_sockets, drive_with_io_limits, hard_limit_for_deadline};
 use crate::adapters::network::Network;
 use crate::cluster::ConnectingTimeout;
@@ -30,6 +28,8 @@ pub(crate) struct ProducerCall<'a, 'm, N, H> {
     pub network: &'a mut N,
     pub report: &'a mut DeliveryReport,
     pub handler: &'a mut Option<H>,
+    /// Whether a thread drives the producer between the calls.
+    pub has_thread: bool,
 }
 
 /// What a call waits for.
@@ -37,6 +37,8 @@ pub(crate) struct ProducerCall<'a, 'm, N, H> {
 enum ProducerWaitCondition {
     /// A broker has answered a Metadata request.
     Metadata,
+    /// Nothing. The call only does the I/O that is due.
+    Step,
     /// A batch has left its queue, which may have made room for a record.
     Room,
     /// Every record has its outcome, or waits for a backoff or for its lingering to end.
@@ -83,24 +85,29 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     ) -> impl Future<Output = Result<(), ProduceError>> {
         let mut record = Record::new(topic, value);
         record.key = key;
-        self.send_with_backpressure(move |machine, now| machine.send_within(MemoryAndLink, &record, now))
+        self.send_with_backpressure(topic, move |machine, now| machine.send_within(MemoryAndLink, &record, now))
     }
 
     pub fn send_record(&mut self, record: &Record<'_>) -> impl Future<Output = Result<(), ProduceError>> {
-        self.send_with_backpressure(|machine, now| machine.send_within(MemoryAndLink, record, now))
+        self.send_with_backpressure(record.topic, |machine, now| machine.send_within(MemoryAndLink, record, now))
     }
 
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            let is_queued =
-                !self.machine.is_step_due(now) && self.machine.send_within(MemoryAndLink, &record, now).is_ok();
-            if !is_queued {
+            if !self.queue_without_io(&record, now) {
                 self.send_record(&record).await?;
                 now = self.network.now();
             }
         }
         Ok(())
+    }
+
+    /// Queues a record if `send_record` would do nothing else. Returns whether it has.
+    #[inline]
+    pub fn queue_without_io(&mut self, record: &Record<'_>, now: Time) -> bool {
+        let has_other_work = self.machine.is_step_due(now) || self.is_failure_due(record.topic);
+        !has_other_work && self.machine.send_within(MemoryAndLink, record, now).is_ok()
     }
 
     pub fn send_batch(
@@ -110,7 +117,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         batch: RecordBatch<'_>,
         id: u32,
     ) -> impl Future<Output = Result<(), ProduceError>> {
-        self.send_with_backpressure(move |machine, now| {
+        self.send_with_backpressure(topic, move |machine, now| {
             machine.send_batch_within(MemoryAndLink, topic, partition, batch, id, now)
         })
     }
@@ -133,10 +140,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
 
     pub fn disconnect(&mut self) -> impl Future<Output = ()> {
         self.machine.disconnect();
-        #[cfg(feature = "std")]
-        if self.has_thread() {
-            self.report.thread = ThreadState::Resting;
-        }
         disconnect_sockets(self.network, self.machine)
     }
 
@@ -151,6 +154,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     /// All waiting comes before the record is accepted, so a canceled call has never queued its record.
     async fn send_with_backpressure(
         &mut self,
+        topic: &str,
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
     ) -> Result<(), ProduceError> {
         let mut now = self.network.now();
@@ -160,6 +164,11 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
                 self.drive_until(condition, deadline).await?;
                 now = self.network.now();
             }
+            if self.is_failure_due(topic) {
+                if let Some(error) = self.report.take_undelivered() {
+                    return Err(error.ending_send());
+                }
+            }
             match send(self.machine, now) {
                 Err(Error::Full) => wait = Some((ProducerWaitCondition::Room, now.uptime() + SEND_RETRY_MS)),
                 result => return Ok(result?),
@@ -167,27 +176,25 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         }
     }
 
+    /// Whether a `send` to this topic has to return the failures of earlier records. A failing topic thus costs the other topics
+    /// no record.
+    fn is_failure_due(&self, topic: &str) -> bool {
+        self.report.is_latest_failed_topic(topic) && self.handler.is_none()
+    }
+
     /// What `send` waits for if a step is due, and until when. It only waits after a pause in which nothing could be sent.
     fn wait_before_send(&self, now: Time) -> (ProducerWaitCondition, u64) {
         let pause_ms = u32::try_from(self.machine.pause_before_call(now)).unwrap_or(u32::MAX);
-        if pause_ms == 0 || self.machine.is_empty() || self.has_thread() {
-            return (ProducerWaitCondition::Deadline, 0);
+        if pause_ms == 0 || self.machine.is_empty() || self.has_thread {
+            return (ProducerWaitCondition::Step, 0);
         }
         let catch_up_ms = (pause_ms / CATCH_UP_DIVISOR).min(MAX_CATCH_UP_MS);
         (ProducerWaitCondition::CaughtUp, now.uptime() + u64::from(catch_up_ms))
     }
 
-    /// Whether a thread drives the producer between the calls.
-    fn has_thread(&self) -> bool {
-        #[cfg(feature = "std")]
-        return self.report.thread != ThreadState::Absent;
-        #[cfg(not(feature = "std"))]
-        false
-    }
-
     /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
     async fn drive_until(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
-        let ProducerCall { machine, network, report, handler } = self;
+        let ProducerCall { machine, network, report, handler, .. } = self;
         let now = network.now();
         machine.close_interrupted_connections(now);
         // Catching up belongs to the pause, because it may wait for a connection that the pause has killed.
@@ -204,14 +211,14 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
                 ProducerWaitCondition::Room => machine.dequeued_batch_count() != dequeued,
                 ProducerWaitCondition::CaughtUp => machine.has_caught_up(),
                 ProducerWaitCondition::Empty => machine.is_empty(),
-                ProducerWaitCondition::Deadline => false,
+                ProducerWaitCondition::Step | ProducerWaitCondition::Deadline => false,
             };
             let reports_undelivered = match condition {
                 ProducerWaitCondition::Metadata => false,
+                // `send` decides by its topic.
+                ProducerWaitCondition::Step | ProducerWaitCondition::Room | ProducerWaitCondition::CaughtUp => false,
                 ProducerWaitCondition::Empty => is_reached,
-                ProducerWaitCondition::Room | ProducerWaitCondition::CaughtUp | ProducerWaitCondition::Deadline => {
-                    handler.is_none()
-                }
+                ProducerWaitCondition::Deadline => handler.is_none(),
             };
             if reports_undelivered {
                 if let Some(error) = report.take_undelivered() {
@@ -230,17 +237,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         };
         let result =
             drive_with_io_limits(wait.network, wait.machine, deadline, CallPhase::First, hard_limit, check).await;
-        #[cfg(feature = "std")]
-        if is_flush {
-            report.on_flush_ended(wait.machine);
-        }
         result.unwrap_or(Ok(()))
-    }
-}
-
-#[cfg(feature = "std")]
-impl<'a, 'm, N, H> From<&'a mut ProducerCall<'_, 'm, N, H>> for ProducerCall<'a, 'm, N, H> {
-    fn from(call: &'a mut ProducerCall<'_, 'm, N, H>) -> Self {
-        ProducerCall { machine: call.machine, network: call.network, report: call.report, handler: call.handler }
     }
 }

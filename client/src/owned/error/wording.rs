@@ -71,6 +71,9 @@ pub(super) fn quotes_source(kind: ErrorKind, facts: &ErrorFacts) -> bool {
 
 /// Says what has become of the records, and ends with a colon. Writes nothing if the error is not about records.
 fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts) -> fmt::Result {
+    if let ErrorKind::Produce(error) = kind {
+        f.write_str(error.preface())?;
+    }
     match kind {
         ErrorKind::Produce(ProduceError::Undelivered { refused, unknown, .. }) => match (refused, unknown) {
             (1, 0) => f.write_str("1 record was not stored")?,

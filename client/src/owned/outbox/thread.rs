@@ -41,7 +41,7 @@ impl OutboxThread {
         path: &Path,
         is_blocking: bool,
     ) -> Result<(Self, PendingReply<()>), ClientError> {
-        let mut network = settings.std_network()?;
+        let mut network = settings.std_network(&settings.outbox_config()?.producer.client)?.0;
         let waker = network.make_responsive()?;
         let (commands, inbox) = channel();
         let report = OutboxReport { status: Status::default(), reported_at: Instant::now(), failure: None };
@@ -153,7 +153,6 @@ fn open_and_run(
     commands: &Receiver<OutboxCommand>,
 ) -> Result<(Reply<()>, Result<(), ClientError>), ClientError> {
     let config = settings.outbox_config()?;
-    settings.check_reach(&config.producer.client)?;
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
     let sink = match &settings.on_refusal {

@@ -70,6 +70,8 @@ impl<S: Surroundings> Network for AdapterNetwork<S> {
         self.surroundings.world().entropy()
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
         let world = &mut *self.surroundings.world();
         world.network.connect(&world.cluster, socket, address)

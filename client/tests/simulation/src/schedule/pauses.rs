@@ -1,7 +1,7 @@
 //! Programs that pause between their calls of a producer, in its blocking, async and heap-free forms.
 //!
 //! A healthy broker gets every accepted record, and gets it without a flush. An outage costs no record while the program pauses, and
-//! a program that does not pause learns of the outage.
+//! a program that does not pause learns of the outage. A topic that refuses its records costs the others none.
 
 mod form;
 mod interruptions;
@@ -9,7 +9,7 @@ mod interruptions;
 use super::setting;
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, HOUR};
+use crate::model::{DAY, HOUR, Topic};
 use crate::world::World;
 use crate::writer::{self, id_of};
 use form::Form;
@@ -68,6 +68,7 @@ pub fn run(world: &mut World) {
         pause_through_outage,
         stay_busy_in_outage,
         freeze_in_outage,
+        carry_on_beside_a_failing_topic,
     ]);
 
     let shared = Rc::new(RefCell::new(std::mem::replace(world, World::new(0, 1))));
@@ -152,6 +153,31 @@ fn stay_busy_in_outage(program: &mut Program<'_>) {
         assert!(program.now() <= deadline, "a busy program does not learn of the outage");
         program.pause(gap_ms);
     }
+}
+
+/// The program also sends to a topic that refuses every record, and ignores the errors.
+fn carry_on_beside_a_failing_topic(program: &mut Program<'_>) {
+    event!("failing neighbor", "");
+    program.world.borrow_mut().cluster.create(Topic { max_message_bytes: 10, ..Topic::new("audit", 1) });
+    let healthy_topic = program.world.borrow().cluster.partitions[0].topic.name;
+    let mut unreported = 0;
+    for id in 0..MAX_RECORDS / 2 {
+        match program.producer.send(&Record::new("audit", b"refused")) {
+            Ok(()) => unreported += 1,
+            Err(ProduceError::Undelivered { refused, unknown: 0, has_ended_send: true, .. }) => unreported -= refused,
+            Err(error) => panic!("the failing topic has an unexpected error: {error}"),
+        }
+        program.pause(program.choose(&[0, 20, 700, 5000]));
+        let result = program.producer.send(&Record::new(healthy_topic, &writer::value(id, 20)).partition(0));
+        result.expect("a failing topic has cost its neighbor a record");
+        program.accepted.push(Accepted { due_at: program.now(), long_pauses: 0 });
+    }
+    if unreported > 0 {
+        let flushed = program.producer.flush();
+        let is_complete = matches!(flushed, Err(ProduceError::Undelivered { refused, .. }) if refused == unreported);
+        assert!(is_complete, "{unreported} refusals are unreported, but the flush returns {flushed:?}");
+    }
+    program.flush_and_check();
 }
 
 impl Program<'_> {

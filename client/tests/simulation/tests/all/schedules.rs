@@ -41,12 +41,13 @@ fn pausing_producer() {
         events.extend(tally.into_keys());
     }
     for event in [
-        "owned form",
+        "heap form",
         "async form",
         "heap-free form",
         "pauses in an outage",
         "busy in an outage",
         "frozen in an outage",
+        "failing neighbor",
     ] {
         assert!(events.contains(&event), "no schedule has the event '{event}'");
     }

@@ -6,7 +6,7 @@ use crate::choose::Choose;
 use crate::world::World;
 use kafka_view_client::adapters::{self, block_on};
 use kafka_view_client::producer::{Memory, ProduceError, ProducerConfig, Record};
-use kafka_view_client::{Error, blocking, owned};
+use kafka_view_client::{Error, blocking};
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
@@ -47,10 +47,10 @@ pub fn with_any(
         cancel_at: Rc::clone(&cancel_at),
         next_freeze_ms: Rc::clone(next_freeze_ms),
     });
-    let name = world.borrow_mut().rng.choose(&["owned form", "async form", "heap-free form"]);
+    let name = world.borrow_mut().rng.choose(&["heap form", "async form", "heap-free form"]);
     event!(name, "{config:?}");
     match name {
-        "owned form" => script(&mut owned::Producer::new(network, config, MEMORY_LEN).unwrap()),
+        "heap form" => script(&mut blocking::Producer::new(network, config, &mut Memory::on_heap(MEMORY_LEN)).unwrap()),
         "async form" => {
             let mut memory = Memory::<_, 4, 6, 2, 3, BATCHES>::new(vec![0; MEMORY_LEN]);
             let producer = adapters::Producer::new(network, config, &mut memory).unwrap();
@@ -63,30 +63,23 @@ pub fn with_any(
     }
 }
 
-macro_rules! blocking_form {
-    ($producer:ty) => {
-        impl Form for $producer {
-            fn send(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-                self.send_record(record)
-            }
+impl Form for blocking::Producer<'_, AdapterNetwork<Interruptions>> {
+    fn send(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
+        self.send_record(record)
+    }
 
-            fn try_send(&mut self, record: &Record<'_>) -> Result<(), Error> {
-                <$producer>::try_send(self, record)
-            }
+    fn try_send(&mut self, record: &Record<'_>) -> Result<(), Error> {
+        Self::try_send(self, record)
+    }
 
-            fn run_for(&mut self, ms: u64) -> Result<(), ProduceError> {
-                <$producer>::run_for(self, Duration::from_millis(ms))
-            }
+    fn run_for(&mut self, ms: u64) -> Result<(), ProduceError> {
+        Self::run_for(self, Duration::from_millis(ms))
+    }
 
-            fn flush(&mut self) -> Result<(), ProduceError> {
-                <$producer>::flush(self)
-            }
-        }
-    };
+    fn flush(&mut self) -> Result<(), ProduceError> {
+        Self::flush(self)
+    }
 }
-
-blocking_form!(owned::Producer<AdapterNetwork<Interruptions>>);
-blocking_form!(blocking::Producer<'_, AdapterNetwork<Interruptions>>);
 
 impl Form for AsyncForm<'_> {
     fn send(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {

@@ -9,7 +9,6 @@ use std::rc::Rc;
 /// A call of the client that is still waiting at this time is stuck.
 const END_OF_TIME_MS: u64 = u64::MAX >> 2;
 
-/// The fields are in `Rc`s, because an owned producer needs a network without a lifetime.
 pub struct Interruptions {
     pub world: Rc<RefCell<World>>,
     /// The time from which `wait` stays pending, so that the program can cancel its call.

@@ -39,6 +39,10 @@ impl Network for Nat<'_> {
         self.wire.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &kafka_view_client::Config<'_>) {
+        self.wire.prepare_connect(config);
+    }
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         self.has_dropped.set(false);
         self.wire.connect(socket, address, deadline_ms).await

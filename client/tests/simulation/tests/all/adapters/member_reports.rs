@@ -6,10 +6,10 @@ use client_simulation::model::{Fault, Topic};
 use client_simulation::{Incident, World, writer::Writer};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::consumer::ConsumerConfig;
-use kafka_view_client::group::{ConsumeError, Event, GroupConfig, Start};
-use kafka_view_client::owned::{Consumer, GroupConsumer, ShareConsumer};
-use kafka_view_client::share::ShareConfig;
+use kafka_view_client::blocking::{Consumer, GroupConsumer, ShareConsumer};
+use kafka_view_client::consumer::{self, ConsumerConfig};
+use kafka_view_client::group::{ConsumeError, Event, GroupConfig, Memory, Start};
+use kafka_view_client::share::{self, ShareConfig};
 use kafka_view_client::{Error, Invalid};
 use std::cell::RefCell;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const LEN: usize = 4 << 20;
 const WAIT: Duration = Duration::from_secs(15);
 const HEARTBEAT: ApiKey = ApiKey::CONSUMER_GROUP_HEARTBEAT;
 
-type Member = GroupConsumer<Wire<'static>>;
+type Member = GroupConsumer<'static, Wire<'static>>;
 
 /// One broker, and partitions with 5 records each.
 fn world(partitions: usize) -> &'static RefCell<World> {
@@ -32,8 +32,8 @@ fn config() -> GroupConfig<'static> {
     GroupConfig::new("broker-0", "group", &[TOPIC])
 }
 
-fn member(world: &'static RefCell<World>, config: GroupConfig<'_>) -> Member {
-    GroupConsumer::new(Wire::new(world), &config, LEN).unwrap()
+fn member(world: &'static RefCell<World>, config: GroupConfig<'static>) -> Member {
+    GroupConsumer::new(Wire::new(world), Box::leak(Box::new(config)), Box::leak(Memory::on_heap(LEN))).unwrap()
 }
 
 /// Runs `job` for the offset of each record, until there is none, or an error.
@@ -109,7 +109,7 @@ fn sessions_that_an_outage_ends_are_not_blamed_on_the_job() {
         let outage = [Fault::Error(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS); 70];
         world.borrow_mut().cluster.faults.script(HEARTBEAT, outage);
         member.run_for(Duration::from_secs(46)).unwrap();
-        assert_eq!(member.with_ref(|member| member.machine().member_epoch()), 0);
+        assert_eq!(member.machine().member_epoch(), 0);
     }
 }
 
@@ -135,7 +135,7 @@ fn committing_an_offset_between_lost_events_reports_the_loss() {
 fn a_paused_partition_has_no_lag_until_it_is_resumed() {
     let world = world(1);
     let mut member = member(world, config());
-    let lag = |member: &Member| member.with_ref(|member| member.machine().partitions().next().unwrap().lag());
+    let lag = |member: &Member| member.machine().partitions().next().unwrap().lag();
     work(&mut member, |_, _| ()).unwrap();
     assert_eq!(lag(&member), Some(0));
     member.pause(TOPIC, 0).unwrap();
@@ -150,30 +150,32 @@ fn a_paused_partition_has_no_lag_until_it_is_resumed() {
 #[test]
 fn the_end_of_a_paused_partition_can_be_looked_up() {
     let world = world(1);
-    let mut consumer = Consumer::new(Wire::new(world), &ConsumerConfig::new("broker-0"), LEN).unwrap();
+    let config = ConsumerConfig::new("broker-0");
+    let mut memory = consumer::Memory::on_heap(LEN);
+    let mut consumer = Consumer::new(Wire::new(world), &config, &mut memory).unwrap();
     consumer.assign(TOPIC, 0, Start::Earliest).unwrap();
     consumer.recv().unwrap();
     consumer.pause(TOPIC, 0).unwrap();
     Writer::new(Codec::None).write(&mut world.borrow_mut(), 0, 7);
-    assert_eq!(consumer.with_ref(|consumer| consumer.machine().partitions().next().unwrap().end), None);
-    assert_eq!(consumer.offsets().unwrap()[0].end, Some(12));
+    assert_eq!(consumer.machine().partitions().next().unwrap().end, None);
+    assert_eq!(consumer.offsets().unwrap().next().unwrap().end, Some(12));
 }
 
 #[test]
 fn a_refused_heartbeat_has_the_coordinators_explanation() {
-    let long_name = "x".repeat(2000);
+    let long_name = "x".repeat(2000).leak();
     let limit = if kafka_view::IS_MICROCONTROLLER { 80 } else { 1024 };
-    for assignor in ["sticky", &long_name] {
+    for assignor in ["sticky", long_name] {
         let mut config = config();
         config.assignor = Some(assignor);
         config.consumer.client.request_buffer_len = 4096;
         config.consumer.window_len = 4096;
         let mut member = member(world(1), config);
-        assert_eq!(member.error_message(), None);
+        assert_eq!(member.machine().error_message(), None);
         assert_eq!(member.ready(), Err(Error::Broker(HEARTBEAT, ErrorCode::UNSUPPORTED_ASSIGNOR)));
         let mut expected = format!("ServerAssignor {assignor} is not supported. Supported assignors: uniform, range.");
         expected.truncate(limit);
-        assert_eq!(member.error_message().unwrap().to_string(), expected);
+        assert_eq!(member.machine().error_message().unwrap().to_string(), expected);
     }
 }
 
@@ -181,8 +183,12 @@ fn a_refused_heartbeat_has_the_coordinators_explanation() {
 fn a_refused_share_heartbeat_has_the_coordinators_explanation() {
     let (world, api, code) = (world(1), ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::GROUP_MAX_SIZE_REACHED);
     world.borrow_mut().cluster.faults.script(api, [Fault::Error(code)]);
-    let mut worker =
-        ShareConsumer::new(Wire::new(world), &ShareConfig::new("broker-0", "jobs", &[TOPIC]), LEN).unwrap();
+    let config = ShareConfig::new("broker-0", "jobs", &[TOPIC]);
+    let mut memory = share::Memory::on_heap(LEN);
+    let mut worker = ShareConsumer::new(Wire::new(world), &config, &mut memory).unwrap();
     assert_eq!(worker.recv().err(), Some(Error::Broker(api, code).into()));
-    assert_eq!(worker.error_message().unwrap().to_string(), "The share group has reached its maximum capacity.");
+    assert_eq!(
+        worker.machine().error_message().unwrap().to_string(),
+        "The share group has reached its maximum capacity."
+    );
 }

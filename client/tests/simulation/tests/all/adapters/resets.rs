@@ -1,6 +1,8 @@
 //! Programs that exit at the first error, and are restarted, when the log lacks their group's offset.
 
 use super::TOPIC;
+use super::service::deadline::Deadline;
+use super::threaded_model::ThreadedModel;
 use super::wire::Wire;
 use client_simulation::model::{Fault, Topic};
 use client_simulation::{Incident, World, writer::Writer};
@@ -9,9 +11,8 @@ use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::blocking::{Consumer, GroupConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig};
-use kafka_view_client::group::{ConsumeError, GroupConfig, Memory, Reset, Start};
-use kafka_view_client::owned::{Pipeline, PipelineError};
-use kafka_view_client::producer::ProducerConfig;
+use kafka_view_client::group::{self, ConsumeError, GroupConfig, Memory, Reset, Start};
+use kafka_view_client::owned::ErrorKind;
 use std::cell::RefCell;
 use std::time::Duration;
 
@@ -67,13 +68,31 @@ fn start(world: &'static RefCell<World>, program: Program, reset: Reset) -> Resu
             Ok(consumer.recv_timeout(WAIT)?.map(|record| record.offset))
         }
         Program::Pipeline => {
-            let output = ProducerConfig::new("broker-0");
-            let mut pipeline = Pipeline::new(Wire::new(world), &config, Wire::new(world), &output, 4 << 20)?;
-            match pipeline.recv_timeout(WAIT) {
-                Ok(input) => Ok(input.map(|(record, _)| record.offset)),
-                Err(PipelineError::Consume(error)) => Err(error),
-                Err(error) => panic!("{error}"),
-            }
+            let model = ThreadedModel::new(world.replace(World::new(0, 1)));
+            let result = start_pipeline(&model, reset);
+            std::mem::swap(&mut *world.borrow_mut(), &mut *model.settled_world());
+            result
+        }
+    }
+}
+
+/// A pipeline runs on the host's clock, so the wait for a record ends once the pipeline has reached the end of each partition.
+fn start_pipeline(model: &ThreadedModel, reset: Reset) -> Result<Option<i64>, ConsumeError> {
+    let client = model.client().configure_consumer(move |config| config.reset = reset);
+    let mut pipeline = client.pipeline("group", &[TOPIC]).unwrap();
+    let partition_count = model.world().cluster.partitions.len();
+    let deadline = Deadline::start();
+    loop {
+        match pipeline.recv_timeout(Duration::from_millis(20)).map_err(|error| error.kind()) {
+            Ok(Some((record, _))) => return Ok(Some(record.offset)),
+            Ok(None) => deadline.check(),
+            Err(ErrorKind::Consume(error)) => return Err(error),
+            Err(kind) => panic!("{kind:?}"),
+        }
+        let count_finished =
+            |member: &group::GroupConsumer<'_>| member.partitions().filter(|it| it.lag() == Some(0)).count();
+        if pipeline.consumer().with_ref(|member| count_finished(member.machine())) == partition_count {
+            return Ok(None);
         }
     }
 }

@@ -4,14 +4,18 @@
 mod allocator;
 mod builder;
 mod busy_select;
-mod deadline;
+mod connectors;
+pub(super) mod deadline;
 mod departure;
 mod dropped_producer;
+#[cfg(unix)]
+mod forked;
 mod handles;
 mod interrupted_writes;
 #[cfg(not(kafka_view_small))]
 mod large_records;
 mod mistakes;
+mod own_process;
 mod owned;
 mod owned_outbox;
 mod partition_count;
@@ -27,4 +31,5 @@ mod slow_links;
 mod tcp_broker;
 mod tls;
 mod tokens;
+mod unheard;
 mod waiting_senders;

@@ -37,6 +37,8 @@ impl Network for Wire<'_> {
         [1; 32]
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
         let node = self.world.borrow().cluster.node_at(address.host, address.port).ok_or(NetworkError::Refused)?;
         self.sockets.insert(socket, (Connection::new(socket, node, 0), VecDeque::new(), 0));

@@ -9,13 +9,12 @@ use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest}
 use kafka_view::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
-use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::cluster::Target;
 use kafka_view_client::consumer::Start;
-use kafka_view_client::owned::{Consumer, Pipeline, PipelineError, ShareConsumer, SharedProducer};
+use kafka_view_client::owned::{ErrorKind, Pipeline, Std, Tokio};
 use kafka_view_client::producer::{ProduceError, Record};
 use kafka_view_client::share::{AcknowledgeType, Acquired};
-use kafka_view_client::{Client, Error, OwnedRecord, Properties};
+use kafka_view_client::{Client, OwnedRecord, Properties};
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::io::Write;
@@ -23,7 +22,6 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-const LEN: usize = 4 << 20;
 const PATIENCE: Duration = Duration::from_millis(PATIENCE_MS);
 
 /// Outputs leave only when the pipeline flushes.
@@ -43,20 +41,23 @@ fn filled(name: &'static str, count: u32) -> &'static str {
     topic
 }
 
-fn blocking_pipeline(properties: &Properties, input: &str) -> Pipeline<StdNetwork> {
-    Pipeline::new(tcp(), &properties.group(&[input]).unwrap(), tcp(), &properties.producer().unwrap(), LEN).unwrap()
+fn client(properties: &Properties) -> Client {
+    Client::from_properties(properties.clone()).unwrap().lazy()
 }
 
-fn tokio_pipeline(properties: &Properties, input: &str) -> Pipeline<TokioNetwork> {
-    let network = || properties.tokio_network().unwrap();
-    Pipeline::new(network(), &properties.group(&[input]).unwrap(), network(), &properties.producer().unwrap(), LEN)
-        .unwrap()
+/// A pipeline in a group that is named after its input.
+fn blocking_pipeline(properties: &Properties, input: &str) -> Pipeline<Std> {
+    client(properties).pipeline(input, &[input]).unwrap()
+}
+
+async fn tokio_pipeline(properties: Properties, input: &str) -> Pipeline<Tokio> {
+    client(&properties).tokio().pipeline(input, &[input]).await.unwrap()
 }
 
 /// The sorted numbers in a topic: those that `group` has committed, or all.
 fn numbers(topic: &str, group: Option<&str>) -> Vec<u32> {
     let properties = properties(group.unwrap_or_default());
-    let mut consumer = Consumer::new(tcp(), &properties.consumer().unwrap(), LEN).unwrap();
+    let mut consumer = client(&properties).consumer().unwrap();
     consumer.assign_all(topic, Start::Earliest).unwrap();
     let mut ends = [0; 3];
     for it in consumer.offsets().unwrap() {
@@ -117,10 +118,9 @@ async fn a_shared_producer_logs_in_over_tls_from_properties() {
          sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\r\n\
          username='{USER}' password='{PASSWORD}';\r\n"
     ));
-    let connect =
-        async |it: Properties| SharedProducer::connect(it.tokio_network().unwrap(), &it.producer().unwrap(), LEN).await;
+    let connect = async |it: Properties| Client::from_properties(it).unwrap().tokio().shared_producer().await;
     let error = connect(properties.clone().unwrap().without("ssl.ca.location")).await.unwrap_err().to_string();
-    assert!(error.starts_with("TLS failed") && error.contains("unknown authority"), "{error}");
+    assert!(error.starts_with("TLS with") && error.contains("unknown authority"), "{error}");
     let producer = connect(properties.unwrap()).await.unwrap();
     for number in (0..50_000).map(|number| number.to_string()) {
         producer.send(topic, Some(number.as_bytes()), number.as_bytes()).await.unwrap();
@@ -152,13 +152,15 @@ fn a_pipeline_commits_neither_a_refused_output_nor_an_unfinished_input() {
     let mut pipeline = blocking_pipeline(&properties(input), input);
     let finished = [(); 3].map(|()| number(pipeline.recv().unwrap().0.value));
     pipeline.recv().unwrap();
-    assert_eq!([pipeline.close(), pipeline.close()], [Ok(()); 2]);
+    pipeline.close().unwrap();
+    pipeline.close().unwrap();
 
     let mut pipeline = blocking_pipeline(&properties(input), input);
     pipeline.recv().unwrap().1.send(output, None, &[0; 300]).unwrap();
     let error = pipeline.commit().unwrap_err();
-    assert!(matches!(error, PipelineError::Produce(ProduceError::Undelivered { refused: 1, .. })), "{error}");
-    assert_eq!([pipeline.recv().err(), pipeline.commit().err(), pipeline.close().err()], [Some(error); 3]);
+    assert!(matches!(error.kind(), ErrorKind::Produce(ProduceError::Undelivered { refused: 1, .. })), "{error}");
+    let later = [pipeline.recv().unwrap_err(), pipeline.commit().unwrap_err(), pipeline.close().unwrap_err()];
+    assert_eq!(later.map(|error| error.kind()), [error.kind(); 3]);
     assert_eq!((numbers(input, Some(input)), members(input)), (Vec::from_iter(BTreeSet::from(finished)), vec![]));
 }
 
@@ -166,7 +168,7 @@ fn a_pipeline_commits_neither_a_refused_output_nor_an_unfinished_input() {
 #[ignore = "needs Kafka 4: tests/kafka/run client"]
 async fn a_pipeline_repeats_an_input_whose_output_was_canceled() {
     let (input, output) = (filled("canceled-in", 30), create(Topic::new("canceled-out", 3)));
-    let (mut pipeline, mut sent, mut canceled) = (tokio_pipeline(&properties(input), input), 0, 0);
+    let (mut pipeline, mut sent, mut canceled) = (tokio_pipeline(properties(input), input).await, 0, 0);
     while sent < 30 {
         let (record, to) = pipeline.recv_timeout(PATIENCE).await.unwrap().unwrap();
         std::thread::sleep(Duration::from_millis(3)); // the producer is due for a round, and yields in it
@@ -186,8 +188,7 @@ async fn a_pipeline_repeats_an_input_whose_output_was_canceled() {
 fn a_pipeline_goes_on_after_one_of_its_topics_is_deleted() {
     let (topics, properties) = ([filled("deleted-in", 30), create(Topic::new("kept-in", 3))], properties("deleted-in"));
     let properties = properties.with("auto.commit.interval.ms", "3600000");
-    let (input, output) = (properties.group(&topics).unwrap(), properties.producer().unwrap());
-    let mut pipeline = Pipeline::new(tcp(), &input, tcp(), &output, LEN).unwrap();
+    let mut pipeline = client(&properties).pipeline("deleted-in", &topics).unwrap();
     (0..30).for_each(|_| _ = pipeline.recv().unwrap());
     let deleted = [DeleteTopicState { name: Some(topics[0].into()), ..Default::default() }];
     let request = DeleteTopicsRequest { topics: (&deleted).into(), timeout_ms: 30_000, ..Default::default() };
@@ -212,8 +213,9 @@ async fn a_pipeline_hands_over_its_partitions_with_their_outputs_stored() {
     let (properties, taken) =
         (properties(input).with("auto.commit.interval.ms", "3600000"), Arc::new(Mutex::new([0; 2])));
     let member = |index: usize| {
-        let (mut pipeline, taken) = (tokio_pipeline(&properties, input), Arc::clone(&taken));
+        let (pipeline, taken) = (tokio_pipeline(properties.clone(), input), Arc::clone(&taken));
         tokio::spawn(async move {
+            let mut pipeline = pipeline.await;
             while taken.lock().unwrap().iter().sum::<u32>() < COUNT {
                 // Calls are canceled all the time.
                 let Ok(next) = tokio::time::timeout(Duration::from_millis(20), pipeline.recv()).await else { continue };
@@ -270,7 +272,7 @@ impl Worker {
             }
         }
         tokio::runtime::Runtime::new().unwrap().block_on(async {
-            let mut pipeline = tokio_pipeline(&properties, input);
+            let mut pipeline = tokio_pipeline(properties, input).await;
             loop {
                 let (record, to) = pipeline.recv().await.unwrap();
                 tokio::time::sleep(job).await;
@@ -340,8 +342,7 @@ async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
     let topic = filled("jobs", 40);
     configure_group(topic, &[("share.auto.offset.reset", "earliest"), ("share.record.lock.duration.ms", "15000")]);
     let (properties, log) = (properties(topic).with("max.poll.records", "1"), Arc::new(Mutex::new(Log::default())));
-    let mut worker =
-        ShareConsumer::new(TokioNetwork::new().unwrap(), &properties.share(&[topic]).unwrap(), LEN).unwrap();
+    let mut worker = client(&properties).tokio().share_consumer(topic, &[topic]).await.unwrap();
     let mut panicked = None;
     let mut start = |record: Acquired<'_>| {
         let (shared, mut log) = (Arc::clone(&log), log.lock().unwrap());
@@ -362,7 +363,8 @@ async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    assert_eq!(worker.serve(8, pending::<()>(), &mut start).await, Err(Error::JobPanicked.into()));
+    let error = worker.serve(8, pending::<()>(), &mut start).await.unwrap_err();
+    assert!(matches!(error.kind(), ErrorKind::Job { .. }), "{error}");
     worker.serve(8, stop, start).await.unwrap();
     assert_eq!(worker.with(|worker| worker.machine().lock_timeout_ms()), Some(15_000));
     worker.close().await.unwrap();

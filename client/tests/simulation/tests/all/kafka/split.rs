@@ -31,6 +31,10 @@ impl Network for BreakingNetwork<'_> {
         self.network.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &kafka_view_client::Config<'_>) {
+        self.network.prepare_connect(config);
+    }
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         self.written.remove(&socket);
         self.network.connect(socket, address, deadline_ms).await

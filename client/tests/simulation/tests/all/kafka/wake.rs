@@ -58,6 +58,10 @@ impl Network for Modem<'_> {
         self.network.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &kafka_view_client::Config<'_>) {
+        self.network.prepare_connect(config);
+    }
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
         self.count(1, 1, 0);
         self.has_response = true;

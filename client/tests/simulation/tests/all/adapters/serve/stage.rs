@@ -306,6 +306,8 @@ impl Network for StageNetwork<'_> {
         [self.number; 32]
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
         let node =
             self.stage.world.borrow().cluster.node_at(address.host, address.port).ok_or(NetworkError::Refused)?;

@@ -4,14 +4,12 @@ use super::deadline::{Deadline, patient, until, wait_until};
 use super::tcp_broker::{ClosedPort, TcpBroker, TestFile, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{PASSWORD, TOKEN, Topic, USER};
-use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
-use kafka_view_client::consumer::{ConsumerConfig, Fetched, Start};
-use kafka_view_client::group::GroupConfig;
+use kafka_view_client::consumer::{Fetched, Start};
 use kafka_view_client::owned::{
     Consumer, ErrorKind, GroupConsumer, Outbox, Pipeline, Producer, ShareConsumer, SharedProducer, Std, Tokio,
 };
 use kafka_view_client::producer::{Outcome, Record};
-use kafka_view_client::share::{AcknowledgeType, ShareConfig};
+use kafka_view_client::share::AcknowledgeType;
 use kafka_view_client::{Client, ClientError, Sasl};
 use std::error::Error as _;
 use std::future::pending;
@@ -32,7 +30,7 @@ fn all_clients_fit_into_a_struct_that_is_sent_to_another_thread() {
     fn is_send<T: Send + 'static>() {}
     fn is_shareable<T: Clone + Send + Sync + 'static>() {}
     is_send::<(Producer<Std>, Consumer<Std>, GroupConsumer<Std>, ShareConsumer<Std>, Pipeline<Std>)>();
-    is_send::<(Producer<Tokio>, Consumer<Tokio>, GroupConsumer<Tokio>, ShareConsumer<Tokio>, Pipeline<Tokio>)>();
+    is_send::<(Consumer<Tokio>, GroupConsumer<Tokio>, ShareConsumer<Tokio>, Pipeline<Tokio>)>();
     is_shareable::<(Client, Client<Tokio>, ClientError, Outbox<Std>, Outbox<Tokio>, SharedProducer<Tokio>)>();
 }
 
@@ -68,11 +66,8 @@ async fn async_clients_work_in_a_spawned_task() {
     broker.cluster().create(Topic::new("copies", 1));
     let client = broker.client().tokio();
     let task = tokio::spawn(async move {
-        let mut producer = client.producer().await?;
-        producer.send(TOPIC, Some(b"key"), b"a").await?;
-        producer.flush().await?;
-        producer.disconnect().await;
         let shared = client.shared_producer().await?;
+        shared.send(TOPIC, Some(b"key"), b"a").await?;
         assert_eq!(shared.send(TOPIC, Some(b"key"), b"b").await?.await?.offset, Some(1));
         shared.close().await?;
         assert_eq!(shared.ready().await.unwrap_err().to_string(), "the client is closed");
@@ -119,11 +114,10 @@ async fn serve_names_a_failed_job_and_can_skip_its_record() {
 }
 
 #[tokio::test]
-async fn serve_works_on_a_network_of_your_own_in_a_spawned_task() {
+async fn serve_works_in_a_spawned_task() {
     let broker = TcpBroker::start();
     fill(&broker.client(), &["1", "2"]);
-    let config = GroupConfig::new(&broker.address, "billing", &[TOPIC]);
-    let mut member = GroupConsumer::new(TokioNetwork::new().unwrap(), &config, 4 << 20).unwrap();
+    let mut member = broker.client().tokio().group_consumer("billing", &[TOPIC]).await.unwrap();
     let task = tokio::spawn(async move {
         let numbers = Arc::new(Mutex::new(Vec::new()));
         let start = |record: Fetched<'_>| parse_into(Arc::clone(&numbers), record.value.unwrap().to_vec());
@@ -237,16 +231,20 @@ fn a_dropped_member_leaves_its_group() {
 }
 
 #[test]
-fn consumers_on_a_network_of_their_own_have_ready() {
+fn the_blocking_adapters_have_ready() {
+    use kafka_view_client::{adapters::StdNetwork, blocking, consumer, share};
+
     let broker = TcpBroker::start();
-    let mut consumer =
-        Consumer::new(StdNetwork::new().unwrap(), &ConsumerConfig::new(&broker.address), 4 << 20).unwrap();
+    let config = consumer::ConsumerConfig::new(&broker.address);
+    let mut memory = consumer::Memory::on_heap(4 << 20);
+    let mut consumer = blocking::Consumer::new(StdNetwork::new().unwrap(), &config, &mut memory).unwrap();
     consumer.assign_all("missing", Start::Earliest).unwrap();
     assert_eq!(consumer.ready(), Ok(()));
     assert_eq!(broker.cluster().described, ["missing"]);
 
-    let config = ShareConfig::new(&broker.address, "workers", &[TOPIC]);
-    let mut worker = ShareConsumer::new(StdNetwork::new().unwrap(), &config, 4 << 20).unwrap();
+    let config = share::ShareConfig::new(&broker.address, "workers", &[TOPIC]);
+    let mut memory = share::Memory::on_heap(4 << 20);
+    let mut worker = blocking::ShareConsumer::new(StdNetwork::new().unwrap(), &config, &mut memory).unwrap();
     assert_eq!(worker.ready(), Ok(()));
-    assert!(worker.with_ref(|worker| worker.machine().member_epoch()) > 0);
+    assert!(worker.machine().member_epoch() > 0);
 }

@@ -1,18 +1,17 @@
 //! What becomes of the records of a producer that is dropped without a flush.
 
 use super::deadline::{Deadline, HOUR_MS, wait_until};
+use super::own_process::rerun_alone;
 use super::tcp_broker::TcpBroker;
 use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
 use client_simulation::model::{TOKEN, Topic};
 use client_simulation::trace::{self, take_client_log};
-use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::owned::{Producer, Std};
-use kafka_view_client::producer::{Flushed, ProducerConfig, Record};
+use kafka_view_client::producer::{Flushed, Record};
 use kafka_view_client::{Client, Sasl};
 use log::Level;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -51,7 +50,7 @@ fn after_a_flush_in_vain(broker: &TcpBroker) -> Producer<Std> {
 }
 
 /// Drops the producer that `prepare` returns. Starts over with a new broker if a busy machine has used up the time of the drop.
-fn drop_in_time<N: 'static>(prepare: impl Fn(&TcpBroker) -> Producer<N>) -> TcpBroker {
+fn drop_in_time(prepare: impl Fn(&TcpBroker) -> Producer<Std>) -> TcpBroker {
     let deadline = Deadline::start();
     loop {
         let broker = TcpBroker::start();
@@ -158,17 +157,6 @@ fn a_record_after_a_flush_that_has_given_up_gets_its_chance() {
     assert_eq!(broker.values().len(), 4);
 }
 
-#[tokio::test]
-async fn an_async_producer_logs_the_number_of_its_records() {
-    let broker = TcpBroker::start();
-    let mut producer = lingering(&broker).tokio().producer().await.unwrap();
-    for partition in [0, 1, 1] {
-        producer.try_send(&Record::new(TOPIC, b"value").partition(partition)).unwrap();
-    }
-    drop(producer);
-    assert_loss_is_logged(3);
-}
-
 #[test]
 fn a_shared_producer_logs_the_records_that_the_end_of_its_runtime_loses() {
     for is_handle_kept in [false, true] {
@@ -210,35 +198,18 @@ fn a_shared_producer_logs_a_failure_unless_close_returns_it() {
 }
 
 #[test]
-fn a_producer_on_a_network_for_hosts_flushes_or_logs_like_that_of_a_client() {
-    trace::enable();
-    let record = Record::new(TOPIC, b"value");
-    let broker = drop_in_time(|broker| {
-        let mut producer =
-            Producer::new(StdNetwork::new().unwrap(), &ProducerConfig::new(&broker.address), 1 << 20).unwrap();
-        producer.try_send(&record).unwrap();
-        producer
-    });
-    assert_eq!(broker.values().len(), 1);
-
-    let mut producer =
-        Producer::new(TokioNetwork::new().unwrap(), &ProducerConfig::new(&broker.address), 1 << 20).unwrap();
-    producer.try_send(&record).unwrap();
-    drop(producer);
-    assert_loss_is_logged(1);
-}
-
-/// It runs itself in a process of its own, in which no other test has installed a logger.
-#[test]
 fn without_a_logger_the_loss_is_reported_on_standard_error() {
-    const IS_CHILD: &str = "KAFKA_VIEW_TEST_DROPS_A_PRODUCER";
-    if std::env::var_os(IS_CHILD).is_some() {
-        let config = ProducerConfig::new("localhost");
-        let mut producer = Producer::new(TokioNetwork::new().unwrap(), &config, 1 << 20).unwrap();
-        return producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
-    }
-    let mut child = Command::new(std::env::current_exe().unwrap());
-    let output = child.arg("without_a_logger_the_loss_is_reported").env(IS_CHILD, "1").output().unwrap();
+    let Some(output) = rerun_alone() else {
+        let mut producer = Client::new("localhost").lazy().producer().unwrap();
+        // Neither the resting thread nor a drop during a panic connects.
+        producer.disconnect();
+        producer.try_send(&Record::new(TOPIC, b"value")).unwrap();
+        let unwinds = move || {
+            let _producer = producer;
+            std::panic::resume_unwind(Box::new(()));
+        };
+        return assert!(catch_unwind(AssertUnwindSafe(unwinds)).is_err());
+    };
     let expected = "kafka-view: a producer was dropped with queued records, so 1 may not have been stored: \
                     end with a successful `flush`\n";
     assert_eq!(String::from_utf8_lossy(&output.stderr), expected);

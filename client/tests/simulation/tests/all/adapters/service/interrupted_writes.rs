@@ -53,6 +53,10 @@ impl Network for InterruptedNetwork<'_> {
         self.inner.entropy()
     }
 
+    fn prepare_connect(&mut self, config: &kafka_view_client::Config<'_>) {
+        self.inner.prepare_connect(config);
+    }
+
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         self.inner.connect(socket, address, deadline_ms - self.paused_ms.get()).await
     }

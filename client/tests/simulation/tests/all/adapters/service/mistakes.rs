@@ -57,9 +57,9 @@ pub(super) fn error_of_all(client: Client) -> ClientError {
     ];
     let client = client.tokio();
     on_tokio(async {
-        errors.push(client.producer().await.unwrap_err());
         errors.push(client.shared_producer().await.unwrap_err());
         errors.push(client.consumer().await.unwrap_err());
+        errors.push(client.pipeline("billing", &[TOPIC]).await.unwrap_err());
         errors.push(client.group_consumer("billing", &[TOPIC]).await.unwrap_err());
         errors.push(client.share_consumer("workers", &[TOPIC]).await.unwrap_err());
     });
@@ -482,7 +482,7 @@ fn a_failure_is_forgotten_once_the_client_has_recovered() {
 #[tokio::test]
 async fn the_error_of_a_job_stays_on_one_line() {
     let client = TcpBroker::start().client().tokio();
-    let mut producer = client.producer().await.unwrap();
+    let producer = client.shared_producer().await.unwrap();
     producer.send(TOPIC, None, b"").await.unwrap();
     producer.flush().await.unwrap();
     let client = client.configure_consumer(|config| config.reset = Reset::Earliest);

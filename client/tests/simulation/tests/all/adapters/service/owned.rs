@@ -3,13 +3,13 @@
 use super::deadline::{Deadline, HOUR_MS, PATIENCE, until};
 use crate::adapters::{TOPIC, answer, assert_stored, cluster};
 use client_simulation::model::{Cluster, Connection, PASSWORD, Topic, USER};
-use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
-use kafka_view_client::consumer::{ConsumerConfig, Start};
-use kafka_view_client::owned::{Consumer, DeliveryError, Producer, ShareConsumer, SharedProducer};
-use kafka_view_client::producer::{Delivery, ProduceError, ProducerConfig, Record};
-use kafka_view_client::share::{AcknowledgeType, ShareConfig};
-use kafka_view_client::{AuthError, Error, Invalid, Sasl, TokenSource};
-use std::io::ErrorKind;
+use kafka_view_client::adapters::TokioNetwork;
+use kafka_view_client::consumer::Start;
+use kafka_view_client::owned::{self, Consumer, DeliveryError, SharedProducer, Tokio};
+use kafka_view_client::producer::{Delivery, ProduceError, Record};
+use kafka_view_client::share::AcknowledgeType;
+use kafka_view_client::{AuthError, Client, ClientError, Error, Invalid, Sasl, TokenSource};
+use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -26,31 +26,44 @@ pub(super) fn shared(nodes: usize) -> Shared {
     Arc::new(Mutex::new(cluster(nodes)))
 }
 
-/// A network to the model, on which the third broker refuses connections.
-pub(super) fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
-    network_with_mute(cluster, Arc::default())
+/// A client of the model, with `LEN` bytes of memory. The third broker refuses its connections.
+pub(super) fn client(cluster: &Shared) -> Client<Tokio> {
+    client_with_mute(cluster, Arc::default())
 }
 
-/// Like `network`. While `is_mute` is set, the second broker answers nothing.
-pub(super) fn network_with_mute(cluster: &Shared, is_mute: Arc<AtomicBool>) -> TokioNetwork<DuplexStream> {
+/// Like `client`. While `is_mute` is set, the second broker answers nothing.
+pub(super) fn client_with_mute(cluster: &Shared, is_mute: Arc<AtomicBool>) -> Client<Tokio> {
     let cluster = Arc::clone(cluster);
-    let network = TokioNetwork::with_connector(move |host, port| {
-        let ((client, mut server), cluster) = (tokio::io::duplex(4096), Arc::clone(&cluster));
-        let mut connection = Connection::new(0, cluster.lock().unwrap().node_at(&host, port).unwrap(), 0);
-        let is_mute = if host == "broker-1" { Arc::clone(&is_mute) } else { Arc::default() };
-        tokio::spawn(async move {
-            let mut buffer = [0; 4096];
-            while let Ok(len @ 1..) = server.read(&mut buffer).await {
-                if is_mute.load(Ordering::Relaxed) {
-                    continue;
-                }
-                let responses = answer(&mut cluster.lock().unwrap(), &mut connection, &buffer[..len]);
-                let _ = server.write_all(&responses).await;
+    let client = Client::new("broker-0").memory(LEN).configure(|config| config.connect_timeout_ms = HOUR_MS);
+    let connector = move |host: String, port| std::future::ready(connect(&cluster, &is_mute, &host, port));
+    client.allow_plaintext_secrets().tokio().connector(connector)
+}
+
+/// The network of `client`, for the adapters.
+pub(super) fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
+    let cluster = Arc::clone(cluster);
+    TokioNetwork::with_connector(move |host, port| std::future::ready(connect(&cluster, &Arc::default(), &host, port)))
+        .unwrap()
+}
+
+fn connect(cluster: &Shared, is_mute: &Arc<AtomicBool>, host: &str, port: u16) -> io::Result<DuplexStream> {
+    if host == SILENT {
+        return Err(ErrorKind::ConnectionRefused.into());
+    }
+    let ((client, mut server), cluster) = (tokio::io::duplex(4096), Arc::clone(cluster));
+    let mut connection = Connection::new(0, cluster.lock().unwrap().node_at(host, port).unwrap(), 0);
+    let is_mute = if host == "broker-1" { Arc::clone(is_mute) } else { Arc::default() };
+    tokio::spawn(async move {
+        let mut buffer = [0; 4096];
+        while let Ok(len @ 1..) = server.read(&mut buffer).await {
+            if is_mute.load(Ordering::Relaxed) {
+                continue;
             }
-        });
-        async move { if host == SILENT { Err(ErrorKind::ConnectionRefused.into()) } else { Ok(client) } }
+            let responses = answer(&mut cluster.lock().unwrap(), &mut connection, &buffer[..len]);
+            let _ = server.write_all(&responses).await;
+        }
     });
-    network.unwrap()
+    Ok(client)
 }
 
 /// The model refuses the host's time, which is far ahead of its own.
@@ -59,32 +72,30 @@ pub(super) fn record(value: &[u8]) -> Record<'_> {
     Record::new(TOPIC, value).key(value).timestamp(*NOW)
 }
 
-pub(super) fn config() -> ProducerConfig<'static> {
-    let mut config = ProducerConfig::new("broker-0");
-    config.client.connect_timeout_ms = HOUR_MS;
-    config
+/// The numbers of refused and unknown records in the error of a flush.
+#[track_caller]
+fn undelivered(result: Result<(), ClientError>) -> (usize, usize) {
+    match result.unwrap_err().kind() {
+        owned::ErrorKind::Produce(ProduceError::Undelivered { refused, unknown, .. }) => (refused, unknown),
+        kind => panic!("{kind:?}"),
+    }
 }
 
 #[tokio::test]
 async fn a_struct_holds_clients_that_outlive_their_settings_and_move_to_a_task() {
     struct Service {
-        producer: Producer<TokioNetwork<DuplexStream>>,
-        consumer: Consumer<TokioNetwork<DuplexStream>>,
+        producer: SharedProducer<Tokio>,
+        consumer: Consumer<Tokio>,
     }
     let cluster = shared(2);
     cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
     let mut service = {
-        let [servers, user, password] = ["broker-0", USER, PASSWORD].map(String::from);
-        let (mut producer, mut consumer) = (ProducerConfig::new(&servers), ConsumerConfig::new(&servers));
-        producer.client.sasl = Some(Sasl::plain(&user, &password));
-        consumer.client = producer.client;
-        Service {
-            producer: Producer::new(network(&cluster), &producer, LEN).unwrap(),
-            consumer: Consumer::new(network(&cluster), &consumer, 4 * LEN).unwrap(),
-        }
+        let [user, password] = [USER, PASSWORD].map(String::from);
+        let client = client(&cluster).memory(4 * LEN).sasl(Sasl::plain(&user, &password)).lazy();
+        Service { producer: client.shared_producer().await.unwrap(), consumer: client.consumer().await.unwrap() }
     };
     let task = tokio::spawn(async move {
-        service.producer.send_all([record(b"owned").partition(1)]).await.unwrap();
+        service.producer.send_record(&record(b"owned").partition(1)).await.unwrap();
         service.producer.flush().await.unwrap();
         service.consumer.assign(TOPIC, 1, Start::Earliest).unwrap();
         assert_eq!(service.consumer.offsets().await.unwrap()[0].end, Some(1));
@@ -99,28 +110,28 @@ fn dropping_a_client_frees_what_it_owns() {
     impl TokenSource for Tokens {
         fn token(&self, _: &mut dyn FnMut(&str)) {}
     }
-    let (tokens, mut config) = (Arc::new(Tokens), config());
-    config.client.sasl = Some(Sasl::oauth_bearer(&tokens));
+    let tokens = Arc::new(Tokens);
+    let client = || Client::new("localhost").lazy().sasl(Sasl::oauth_bearer(&tokens));
     let held = Arc::clone(&tokens);
     let handler = move |_: &mut Delivery<'_, '_>| drop(Arc::clone(&held));
-    let producer = Producer::with_handler(StdNetwork::new().unwrap(), &config, LEN, handler).unwrap();
+    let producer = client().producer_with_handler(handler).unwrap();
     assert_eq!(Arc::strong_count(&tokens), 3);
     std::thread::spawn(move || drop(producer)).join().unwrap();
     assert_eq!(Arc::strong_count(&tokens), 1);
 
-    assert!(matches!(Producer::new(StdNetwork::new().unwrap(), &config, 0), Err(Error::TooSmall { .. })));
+    let error = client().memory(0).producer().unwrap_err();
+    assert!(matches!(error.reason(), Some(Error::TooSmall { .. })));
     assert_eq!(Arc::strong_count(&tokens), 1);
-    config.client.sasl = Some(Sasl::oauth_bearer(&Tokens));
-    assert_eq!(Producer::new(StdNetwork::new().unwrap(), &config, LEN).err(), Some(Invalid::TokenSource.into()));
+    let error = client().sasl(Sasl::oauth_bearer(&Tokens)).producer().unwrap_err();
+    assert_eq!(error.reason(), Some(Invalid::TokenSource.into()));
 }
 
 /// The records exceed the memory, and some calls are canceled while they wait for room.
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
 async fn each_task_gets_the_place_of_its_own_records() {
     let cluster = shared(2);
-    let mut config = config();
-    config.delivery_timeout_ms = Some(HOUR_MS);
-    let producer = SharedProducer::connect(network(&cluster), &config, LEN).await.unwrap();
+    let client = client(&cluster).configure_producer(|config| config.delivery_timeout_ms = Some(HOUR_MS));
+    let producer = client.shared_producer().await.unwrap();
     let mut tasks = JoinSet::new();
     for task in 0..8u32 {
         let producer = producer.clone();
@@ -152,7 +163,7 @@ async fn each_task_gets_the_place_of_its_own_records() {
 
 #[tokio::test]
 async fn a_sender_that_never_waits_lets_its_records_leave() {
-    let producer = SharedProducer::new(network(&shared(1)), &config(), 64 * LEN).unwrap();
+    let producer = client(&shared(1)).memory(64 * LEN).lazy().shared_producer().await.unwrap();
     let first = producer.send_record(&record(b"first")).await.unwrap();
     for sent in 0.. {
         if format!("{first:?}").contains("Stored") {
@@ -168,10 +179,11 @@ async fn a_sender_that_never_waits_lets_its_records_leave() {
 #[tokio::test]
 async fn a_record_that_follows_an_outcome_leaves_without_a_flush() {
     // No other timer may wake the task in time.
-    let mut config = config();
-    config.client.request_timeout_ms = HOUR_MS;
-    config.delivery_timeout_ms = Some(HOUR_MS);
-    let producer = SharedProducer::new(network(&shared(1)), &config, LEN).unwrap();
+    let client = client(&shared(1)).configure_producer(|config| {
+        config.client.request_timeout_ms = HOUR_MS;
+        config.delivery_timeout_ms = Some(HOUR_MS);
+    });
+    let producer = client.lazy().shared_producer().await.unwrap();
     for offset in 0..50 {
         let queued = producer.send_record(&record(b"next")).await.unwrap();
         assert_eq!(timeout(PATIENCE, queued).await.unwrap().unwrap().offset, Some(offset));
@@ -180,17 +192,17 @@ async fn a_record_that_follows_an_outcome_leaves_without_a_flush() {
 
 #[tokio::test]
 async fn closing_sends_lingering_records_and_refuses_more() {
-    let (cluster, mut config) = (shared(2), config());
-    config.linger_ms = 3_600_000;
-    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    let cluster = shared(2);
+    let lingering = || client(&cluster).configure_producer(|config| config.linger_ms = HOUR_MS).lazy();
+    let producer = lingering().shared_producer().await.unwrap();
     for number in 0..100u32 {
         producer.send_record(&record(&number.to_be_bytes())).await.unwrap();
     }
     producer.clone().close().await.unwrap();
     assert_stored(&cluster.lock().unwrap(), 100);
-    assert_eq!(producer.send_record(&record(b"late")).await.err(), Some(Invalid::Closed.into()));
+    assert_eq!(producer.send_record(&record(b"late")).await.unwrap_err().reason(), Some(Invalid::Closed.into()));
 
-    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    let producer = lingering().shared_producer().await.unwrap();
     let queued = producer.send_record(&record(b"last")).await.unwrap();
     drop(producer);
     queued.await.unwrap();
@@ -202,17 +214,18 @@ async fn closing_sends_lingering_records_and_refuses_more() {
 async fn a_refused_record_has_its_outcome_and_fails_one_flush_of_each_handle() {
     let cluster = shared(1);
     cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
-    let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
-    assert_eq!(producer.send("no spaces", None, b"").await.err(), Some(Invalid::TopicName.into()));
+    let producer = client(&cluster).lazy().shared_producer().await.unwrap();
+    assert_eq!(producer.send("no spaces", None, b"").await.unwrap_err().reason(), Some(Invalid::TopicName.into()));
     let other = producer.clone();
     let refused = producer.send_record(&Record::new("small", &[0; 300]).timestamp(0)).await.unwrap();
     let stored = producer.send_record(&record(b"fine")).await.unwrap();
     for handle in [&other, &producer] {
-        assert!(matches!(handle.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
-        assert_eq!([handle.flush().await, producer.clone().flush().await], [Ok(()); 2]);
+        assert_eq!(undelivered(handle.flush().await), (1, 0));
+        handle.flush().await.unwrap();
+        producer.clone().flush().await.unwrap();
     }
     let error = refused.await.unwrap_err().to_string();
-    assert_eq!(error, "the record was refused: Produce failed with MESSAGE_TOO_LARGE");
+    assert!(error.starts_with("the record was not stored: ") && error.contains("MESSAGE_TOO_LARGE"), "{error}");
     assert_eq!(stored.await.unwrap().offset, Some(0));
 }
 
@@ -220,25 +233,25 @@ async fn a_refused_record_has_its_outcome_and_fails_one_flush_of_each_handle() {
 async fn closing_through_a_fresh_clone_reports_the_failures_that_no_handle_has_reported() {
     let cluster = shared(1);
     cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
-    let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
+    let producer = client(&cluster).lazy().shared_producer().await.unwrap();
     let too_large = Record::new("small", &[0; 300]).timestamp(0);
     for _ in 0..2 {
         producer.send_record(&too_large).await.unwrap().await.unwrap_err();
     }
     let other = producer.clone();
     other.send_record(&too_large).await.unwrap();
-    assert!(matches!(other.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
-    assert!(matches!(producer.clone().close().await, Err(ProduceError::Undelivered { refused: 2, unknown: 0, .. })));
-    assert_eq!(producer.clone().close().await, Ok(()));
+    assert_eq!(undelivered(other.flush().await), (1, 0));
+    assert_eq!(undelivered(producer.clone().close().await), (2, 0));
+    producer.clone().close().await.unwrap();
 }
 
 #[tokio::test]
 async fn a_task_that_waits_for_a_dead_leader_does_not_hold_up_the_others() {
-    let producer = SharedProducer::connect(network(&shared(3)), &config(), LEN).await.unwrap();
+    let producer = client(&shared(3)).shared_producer().await.unwrap();
     let (value, pause) = ([0; 2000], Duration::from_millis(300));
     let stuck = record(&value).partition(2);
     producer.send_record(&stuck).await.unwrap();
-    until(|| producer.last_error().is_some()).await;
+    until(|| producer.last_failure().is_some()).await;
     let deadline = Deadline::start();
     while timeout(pause, producer.send_record(&stuck)).await.is_ok() {
         deadline.check();
@@ -255,42 +268,43 @@ async fn a_task_that_waits_for_a_dead_leader_does_not_hold_up_the_others() {
 fn a_runtime_that_shuts_down_leaves_no_outcome_open() {
     let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (producer, queued) = runtime().block_on(async {
-        let producer = SharedProducer::new(network(&shared(1)), &config(), LEN).unwrap();
+        let producer = client(&shared(1)).lazy().shared_producer().await.unwrap();
         (producer.clone(), producer.send_record(&record(b"")).await.unwrap())
     });
-    assert_eq!(runtime().block_on(queued), Err(DeliveryError::Unknown(Invalid::Closed.into())));
-    assert!(matches!(runtime().block_on(producer.close()), Err(ProduceError::Undelivered { unknown: 1, .. })));
+    let unknown = owned::ErrorKind::Delivery(DeliveryError::Unknown(Invalid::Closed.into()));
+    assert_eq!(runtime().block_on(queued).unwrap_err().kind(), unknown);
+    assert_eq!(undelivered(runtime().block_on(producer.close())), (0, 1));
 }
 
 #[tokio::test]
 async fn a_failed_login_is_explained_without_the_password() {
-    let (cluster, mut config) = (shared(1), config());
+    let cluster = shared(1);
     cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
-    config.client.sasl = Some(Sasl::plain(USER, "hunter2"));
-    let error = SharedProducer::connect(network(&cluster), &config, LEN).await.unwrap_err();
-    assert_eq!(error.error, AuthError::Rejected.into());
+    let error = client(&cluster).sasl(Sasl::plain(USER, "hunter2")).shared_producer().await.unwrap_err();
+    assert_eq!(error.reason(), Some(AuthError::Rejected.into()));
     assert!(!format!("{error} {error:?}").contains("hunter2"));
 }
 
 #[tokio::test]
 async fn closing_without_a_delivery_timeout_ends_at_a_failed_login() {
-    let (cluster, mut config) = (shared(1), config());
+    let cluster = shared(1);
     cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
-    (config.client.sasl, config.delivery_timeout_ms) = (Some(Sasl::plain(USER, "wrong")), None);
-    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    let client = client(&cluster).sasl(Sasl::plain(USER, "wrong")).lazy();
+    let producer =
+        client.configure_producer(|config| config.delivery_timeout_ms = None).shared_producer().await.unwrap();
     let (queued, cause) = (producer.send_record(&record(b"")).await.unwrap(), AuthError::Rejected.into());
     let closed = timeout(PATIENCE, producer.close()).await.unwrap();
-    assert!(matches!(closed, Err(ProduceError::Undelivered { unknown: 1, .. })));
-    assert_eq!((queued.await, producer.last_error().unwrap().error), (Err(DeliveryError::Unknown(cause)), cause));
+    assert_eq!(undelivered(closed), (0, 1));
+    assert_eq!(queued.await.unwrap_err().kind(), owned::ErrorKind::Delivery(DeliveryError::Unknown(cause)));
+    assert_eq!(producer.last_failure().unwrap().reason(), Some(cause));
 }
 
 #[tokio::test]
 async fn serving_needs_a_place_for_a_job_and_an_open_consumer() {
-    let config = ShareConfig::new("broker-0", "workers", &[TOPIC]);
-    let mut worker = ShareConsumer::new(network(&shared(1)), &config, 4 * LEN).unwrap();
+    let mut worker = client(&shared(1)).memory(4 * LEN).lazy().share_consumer("workers", &[TOPIC]).await.unwrap();
     worker.close().await.unwrap();
     for (limit, expected) in [(0, Invalid::JobLimit), (1, Invalid::Closed)] {
         let result = worker.serve(limit, std::future::pending::<()>(), |_| async { AcknowledgeType::ACCEPT }).await;
-        assert_eq!(result, Err(Error::from(expected).into()));
+        assert_eq!(result.unwrap_err().reason(), Some(expected.into()));
     }
 }

@@ -6,8 +6,8 @@ use super::tcp_broker::{HOST, TcpBroker, TestFile, trust};
 use crate::adapters::TOPIC;
 use client_simulation::model::{PASSWORD, TOKEN, USER};
 use kafka_view_client::adapters::{Connection, StdNetwork, TokioNetwork};
-use kafka_view_client::owned::Producer;
-use kafka_view_client::producer::{ProduceError, ProducerConfig};
+use kafka_view_client::blocking::Producer;
+use kafka_view_client::producer::{Memory, ProduceError, ProducerConfig};
 use kafka_view_client::{Client, ClientError, Config, NetworkError, Properties, Sasl};
 use std::io::{Read, Write};
 use test_certificates::Identity;
@@ -56,7 +56,6 @@ async fn a_remote_bootstrap_server_is_refused_before_any_connection() {
             client.share_consumer("g", &["t"]).unwrap_err(),
             client.pipeline("g", &["t"]).unwrap_err(),
             client.outbox(&file.0).unwrap_err(),
-            client.clone().tokio().producer().await.unwrap_err(),
             client.tokio().shared_producer().await.unwrap_err(),
         ] {
             assert_refused(&error, "bootstrap server kafka.example:9092");
@@ -103,7 +102,8 @@ fn the_code_or_the_properties_can_allow_it() {
 fn flush_error<S: Read + Write + 'static>(network: StdNetwork<S>, config: Config<'_>) -> Option<ProduceError> {
     let mut producer_config = ProducerConfig::new("");
     producer_config.client = config;
-    let mut producer = Producer::new(network, &producer_config, 1 << 20).unwrap();
+    let mut memory = Memory::on_heap(1 << 20);
+    let mut producer = Producer::new(network, &producer_config, &mut memory).unwrap();
     producer.send(TOPIC, None, b"value").and_then(|()| producer.flush()).err()
 }
 

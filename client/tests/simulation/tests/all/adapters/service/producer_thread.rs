@@ -1,6 +1,7 @@
 //! A `Client`'s blocking producer keeps sending while the program does something else.
 
 use super::deadline::{Deadline, PATIENCE};
+use super::own_process::rerun_alone;
 use super::tcp_broker::TcpBroker;
 use super::tokens::client_with_tokens;
 use crate::adapters::TOPIC;
@@ -11,7 +12,7 @@ use kafka_view_client::producer::{Outcome, Record};
 use kafka_view_client::{AuthError, Error, Sasl};
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::{self, Command};
+use std::process;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -99,14 +100,21 @@ fn a_handler_need_not_be_send_and_runs_only_inside_calls() {
 }
 
 #[test]
-fn a_failure_on_the_thread_is_returned_by_a_later_call() {
+fn a_failure_on_the_thread_is_returned_by_a_later_send_to_its_topic() {
     let broker = TcpBroker::start();
     broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
     let mut producer = broker.client().producer().unwrap();
     producer.send("small", None, &[0; 300]).unwrap();
     producer.try_send(&Record::new("small", b"next")).unwrap();
     sleep_until(|| broker.values() == ["next"]);
-    assert!(producer.send(TOPIC, None, b"value").unwrap_err().to_string().contains("1 record was not stored"));
+    producer.send(TOPIC, None, b"value").unwrap();
+    let error = producer.send("small", None, b"dropped").unwrap_err().to_string();
+    assert!(
+        error.starts_with("this record was not queued, because of earlier ones: 1 record was not stored"),
+        "{error}"
+    );
+    producer.flush().unwrap();
+    assert_eq!(broker.values(), ["next", "value"]);
 }
 
 #[test]
@@ -249,11 +257,8 @@ fn a_program_may_hold_the_lock_of_its_logger() {
         fn flush(&self) {}
     }
 
-    const IS_CHILD: &str = "KAFKA_VIEW_TEST_LOCKS_STDOUT";
-    if std::env::var_os(IS_CHILD).is_none() {
-        let mut child = Command::new(std::env::current_exe().unwrap());
-        let output = child.arg("a_program_may_hold_the_lock_of_its_logger").env(IS_CHILD, "1").output().unwrap();
-        return assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
+    if rerun_alone().is_some() {
+        return;
     }
     thread::spawn(|| {
         thread::sleep(PATIENCE);

@@ -36,6 +36,8 @@ fn credentials(properties: &Properties) -> String {
         fn entropy(&mut self) -> [u8; 32] {
             [0; 32]
         }
+        fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
         async fn connect(&mut self, _: usize, _: Address<'_>, _: u64) -> Result<(), NetworkError> {
             Ok(())
         }

@@ -54,6 +54,8 @@ impl Network for SilentNetwork {
         [1; 32]
     }
 
+    fn prepare_connect(&mut self, _: &kafka_view_client::Config<'_>) {}
+
     async fn connect(&mut self, _: usize, _: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         assert_eq!(deadline_ms, TIMEOUT_MS);
         self.has_attempt = true;

@@ -37,7 +37,11 @@ impl TcpBroker {
     /// Starts a TLS listener. Returns it with its self-signed certificate in PEM format.
     pub fn start_with_tls() -> (Self, String) {
         let identity = Identity::for_hosts(&[HOST]);
-        (Self::listen(TcpListener::bind((HOST, 0)).unwrap(), Some(identity.server())), identity.pem())
+        (Self::start_with_identity(&identity), identity.pem())
+    }
+
+    pub fn start_with_identity(identity: &Identity) -> Self {
+        Self::listen(TcpListener::bind((HOST, 0)).unwrap(), Some(identity.server()))
     }
 
     fn listen(listener: TcpListener, tls: Option<Arc<ServerConfig>>) -> Self {

@@ -1,9 +1,9 @@
 //! The order in which a full shared producer serves its senders.
 
-use super::owned::{self, network, network_with_mute, record, shared};
-use kafka_view_client::owned::SharedProducer;
-use kafka_view_client::producer::{ProducerConfig, Record};
-use kafka_view_client::{Error, Invalid};
+use super::owned::{client, client_with_mute, record, shared};
+use kafka_view_client::owned::{SharedProducer, Tokio};
+use kafka_view_client::producer::Record;
+use kafka_view_client::{Client, Error, Invalid};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,10 +22,8 @@ static SMALL: [u8; 2000] = [0; 2000];
 static LARGE: [u8; 400_000] = [0; 400_000];
 
 /// With a delivery timeout, `send` could wait for the link before the memory is full, depending on the response times.
-fn config() -> ProducerConfig<'static> {
-    let mut config = owned::config();
-    config.delivery_timeout_ms = None;
-    config
+fn without_timeout(client: Client<Tokio>) -> Client<Tokio> {
+    client.configure_producer(|config| config.delivery_timeout_ms = None)
 }
 
 /// Polls a future once.
@@ -35,7 +33,7 @@ fn is_pending(future: impl Future) -> bool {
 
 /// A producer that knows the partitions. With three nodes, the leader of partition 2 is dead.
 async fn producer(nodes: usize) -> SharedProducer {
-    let producer = SharedProducer::connect(network(&shared(nodes)), &config(), LEN).await.unwrap();
+    let producer = without_timeout(client(&shared(nodes))).shared_producer().await.unwrap();
     producer.send_record(&record(b"").partition(0)).await.unwrap().await.unwrap();
     producer
 }
@@ -105,9 +103,8 @@ async fn waiting_records_are_stored_in_the_order_of_their_calls() {
 #[tokio::test]
 #[cfg_attr(kafka_view_small, ignore = "for hosts")]
 async fn a_record_for_which_the_memory_would_grow_waits_for_its_turn() {
-    let mut config = config();
-    config.client.memory_limit = 8 * LEN;
-    let producer = SharedProducer::connect(network(&shared(1)), &config, LEN).await.unwrap();
+    let client = without_timeout(client(&shared(1))).configure(|config| config.memory_limit = 8 * LEN);
+    let producer = client.shared_producer().await.unwrap();
     producer.send_record(&record(b"").partition(0)).await.unwrap().await.unwrap();
     let small = record(&SMALL).partition(0);
     fill(&producer, &small);
@@ -132,7 +129,7 @@ async fn a_canceled_or_hopeless_record_gives_up_its_place() {
     assert!(is_pending(&mut canceled) && is_pending(&mut canceled));
     // The second is smaller than the memory, so only an attempt shows that it can never fit.
     let hopeless = [LEN, LEN - 30].map(|len| record(b"").key(&bytes[..len]).partition(0));
-    assert!(matches!(producer.send_record(&hopeless[0]).await, Err(Error::TooSmall { .. })));
+    assert!(matches!(producer.send_record(&hopeless[0]).await.unwrap_err().reason(), Some(Error::TooSmall { .. })));
     let others = async {
         tokio::join!(producer.send_record(&hopeless[1]), producer.send_record(&small), async {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -140,7 +137,7 @@ async fn a_canceled_or_hopeless_record_gives_up_its_place() {
         })
     };
     let (refused, accepted, ()) = timeout(PATIENCE, others).await.unwrap();
-    assert!(matches!(refused, Err(Error::TooSmall { .. })));
+    assert!(matches!(refused.unwrap_err().reason(), Some(Error::TooSmall { .. })));
     accepted.unwrap().await.unwrap();
 }
 
@@ -163,23 +160,23 @@ async fn a_large_record_gives_way_while_a_dead_leader_has_the_memory() {
 
 #[tokio::test]
 async fn a_large_record_gives_way_while_a_silent_leader_has_the_memory() {
-    assert_eq!(send_beside_a_silent_leader(config(), LEN).await, 0);
+    assert_eq!(send_beside_a_silent_leader(without_timeout).await, 0);
 }
 
 /// The link allows a queue of at most 2 MB, depending on the first response's time. Sealing the batches can make room for one
 /// more record.
 #[tokio::test]
 async fn a_silent_leader_does_not_use_up_the_queue_that_the_link_allows() {
-    assert!(send_beside_a_silent_leader(owned::config(), 16 * LEN).await <= 1);
+    assert!(send_beside_a_silent_leader(|client| client.memory(16 * LEN)).await <= 1);
 }
 
 /// Fills the queue of a silent leader, and stores a record on another leader while large records wait for the silent one. Returns
 /// how many of those were accepted.
-async fn send_beside_a_silent_leader(mut config: ProducerConfig<'static>, memory_len: usize) -> usize {
+async fn send_beside_a_silent_leader(edit: fn(Client<Tokio>) -> Client<Tokio>) -> usize {
     let is_mute = Arc::new(AtomicBool::new(false));
-    config.client.request_timeout_ms = 10 * PATIENCE.as_millis() as u32;
-    let network = network_with_mute(&shared(2), Arc::clone(&is_mute));
-    let producer = SharedProducer::connect(network, &config, memory_len).await.unwrap();
+    let client = edit(client_with_mute(&shared(2), Arc::clone(&is_mute)));
+    let client = client.configure(|config| config.request_timeout_ms = 10 * PATIENCE.as_millis() as u32);
+    let producer = client.shared_producer().await.unwrap();
     producer.send_record(&record(b"").partition(1)).await.unwrap().await.unwrap();
     is_mute.store(true, Ordering::Relaxed);
     fill(&producer, &record(&SMALL).partition(1));
@@ -224,7 +221,7 @@ async fn closing_ends_every_wait() {
     let mut senders = JoinSet::new();
     for _ in 0..3 {
         let producer = producer.clone();
-        let mut send = Box::pin(async move { producer.send_record(&stuck.key(&LARGE)).await.err() });
+        let mut send = Box::pin(async move { producer.send_record(&stuck.key(&LARGE)).await.unwrap_err().reason() });
         assert!(is_pending(&mut send) && is_pending(&mut send));
         senders.spawn(send);
     }
