@@ -28,3 +28,4 @@ pub use profile::{Profile, Quirk};
 pub use quota::FetchQuota;
 pub use sasl::{PASSWORD, TOKEN, USER};
 pub use share_partition::{LOCK_MS, RIVAL, SharePartition};
+pub use share_session::NegativeMaxRecords;

@@ -10,7 +10,7 @@ use super::quota::FetchQuota;
 use super::request::{Request, require};
 use super::share_group::ShareGroup;
 use super::share_partition::SharePartition;
-use super::share_session::ShareSession;
+use super::share_session::{NegativeMaxRecords, ShareSession};
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -58,8 +58,7 @@ pub struct Cluster {
     pub fetch_quota: Option<FetchQuota>,
     /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
     pub(crate) has_share_consumers: bool,
-    /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
-    pub reads_negative_as_unlimited: bool,
+    pub negative_max_records: NegativeMaxRecords,
     /// Whether each ShareFetch starts at the next partition of its session, as in Kafka. Otherwise, it starts at the lowest one.
     pub rotates_share_partitions: bool,
     /// Every request, with its node and the time at which it was read.
@@ -153,7 +152,7 @@ impl Cluster {
             disconnected_share_sessions: 0,
             fetch_quota: None,
             has_share_consumers: false,
-            reads_negative_as_unlimited: false,
+            negative_max_records: NegativeMaxRecords::AcquiresNothing,
             rotates_share_partitions: false,
             requests: Vec::new(),
             described: Vec::new(),

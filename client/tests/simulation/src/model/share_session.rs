@@ -12,6 +12,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// As long as Kafka's messages for a failed acknowledgement.
 const ERROR_MESSAGE: &str = "This acknowledgement failed, because its member does not hold all of these records now.";
 
+/// What a broker does with a ShareFetch whose `max_records` is negative, as that of an idle poll is.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum NegativeMaxRecords {
+    /// It waits for records, but acquires none, as Kafka does up to 4.4.0.
+    AcquiresNothing,
+    /// It answers `INVALID_REQUEST` and leaves the session unchanged, as `KafkaApis` does in Kafka 4.4.1.
+    Refused,
+    /// It acquires records without a limit, which no release of Kafka does.
+    Unlimited,
+}
+
 pub struct ShareSession {
     node: i32,
     connection: usize,
@@ -94,7 +105,7 @@ impl Cluster {
             } else {
                 wanted.sort_unstable();
             }
-            let is_unlimited = view.max_records < 0 && self.reads_negative_as_unlimited;
+            let is_unlimited = view.max_records < 0 && self.negative_max_records == NegativeMaxRecords::Unlimited;
             let mut room = Room {
                 records: if is_unlimited { i32::MAX } else { view.max_records },
                 partition_bytes: (view.max_bytes as usize / wanted.len().max(1)).max(1),
@@ -179,6 +190,8 @@ impl Cluster {
         member: &str,
     ) -> Result<AcknowledgeResults, ErrorCode> {
         request.check()?;
+        let is_refused = view.max_records < 0 && self.negative_max_records == NegativeMaxRecords::Refused;
+        require(!is_refused, ErrorCode::INVALID_REQUEST)?;
         let (epoch, node, connection) = (view.share_session_epoch, request.node, request.connection);
         let limits = [view.max_wait_ms, view.min_bytes, view.max_bytes, view.max_records];
         // With limits of 0, Kafka 4.1 logs an exception, and other brokers acquire records all the same.

@@ -4,7 +4,7 @@ use super::setting::{self, TOPICS, any_partition};
 use crate::app::ShareApp;
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::Profile;
+use crate::model::{NegativeMaxRecords, Profile};
 use crate::world::{BOOTSTRAP, World};
 use kafka_view::messages::share_fetch::AcknowledgeType;
 use kafka_view_client::share::ShareConfig;
@@ -17,6 +17,9 @@ pub fn run(world: &mut World) {
     match world.cluster.profile {
         Profile::EventHubs => world.cluster.profile = Profile::EarlyShareGroups,
         _ => verdicts.push(AcknowledgeType::RENEW),
+    }
+    if world.rng.one_in(4) {
+        world.cluster.negative_max_records = NegativeMaxRecords::Refused;
     }
     let topics: Vec<_> = TOPICS.into_iter().filter(|topic| world.cluster.find(*topic, 0).is_ok()).collect();
     let mut config = ShareConfig::new(BOOTSTRAP, "group", &topics);

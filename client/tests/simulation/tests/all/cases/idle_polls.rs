@@ -2,7 +2,7 @@
 
 use super::{ONE_SOCKET, ROOMY, requests};
 use client_simulation::app::{ConsumerApp, GroupApp, ShareApp, Size};
-use client_simulation::model::{Profile, Topic};
+use client_simulation::model::{NegativeMaxRecords, Profile, Topic};
 use client_simulation::writer::Writer;
 use client_simulation::{App, Bottleneck, Incident, World};
 use kafka_view::ApiKey;
@@ -302,7 +302,7 @@ fn a_share_consumer_that_is_rarely_called_gets_its_record() {
 #[test]
 fn a_broker_that_acquires_for_an_idle_poll_gets_no_more() {
     let mut world = world(1, 1);
-    world.cluster.reads_negative_as_unlimited = true;
+    world.cluster.negative_max_records = NegativeMaxRecords::Unlimited;
     share(&mut world, |app| {
         fall_idle(app);
         app.run_for(17_000);
@@ -311,4 +311,27 @@ fn a_broker_that_acquires_for_an_idle_poll_gets_no_more() {
         assert_eq!((&app.received[..], app.acks[0].result), (&[(0, 0, 1)][..], Some(Ok(()))));
         assert_keeps_polling(app);
     });
+}
+
+#[test]
+fn a_broker_that_refuses_an_idle_poll_costs_fetches_but_no_error_and_no_delivery() {
+    for (answer, fetches_per_minute) in
+        [(NegativeMaxRecords::AcquiresNothing, 3..=3), (NegativeMaxRecords::Refused, 110..=120)]
+    {
+        let mut world = world(1, 1);
+        world.cluster.negative_max_records = answer;
+        share(&mut world, |app| {
+            app.run_for(30_000);
+            let before = fetches(app.world);
+            app.run_for(60_000);
+            let count = fetches(app.world) - before;
+            assert!(fetches_per_minute.contains(&count), "{answer:?}: {count} fetches");
+            app.writer.write(app.world, 0, 1);
+            assert!(app.run(PROMPT_MS, |app| app.received == [(0, 0, 1)]));
+            app.catch_up();
+            assert_eq!(app.acks[0].result, Some(Ok(())));
+            assert!(app.errors.is_empty(), "{:?}", app.errors);
+            assert_eq!(app.consumer.last_error(), None);
+        });
+    }
 }
