@@ -53,6 +53,9 @@ pub enum Error {
     /// The application has released many records in a row, so its share consumer
     /// [pauses between records](crate::share::ShareConfig::release_pause_ms). No call fails with this error.
     JobsReleased,
+    /// The application has received a record, and then acknowledged or renewed none for a lock duration, so its share consumer
+    /// [pauses between records](crate::share::ShareConfig::release_pause_ms). No call fails with this error.
+    JobsUnacknowledged,
 }
 
 impl Error {
@@ -63,7 +66,7 @@ impl Error {
             Error::Network(error) => error.is_retriable(),
             Error::Protocol(ProtocolError::Tls) => false,
             Error::Protocol(_) | Error::TimedOut | Error::Full | Error::StartOffsetUnanswered => true,
-            Error::JobsReleased => true,
+            Error::JobsReleased | Error::JobsUnacknowledged => true,
             Error::Broker(_, code) => code.is_retriable(),
             _ => false,
         }
@@ -116,6 +119,11 @@ impl fmt::Display for Error {
             Error::JobsReleased => f.write_str(
                 "the latest jobs were all released, so the worker waits for `release_pause_ms` (release.pause.ms) between \
                  records until one is accepted or rejected; Kafka still archives each job that runs out of deliveries",
+            ),
+            Error::JobsUnacknowledged => f.write_str(
+                "a job's lock has expired without an acknowledgement, so the worker waits for `release_pause_ms` \
+                 (release.pause.ms) between records until one is accepted or rejected; accept, release or reject every job, \
+                 and renew the lock of a long job or raise the group's share.record.lock.duration.ms",
             ),
             Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }

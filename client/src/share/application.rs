@@ -5,7 +5,7 @@ use super::acquisition::AcquisitionSizer;
 use super::job_time::JobTimeEstimator;
 use super::prefetch::PrefetchLimiter;
 use super::receipt::Receipt;
-use super::slowdown::ReleaseSlowdown;
+use super::slowdown::Slowdown;
 use kafka_view::share::AcknowledgeType;
 
 /// The application's side of a share consumer. The other parts read it to decide when to acquire and to acknowledge.
@@ -17,7 +17,7 @@ pub(super) struct ApplicationState {
     is_closing: bool,
     pub job_time: JobTimeEstimator,
     pub acquisition_sizer: AcquisitionSizer,
-    pub slowdown: ReleaseSlowdown,
+    pub slowdown: Slowdown,
     pub prefetch: PrefetchLimiter,
 }
 
@@ -29,7 +29,7 @@ impl ApplicationState {
             is_closing: false,
             job_time,
             acquisition_sizer: AcquisitionSizer::NEW,
-            slowdown: ReleaseSlowdown::new(release_pause_ms),
+            slowdown: Slowdown::new(release_pause_ms),
             prefetch: PrefetchLimiter::NEW,
         }
     }
@@ -43,6 +43,7 @@ impl ApplicationState {
 
     /// Notes the application's own acknowledgement, whatever its result will be.
     pub fn on_acknowledged(&mut self, receipt: &Receipt, kind: AcknowledgeType, now: u64) {
+        self.slowdown.on_acknowledged();
         match kind {
             AcknowledgeType::ACCEPT | AcknowledgeType::REJECT => self.slowdown.on_job_finished(),
             AcknowledgeType::RELEASE => {

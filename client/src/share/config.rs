@@ -46,12 +46,14 @@ pub struct ShareConfig<'a> {
     /// The size of each socket's receive buffer. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
-    /// The pause between records while all jobs fail, which keeps an outage from using up the deliveries of a whole backlog.
+    /// The pause between records while all jobs fail, so that they do not use up the deliveries of a whole backlog.
     ///
-    /// The consumer slows down once you have released eight first deliveries in a row. Until your first accept or reject,
-    /// redeliveries count too. It hands over the records that it has, and then acquires one record after each pause, or one batch
-    /// on Kafka 4.1. An accept or a reject ends that. A longer pause also delays the good jobs behind a run of bad ones, and 0
-    /// turns the slowdown off. Default: 1 s.
+    /// The consumer slows down once you have released 16 first deliveries in a row. Until your first accept or reject,
+    /// redeliveries count too. It also slows down if you receive a record, and then acknowledge or renew none for a lock duration.
+    ///
+    /// It hands over the records that it has, and then acquires one record after each pause, or one batch on Kafka 4.1. An accept
+    /// or a reject ends that. A longer pause also delays the good jobs behind a run of bad ones, and 0 turns the slowdown off.
+    /// Default: 1 s.
     pub release_pause_ms: u32,
     /// Joins without checking that the group has chosen its start offset, which needs the ACL `DescribeConfigs` for the group.
     /// If the group has not, it can skip jobs without an error. Default: `false`.

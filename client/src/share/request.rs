@@ -18,7 +18,6 @@ use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
 use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
-use crate::error::Error;
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
@@ -181,8 +180,8 @@ impl ShareRequestSender<'_, '_> {
 
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
-        if self.app.slowdown.is_active() {
-            warn_if!(self.brokers.admit_broker_warning(self.socket, Error::JobsReleased), "{}", Error::JobsReleased);
+        if let Some(cause) = self.app.slowdown.cause() {
+            warn_if!(self.brokers.admit_broker_warning(self.socket, cause), "{}", cause);
         }
         // A broker sends a whole batch, which may be too large for a link that keeps breaking. Each failed attempt uses up a
         // delivery of the acquired records, so acquire only one.

@@ -1,35 +1,54 @@
-//! Slows a member down while its application releases every record, as it does while a database is down.
+//! Slows a member down while its application releases or skips every record, as it does while a database is down.
 //!
-//! A broker redelivers a released record at once, so such a member would use up the deliveries of a whole backlog in seconds.
+//! A broker redelivers a released record at once, and a skipped one when its lock expires. Such a member would thus use up the
+//! deliveries of a whole backlog.
 //!
 //! The pause is short and never grows. Kafka hands out the lowest offset first, so the good jobs behind a run of bad ones have to
 //! wait for every delivery of that run.
 
 use super::receipt::Receipt;
 use crate::error::Error;
+use crate::time::NEVER;
 
-/// The number of releases in a row after which the member slows down.
-const RELEASES_IN_A_ROW: u8 = 8;
+/// The number of releases in a row after which the member slows down. With fewer, a healthy application meets such a run by
+/// chance. With more, a failing one loses more jobs.
+const RELEASES_IN_A_ROW: u8 = 16;
 
-/// Counts the application's releases, and decides when the member may acquire its next record.
-pub(super) struct ReleaseSlowdown {
+/// Watches how the application's jobs end, and decides when the member may acquire its next record.
+pub(super) struct Slowdown {
     /// A pause of 0 turns the slowdown off.
     pause_ms: u32,
-    releases: u8,
+    pace: Pace,
     /// Whether the application has ever accepted or rejected a record.
     has_finished_job: bool,
-    /// When the latest job started, or the member slowed down if that was later.
+    /// When the latest job started, or releases slowed the member down if that was later.
     pause_started_at: u64,
+    /// When the first job since the latest acknowledgement or renewal started, or `NEVER` if none has.
+    unacknowledged_since: u64,
 }
 
-impl ReleaseSlowdown {
+#[derive(Clone, Copy)]
+enum Pace {
+    Full { releases: u8 },
+    Slow { cause: Error },
+}
+
+impl Slowdown {
     pub const fn new(pause_ms: u32) -> Self {
-        ReleaseSlowdown { pause_ms, releases: 0, has_finished_job: false, pause_started_at: 0 }
+        let pace = Pace::Full { releases: 0 };
+        Slowdown { pause_ms, pace, has_finished_job: false, pause_started_at: 0, unacknowledged_since: NEVER }
     }
 
-    /// Whether the member acquires one record at a time, with a pause after each.
+    /// Why the member acquires one record at a time, with a pause after each, if it does.
+    pub fn cause(&self) -> Option<Error> {
+        match self.pace {
+            Pace::Slow { cause } if self.pause_ms > 0 => Some(cause),
+            _ => None,
+        }
+    }
+
     pub fn is_active(&self) -> bool {
-        self.releases >= RELEASES_IN_A_ROW && self.pause_ms > 0
+        self.cause().is_some()
     }
 
     pub fn next_fetch_at(&self) -> u64 {
@@ -38,27 +57,42 @@ impl ReleaseSlowdown {
 
     /// The reason why the member waits. It also covers the fetch after a pause, but not a topic that has run out of records.
     pub fn error(&self, now: u64) -> Option<Error> {
-        let is_waiting = self.is_active() && now < self.next_fetch_at() + u64::from(self.pause_ms);
-        is_waiting.then_some(Error::JobsReleased)
+        self.cause().filter(|_| now < self.next_fetch_at() + u64::from(self.pause_ms))
+    }
+
+    /// Slows down if a job has gone unacknowledged for a whole lock. That needs no timer, because only a step sends a fetch.
+    pub fn on_step(&mut self, now: u64, lock_ms: u32) {
+        if now > self.unacknowledged_since.saturating_add(lock_ms.into()) {
+            self.pace = Pace::Slow { cause: Error::JobsUnacknowledged };
+        }
     }
 
     pub fn on_job_started(&mut self, now: u64) {
         self.pause_started_at = now;
+        self.unacknowledged_since = self.unacknowledged_since.min(now);
+    }
+
+    /// Notes an acknowledgement of any kind, including a renewal.
+    pub fn on_acknowledged(&mut self) {
+        self.unacknowledged_since = NEVER;
     }
 
     /// Notes that the application has accepted or rejected a record.
     pub fn on_job_finished(&mut self) {
-        self.releases = 0;
+        self.pace = Pace::Full { releases: 0 };
         self.has_finished_job = true;
     }
 
     pub fn on_job_released(&mut self, receipt: &Receipt, now: u64) {
+        let Pace::Full { releases } = &mut self.pace else { return };
         // Bad jobs come back together, so their redeliveries fail in a row even if the application is healthy.
-        let may_be_bad_job = receipt.is_redelivered() && self.has_finished_job;
-        if may_be_bad_job || self.is_active() {
+        if receipt.is_redelivered() && self.has_finished_job {
             return;
         }
-        self.releases = self.releases.saturating_add(1);
-        self.pause_started_at = now;
+        *releases = releases.saturating_add(1);
+        if *releases >= RELEASES_IN_A_ROW {
+            self.pace = Pace::Slow { cause: Error::JobsReleased };
+            self.pause_started_at = now;
+        }
     }
 }

@@ -113,9 +113,9 @@ impl<'m> ShareConsumer<'m> {
         self.sessions.fetcher.set_decompressor(decompressor);
     }
 
-    /// The latest error of any kind, such as an outage that the consumer is waiting out. It is [`Error::JobsReleased`] while
-    /// the consumer pauses after releases, unless the cluster is failing too. Without `std`, it takes up to two pauses to show
-    /// such a failure.
+    /// The latest error of any kind, such as an outage that the consumer is waiting out. It is [`Error::JobsReleased`] or
+    /// [`Error::JobsUnacknowledged`] while the consumer pauses between records, unless the cluster is failing too. Without `std`,
+    /// it takes up to two pauses to show such a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
         self.cluster.brokers.context.current_error().or(self.slowdown_error()).or(self.cluster.last_error())
@@ -300,7 +300,7 @@ impl ShareConsumer<'_> {
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result. Many releases in a row
-    /// [slow the consumer down](ShareConfig::release_pause_ms).
+    /// [slow the consumer down](ShareConfig::release_pause_ms), and so does a whole lock duration without an acknowledgement.
     ///
     /// # Errors
     ///
@@ -391,6 +391,7 @@ impl<'m> ShareConsumer<'m> {
         let brokers = &mut self.cluster.brokers;
         let is_waiting = self.app.wants_records();
         self.app.job_time.on_step(brokers.context.now(), is_waiting, || self.sessions.has_record_to_hand_over());
+        self.app.slowdown.on_step(brokers.context.now(), self.sessions.lock_ms());
         for socket in self.sessions.sockets.slots() {
             let reader = self.fetch_readers.at(self.sessions.fetcher.store.lane(socket));
             response::receive_session_response(reader, brokers, &mut self.sessions, &mut self.app, socket);

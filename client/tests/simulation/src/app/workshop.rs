@@ -73,12 +73,14 @@ pub struct Workshop<'w> {
     pub habit: Habit,
     /// Whether a job that fails on its last delivery is rejected.
     pub rejects_last_failure: bool,
+    /// Whether the receive loops leave a failed job unacknowledged, instead of releasing it.
+    pub skips_failures: bool,
     /// All jobs fail during this time.
     pub outage: Range<u64>,
     /// These jobs always fail.
     pub bad_jobs: BTreeSet<usize>,
     pub attempts: RefCell<Vec<Attempt>>,
-    /// How often a worker has reported that it waits because of its releases.
+    /// How often a worker has reported that it waits because of its failed jobs.
     pub slowdown_reports: Cell<usize>,
     /// How many acquisitions a partition had when the latest worker first ran one of its jobs, or got its first warning.
     blind_acquisitions: RefCell<BTreeMap<usize, usize>>,
@@ -97,6 +99,7 @@ impl<'w> Workshop<'w> {
             job_ms: 0,
             habit: Habit::AcceptEach,
             rejects_last_failure: false,
+            skips_failures: false,
             outage: 0..0,
             bad_jobs: BTreeSet::new(),
             attempts: RefCell::default(),
@@ -230,6 +233,7 @@ impl<'w> Workshop<'w> {
         while !is_over() {
             let outcome = worker.recv_timeout(TURN).unwrap().map(|job| (job.receipt, self.run_job(&job)));
             match outcome {
+                Some((_, AcknowledgeType::RELEASE)) if self.skips_failures => {}
                 Some(outcome) => held.push(outcome),
                 None => self.note_wait(worker.machine().last_error()),
             }
@@ -249,6 +253,7 @@ impl<'w> Workshop<'w> {
         while !is_over() {
             let outcome = worker.recv_timeout(TURN).await.unwrap().map(|job| (job.receipt, self.run_job(&job)));
             match outcome {
+                Some((_, AcknowledgeType::RELEASE)) if self.skips_failures => {}
                 Some(outcome) => held.push(outcome),
                 None => self.note_wait(worker.machine().last_error()),
             }
@@ -264,7 +269,8 @@ impl<'w> Workshop<'w> {
     }
 
     fn note_wait(&self, last_error: Option<Error>) {
-        if last_error == Some(Error::JobsReleased) {
+        if let Some(cause @ (Error::JobsReleased | Error::JobsUnacknowledged)) = last_error {
+            assert_eq!(cause == Error::JobsUnacknowledged, self.skips_failures, "the worker names the wrong cause");
             let has_failed = self.attempts.borrow().last().is_some_and(|attempt| !attempt.has_succeeded);
             assert!(has_failed, "the worker reports a slowdown after a success");
             self.slowdown_reports.set(self.slowdown_reports.get() + 1);

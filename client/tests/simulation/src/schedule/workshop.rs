@@ -4,7 +4,7 @@
 use super::setting::TOPICS;
 use crate::app::{DELIVERY_LIMIT, Form, Habit, Shift, Workshop};
 use crate::choose::Choose;
-use crate::model::Profile;
+use crate::model::{LOCK_MS, Profile};
 use crate::world::World;
 use kafka_view_client::share::ShareConfig;
 use test_support::rng::Rng;
@@ -12,7 +12,7 @@ use test_support::rng::Rng;
 /// The default of `release_pause_ms`.
 const PAUSE_MS: u64 = 1000;
 /// The releases in a row after which a worker slows down.
-const RELEASES_IN_A_ROW: usize = 8;
+const RELEASES_IN_A_ROW: usize = 16;
 /// The time for joining, for the last long poll, and for closing.
 const SHIFT_OVERHEAD_MS: u64 = 4000;
 
@@ -35,7 +35,7 @@ pub fn run(world: &mut World) {
     network.cut_percent = 0;
     network.max_chunk = usize::MAX;
     network.latency_ms = network.latency_ms.min(5);
-    let run_scenario = rng.choose(&[close_early, close_early, fail_for_a_while, meet_bad_jobs]);
+    let run_scenario = rng.choose(&[close_early, close_early, fail_for_a_while, skip_for_a_while, meet_bad_jobs]);
     let jobs_per_batch = rng.choose(&[1, 4, 25, 100]);
     let has_whole_batches = jobs_per_batch <= 4 && rng.one_in(2);
     cluster.profile = if has_whole_batches { Profile::EarlyShareGroups } else { Profile::Current };
@@ -110,7 +110,34 @@ fn fail_for_a_while(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
     let fetches = (outage_ms / PAUSE_MS) as usize + brokers;
     let max_lost = (RELEASES_IN_A_ROW + fetches.div_ceil(DELIVERY_LIMIT as usize)) * plan.min_acquired;
     assert!(lost <= max_lost, "the worker burns through the backlog: {lost} jobs are lost in {outage_ms} ms");
+    check_slowdown(workshop, &plan);
+}
 
+/// All jobs fail for longer than their deliveries last, and the worker skips them without an acknowledgement.
+fn skip_for_a_while(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
+    let start = plan.rng.choose(&[0, 1000]);
+    if start > 0 {
+        workshop.job_ms = 3;
+    }
+    let outage_ms = (DELIVERY_LIMIT as u64 + 1) * LOCK_MS + plan.rng.below(45_000) as u64;
+    workshop.outage = start..start + outage_ms;
+    workshop.skips_failures = true;
+    event!("all jobs are skipped", "{:?}", workshop.outage);
+    let recovery_ms = LOCK_MS + plan.job_count as u64 * plan.job_and_fetch_ms;
+    workshop.run_worker(plan.form, &plan.config, Shift::Until(workshop.outage.end + recovery_ms + SHIFT_OVERHEAD_MS));
+    assert!(workshop.is_finished(), "good jobs wait after the skipped ones");
+
+    // The first locks expire just before the worker slows down, so a job can have two deliveries at full speed.
+    let slow_deliveries = DELIVERY_LIMIT as usize - 2;
+    let lost = workshop.undone_jobs().len();
+    let max_lost = (outage_ms / PAUSE_MS) as usize / slow_deliveries * plan.min_acquired;
+    assert!(lost <= max_lost, "the worker skips through the backlog: {lost} jobs are lost in {outage_ms} ms");
+    check_slowdown(workshop, &plan);
+}
+
+/// Checks the pace in the last ten pauses during which all jobs failed.
+fn check_slowdown(workshop: &Workshop<'_>, plan: &Plan<'_>) {
+    let end = workshop.outage.end;
     let attempts = workshop.attempts.borrow();
     let late_count = attempts.iter().filter(|attempt| (end - 10 * PAUSE_MS..end).contains(&attempt.started_at)).count();
     assert!(late_count <= 10 * plan.min_acquired, "the worker burns {late_count} deliveries in ten pauses");

@@ -1,13 +1,14 @@
 //! Share workers that close early, or whose jobs fail. The schedules of `workshop.rs` cover the receive loops at random.
 
 use super::TOPIC;
-use client_simulation::World;
 use client_simulation::app::{Form, Habit, Shift, Workshop};
-use client_simulation::model::Topic;
+use client_simulation::model::{LOCK_MS, Topic};
 use client_simulation::writer::Writer;
+use client_simulation::{Incident, World};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
-use kafka_view_client::share::{Memory, ShareConfig};
+use kafka_view_client::adapters::{Blocking, Network};
+use kafka_view_client::share::{AcknowledgeType, Memory, Receipt, ShareConfig};
 use kafka_view_client::{Error, blocking};
 use std::time::Duration;
 
@@ -174,10 +175,154 @@ fn heartbeats_and_acknowledgements_go_on_during_a_long_pause() {
     assert_eq!(share.acknowledged.len(), share.acquired.len());
 }
 
+/// Kafka hands out the redeliveries of the bad jobs before the good jobs, which arrive two seconds later.
+#[test]
+fn good_jobs_wait_only_behind_16_bad_ones_in_a_row() {
+    for (mixed_jobs, run_len, expected_wait_ms) in
+        [(1, 12, 0..1000), (1, 15, 0..1000), (401, 15, 0..1000), (1, 16, 10_000..80_000)]
+    {
+        let mut world = world(1, 1);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.bad_jobs.extend((1..mixed_jobs).step_by(2));
+        workshop.bad_jobs.extend(mixed_jobs..mixed_jobs + run_len);
+        let mut writer = Writer::new(Codec::None);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+        let mut written_at = 0;
+        for (job_count, duration_ms) in [(mixed_jobs + run_len, 2000), (100, 90_000)] {
+            writer.write_sized(&mut workshop.world.borrow_mut(), 0, job_count, 100);
+            written_at = workshop.now();
+            while workshop.now() < written_at + duration_ms {
+                let Some(job) = worker.recv_timeout(Duration::from_millis(500)).unwrap() else { continue };
+                let (receipt, kind) = (job.receipt, workshop.run_job(&job));
+                worker.acknowledge(receipt, kind).unwrap();
+            }
+        }
+        assert!(workshop.is_finished());
+        let wait_ms = workshop.attempts.borrow().last().unwrap().started_at - written_at;
+        assert!(expected_wait_ms.contains(&wait_ms), "good jobs wait for {wait_ms} ms behind {run_len} bad ones");
+    }
+}
+
+#[test]
+fn a_worker_that_skips_every_job_for_170_s_keeps_the_backlog() {
+    for (release_pause_ms, expected_losses) in [(CONFIG.release_pause_ms, 0..=60), (0, 2000..=2000)] {
+        let mut world = world(1, 1);
+        world.cluster.partitions[0].share.lock_ms = 30_000;
+        let mut workshop = Workshop::new(&mut world);
+        workshop.outage = 0..170_000;
+        workshop.skips_failures = true;
+        workshop.add_jobs(4, 500);
+        let mut config = CONFIG;
+        config.release_pause_ms = release_pause_ms;
+        workshop.run_worker(Form::Blocking, &config, Shift::Until(210_000));
+        let lost = workshop.undone_jobs().len();
+        assert!(expected_losses.contains(&lost), "{lost} jobs are lost with a pause of {release_pause_ms} ms");
+        assert_eq!(workshop.slowdown_reports.get() > 0, release_pause_ms > 0);
+    }
+}
+
+fn next_receipt(worker: &mut blocking::ShareConsumer<'_, impl Network + Blocking>) -> Receipt {
+    worker.recv_timeout(Duration::from_secs(60)).unwrap().expect("no job has arrived").receipt
+}
+
+#[test]
+fn the_slowdown_for_skipped_jobs_starts_after_one_lock_and_lasts_until_an_accept_or_a_reject() {
+    for (kind, expected_error) in [
+        (AcknowledgeType::ACCEPT, None),
+        (AcknowledgeType::REJECT, None),
+        (AcknowledgeType::RELEASE, Some(Error::JobsUnacknowledged)),
+        (AcknowledgeType::RENEW, Some(Error::JobsUnacknowledged)),
+    ] {
+        let mut world = world(1, 1);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(1, 100);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+        next_receipt(&mut worker);
+        worker.run_for(Duration::from_millis(LOCK_MS - 500)).unwrap();
+        next_receipt(&mut worker);
+        assert_eq!(worker.machine().last_error(), None);
+        worker.run_for(Duration::from_millis(600)).unwrap();
+        let receipt = next_receipt(&mut worker);
+        let message = worker.machine().last_error().expect("the worker does not say why it waits").to_string();
+        assert!(message.contains("without an acknowledgement") && message.contains("renew"), "{message}");
+
+        worker.acknowledge(receipt, kind).unwrap();
+        next_receipt(&mut worker);
+        assert_eq!(worker.machine().last_error(), expected_error, "after {kind:?}");
+    }
+}
+
+/// How a careful worker spends several lock durations.
+#[derive(Clone, Copy, Debug)]
+enum Interlude {
+    /// It renews the lock of one job, and still holds that job afterward.
+    RenewedJob,
+    /// Its job blocks the thread, or its device sleeps. It then acknowledges the job.
+    BlockingJob(AcknowledgeType),
+    /// It holds a job through an outage, and then accepts it.
+    Outage,
+    /// It has accepted its job, and waits for the next one.
+    Idle,
+}
+
+#[test]
+fn a_careful_worker_keeps_its_pace_after_several_lock_durations() {
+    let lock = Duration::from_millis(LOCK_MS);
+    for interlude in [
+        Interlude::RenewedJob,
+        Interlude::BlockingJob(AcknowledgeType::ACCEPT),
+        Interlude::BlockingJob(AcknowledgeType::RELEASE),
+        Interlude::Outage,
+        Interlude::Idle,
+    ] {
+        let mut world = world(1, 1);
+        let workshop = Workshop::new(&mut world);
+        let mut writer = Writer::new(Codec::None);
+        writer.write_sized(&mut workshop.world.borrow_mut(), 0, 1, 100);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+        let receipt = next_receipt(&mut worker);
+        match interlude {
+            Interlude::RenewedJob => {
+                for _ in 0..6 {
+                    worker.run_for(lock / 2).unwrap();
+                    worker.renew(receipt).unwrap();
+                }
+            }
+            Interlude::BlockingJob(kind) => {
+                workshop.world.borrow_mut().sleep(2 * LOCK_MS);
+                worker.acknowledge(receipt, kind).unwrap();
+            }
+            Interlude::Outage => {
+                workshop.world.borrow_mut().cause(Incident::Stop(0));
+                assert!(worker.recv_timeout(3 * lock).unwrap().is_none());
+                workshop.world.borrow_mut().cause(Incident::Start(0));
+                worker.accept(receipt).unwrap();
+            }
+            Interlude::Idle => {
+                worker.accept(receipt).unwrap();
+                assert!(worker.recv_timeout(3 * lock).unwrap().is_none());
+            }
+        }
+        // The worker collects these jobs, as for one database transaction, so no accept could end a slowdown.
+        writer.write_sized(&mut workshop.world.borrow_mut(), 0, 50, 100);
+        next_receipt(&mut worker);
+        let started_at = workshop.now();
+        for _ in 1..50 {
+            next_receipt(&mut worker);
+            assert_ne!(worker.machine().last_error(), Some(Error::JobsUnacknowledged), "{interlude:?}");
+        }
+        let elapsed_ms = workshop.now() - started_at;
+        assert!(elapsed_ms < 1000, "{interlude:?}: {elapsed_ms} ms");
+    }
+}
+
 #[cfg(not(kafka_view_small))]
 mod serve {
     use super::*;
-    use kafka_view_client::adapters::{self, Network};
+    use kafka_view_client::adapters;
     use std::future::ready;
     use tokio::task::yield_now;
 
@@ -215,7 +360,7 @@ mod serve {
             assert!((40..=46).contains(&(attempts() - early_count)), "{} attempts", attempts() - early_count);
             serve_until(&workshop, &mut worker, limit, || workshop.is_finished()).await;
             assert_eq!(worker.machine().last_error(), None);
-            assert!(workshop.now() < 70_000 && workshop.undone_jobs().len() <= 13, "{:?}", workshop.undone_jobs());
+            assert!(workshop.now() < 70_000 && workshop.undone_jobs().len() <= 15, "{:?}", workshop.undone_jobs());
         }
     }
 

@@ -94,6 +94,17 @@ async fn jobs_of_any_length_run_on_their_first_delivery() {
 }
 
 #[tokio::test]
+async fn a_job_that_outlasts_several_locks_does_not_slow_down_the_next_ones() {
+    let stage = Stage::new(1, 1);
+    let script = async {
+        stage.sleep(40_000).await;
+        stage.write_batch(0, 3, 10);
+    };
+    let (jobs, ()) = stage.run(join(work(&stage, 4, |_| 60_000), script)).await;
+    assert!(jobs.len() == 4 && jobs.iter().all(|job| job.started_at < 41_000), "{jobs:?}");
+}
+
+#[tokio::test]
 async fn without_renewals_no_job_starts_on_a_lock_that_is_too_short() {
     let stage = Stage::new(1, 16);
     stage.world.borrow_mut().cluster.profile = Profile::EarlyShareGroups;
