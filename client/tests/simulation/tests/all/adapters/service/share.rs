@@ -112,7 +112,7 @@ fn last_failure_explains_the_pause_after_releases_until_a_reject() {
     let properties = Properties::new().with("bootstrap.servers", &broker.address).with("release.pause.ms", "3600000");
     let mut worker = Client::from_properties(properties).unwrap().share_consumer("workers", &[TOPIC]).unwrap();
     let mut receipts = Vec::new();
-    for _ in 0..8 {
+    for _ in 0..16 {
         assert!(worker.last_failure().is_none());
         let receipt = worker.recv().unwrap().receipt;
         worker.release(receipt).unwrap();
