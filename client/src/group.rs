@@ -44,7 +44,7 @@ mod serve_error;
 mod state;
 
 pub use crate::consumer::{ConsumeError, Fetched, PartitionStatus, Reset, Start, TopicName, Unreadable};
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 pub(crate) use config::DEFAULT_AUTO_COMMIT_MS;
 pub use config::GroupConfig;
 pub use event::Event;

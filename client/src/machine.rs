@@ -65,7 +65,7 @@ impl<'a, 'm> Socket<'a, 'm> {
     }
 
     /// Whether the connection is logged in, and is neither re-authenticating nor closing.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn is_logged_in(&self) -> bool {
         self.connection.phase() == ConnectionPhase::Ready
     }

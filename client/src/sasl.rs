@@ -10,7 +10,7 @@ mod tests;
 
 use crate::bytes::CountingWriter;
 use crate::error::AuthError;
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 use alloc::{boxed::Box, string::String};
 use core::fmt;
 pub use exchange::TokenSource;
@@ -84,7 +84,7 @@ impl<'a> Sasl<'a> {
 }
 
 /// A [`Sasl`] that owns its credentials.
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 pub(crate) struct OwnedSasl {
     mechanism: &'static str,
     respond: SaslRespondFn,
@@ -93,7 +93,7 @@ pub(crate) struct OwnedSasl {
     token: Option<Box<dyn TokenSource + Send>>,
 }
 
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 impl OwnedSasl {
     /// Copies the credentials. Returns `None` if the token source cannot be cloned.
     pub fn new(sasl: &Sasl<'_>) -> Option<Self> {

@@ -139,7 +139,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     }
 
     /// Like [`commit`](Self::commit), but does not count the latest record as finished.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) async fn commit_finished(&mut self) -> Result<(), Error> {
         self.machine.commit_finished()?;
         drive_until_committed(&mut self.network, &mut self.machine).await

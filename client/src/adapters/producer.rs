@@ -100,8 +100,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The record is invalid or can never fit, its topic is the latest whose records were not delivered, or the client has an
-    /// error that retrying is unlikely to fix. The producer stays usable.
+    /// The record is invalid or can never fit, or the client has an error that retrying is unlikely to fix. Or earlier records have
+    /// failed, and the latest failure was in this topic. The producer stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
         self.call().send_record(record).await
     }

@@ -259,11 +259,10 @@ impl<'m> Context<'m> {
 
     /// Whether [`take_error`](Self::take_error) would return an error.
     pub fn has_unreported_error(&self) -> bool {
-        self.unreported_error.is_some() || self.are_tables_corrupt()
+        self.unreported_error().is_some()
     }
 
     /// The error that `take_error` would return.
-    #[cfg(feature = "std")]
     pub fn unreported_error(&self) -> Option<Error> {
         if self.are_tables_corrupt() { Some(Error::Internal) } else { self.unreported_error }
     }

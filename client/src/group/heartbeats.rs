@@ -133,7 +133,7 @@ impl<'m> HeartbeatManager<'m> {
     }
 
     /// Starts to leave without waiting for the heartbeat in flight.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub fn abandon(&mut self, brokers: &mut Brokers<'_>) {
         self.member.abandon_heartbeat(brokers);
     }

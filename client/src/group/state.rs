@@ -202,7 +202,7 @@ impl GroupConsumer<'_> {
     }
 
     /// Like [`close`](Self::close), but commits nothing more, and waits for no response before it asks to leave.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn abandon(&mut self) {
         self.intent = MembershipIntent::Leave;
         self.ownership.release_all(&mut self.consumer);
@@ -414,19 +414,19 @@ impl<'m> GroupConsumer<'m> {
     }
 
     /// Makes the next commit include the positions that have not moved.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn include_unchanged_positions_in_next_commit(&mut self) {
         self.committer.include_unchanged_positions();
     }
 
     /// Whether a commit has yet to end.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn is_committing(&mut self) -> bool {
         self.consumer.offsets().has_started_commit()
     }
 
     /// Moves back to the unfinished record, so that it is handed over again.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn rewind_to_unfinished_record(&mut self) {
         if let Some((slot, position)) = self.committer.unfinished_record() {
             let result = self.consumer.start_partition_at(slot, Start::Offset(position.offset));

@@ -164,7 +164,8 @@ impl<N> Client<N> {
     /// it. `security.protocol=SASL_PLAINTEXT` in the properties has the same effect.
     ///
     /// Otherwise, such a client accepts only `localhost` and loopback addresses as bootstrap servers, and connects to no broker
-    /// beyond loopback. The error is [`NetworkError::PlaintextLogin`](crate::NetworkError::PlaintextLogin).
+    /// beyond loopback. With a connector, it accepts no server at all. The error is
+    /// [`NetworkError::PlaintextLogin`](crate::NetworkError::PlaintextLogin).
     pub fn allow_plaintext_secrets(self) -> Self {
         self.configure(|config| config.allows_plaintext_secrets = true)
     }

@@ -34,7 +34,8 @@ impl Client {
     ///
     /// `open` gets the host and the port of a bootstrap server or a broker, and returns a connection that leads there. It runs on
     /// a thread of its own, so it may block, for example for a proxy's handshake. The client stops waiting for it after
-    /// [`connect_timeout_ms`](crate::Config::connect_timeout_ms).
+    /// [`connect_timeout_ms`](crate::Config::connect_timeout_ms), but cannot end it. So give `open` timeouts of its own, such as
+    /// `TcpStream::connect_timeout` for each of a host's addresses.
     ///
     /// `wrap` gets the same host and that connection, which is non-blocking by then. It must not block, and its stream has to pass
     /// on `WouldBlock`, as `rustls::StreamOwned` does.

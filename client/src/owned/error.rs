@@ -12,3 +12,4 @@ mod wording;
 pub use client_error::ClientError;
 pub(super) use facts::{ErrorFacts, ResendMethod};
 pub use kind::ErrorKind;
+pub(super) use wording::count_records;

@@ -184,7 +184,10 @@ mod tests {
         fn close(&mut self, _: usize) {}
 
         async fn wait(&mut self, deadline_ms: u64) {
-            let monitor = self.monitor.get().unwrap();
+            let Some(monitor) = self.monitor.get() else {
+                self.now = self.now.max(deadline_ms);
+                return;
+            };
             // Remove the expiry, which uses the real clock, and note the simulated time of the update.
             if monitor.0.lock().unwrap().expires_at.take().is_some() {
                 self.updated_at = self.now;
@@ -236,6 +239,16 @@ mod tests {
         let mut worker = owned::ShareConsumer::new(network, &config, &Client::new("").settings, |_| ()).unwrap();
         monitor.set(worker.monitor()).unwrap();
         assert!(worker.with(|client| block_on(client.recv_timeout(IDLE_TIME)).unwrap().is_none()));
+    }
+
+    #[test]
+    fn a_blocking_member_that_cannot_leave_gives_up_after_a_second() {
+        let config = GroupConfig::new("bootstrap", "group", &["t"]);
+        let mut memory = Memory::on_heap(4 << 20);
+        let mut member = GroupConsumer::new(&config, &mut memory, [0; 32]).unwrap();
+        let mut network = IdleNetwork::default();
+        owned::leave_on_drop::finish_leaving(&mut network, &mut member, |_| false);
+        assert_eq!(network.now, 1000);
     }
 
     #[test]

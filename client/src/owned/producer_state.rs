@@ -1,5 +1,6 @@
 //! The state of a [`Producer`](super::Producer) that its calls and its thread share, and what each of them does with it.
 
+use super::error::count_records;
 use super::explain::Explain;
 use super::producer_cell::{ProducerCell, explain};
 use super::producer_watch::{FailureWatch, Unheard};
@@ -55,6 +56,14 @@ impl ProducerState {
 
     pub fn inspect<T>(&self, look: impl FnOnce(&adapters::Producer<'_, Std>) -> T) -> T {
         self.cell.with_client(|client| look(client))
+    }
+
+    /// Whether the thread has finished batches that the handler has yet to see.
+    #[inline]
+    pub fn has_batches_for_handler(&mut self) -> bool {
+        let has_failed_batch =
+            |client: &mut adapters::Producer<'_, Std>| client.machine.peek_failed_delivery().is_some();
+        self.has_handler && (!self.stored_batches.is_empty() || self.cell.with_client_mut(has_failed_batch))
     }
 
     /// Passes the batches that the thread has stored to the handler. Call it before any call that takes deliveries, to keep
@@ -134,14 +143,20 @@ impl ProducerState {
         let unheard = self.watch.check(untaken, outage.is_some(), Instant::now())?;
         self.inspect(|client| match unheard {
             Unheard::Failure(error) => {
+                let subject = match error {
+                    ProduceError::Undelivered { .. } if self.has_handler => "a failed batch that waits for its handler",
+                    ProduceError::Undelivered { .. } | ProduceError::Client(_) => {
+                        "an error that no call has returned yet"
+                    }
+                };
                 let error = explain(error.into(), &client.machine, &client.network, &context?);
-                Some(format!("a producer has an error that no call has returned yet: {error}"))
+                Some(format!("a producer has {subject}: {error}"))
             }
             Unheard::Outage(duration) => {
                 let seconds = duration.as_secs();
-                let count = client.machine.queued_record_count();
+                let records = count_records(client.machine.queued_record_count() as u64);
                 let cause = client.explain(outage?);
-                Some(format!("a producer has been failing for {seconds} s, and keeps {count} queued: {cause}"))
+                Some(format!("a producer has been failing for {seconds} s, with {records} still queued: {cause}"))
             }
         })
     }

@@ -5,12 +5,10 @@
 use super::error::{ClientError, ErrorFacts};
 use super::runtime::Std;
 #[cfg(feature = "tokio")]
-use super::{connector::TokioConnector, runtime::BoxedAsyncStream, runtime::Tokio};
+use super::{connector::TokioConnector, runtime::Tokio};
 #[cfg(feature = "rustls")]
 use crate::adapters::Tls;
-use crate::adapters::{Reach, StdConnector, ThreadedDnsNetwork};
-#[cfg(feature = "tokio")]
-use crate::adapters::{TokioNetwork, dial::reset_on_close};
+use crate::adapters::{Reach, StdConnector, ThreadedNetwork};
 use crate::address::Address;
 use crate::cluster::{ClusterClient, is_legal_topic_name};
 use crate::config::Config;
@@ -114,33 +112,28 @@ impl ClientSettings {
     }
 
     pub fn std_network(&self, config: &Config<'_>) -> Result<Std, ClientError> {
-        self.check_connection(
-            config,
-            self.std_connector.is_some(),
-            "an outbox needs a blocking connector, set before `Client::tokio`",
-        )?;
-        let network = ThreadedDnsNetwork::new(self.std_connector.clone())?;
+        self.check_std_connection(config)?;
+        Ok(Std(self.unchecked_std_network()?))
+    }
+
+    pub fn check_std_connection(&self, config: &Config<'_>) -> Result<(), ClientError> {
+        let remedy = "an outbox needs a blocking connector, set before `Client::tokio`";
+        self.check_connection(config, self.std_connector.is_some(), remedy)
+    }
+
+    /// For a caller that creates its configuration later, and then calls `check_std_connection`.
+    pub fn unchecked_std_network(&self) -> io::Result<ThreadedNetwork> {
+        let network = ThreadedNetwork::new(self.std_connector.clone())?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
-        Ok(Std(network))
+        Ok(network)
     }
 
     #[cfg(feature = "tokio")]
     pub fn tokio_network(&self, config: &Config<'_>) -> Result<Tokio, ClientError> {
-        self.check_connection(
-            config,
-            self.tokio_connector.is_some(),
-            "an async client needs an async connector, set after `Client::tokio`",
-        )?;
-        let network = match self.tokio_connector.clone() {
-            Some(connect) => TokioNetwork::with_connector(move |host, port| connect(host, port))?,
-            None => {
-                let reset = |stream: &BoxedAsyncStream| {
-                    (&**stream as &dyn core::any::Any).downcast_ref::<tokio::net::TcpStream>().map(reset_on_close);
-                };
-                TokioNetwork::<BoxedAsyncStream>::plain(|tcp| std::boxed::Box::new(tcp), reset)?
-            }
-        };
+        let remedy = "an async client needs an async connector, set after `Client::tokio`";
+        self.check_connection(config, self.tokio_connector.is_some(), remedy)?;
+        let network = Tokio::new_network(self.tokio_connector.clone())?;
         #[cfg(feature = "rustls")]
         let network = network.with_tls(self.tls.clone());
         Ok(Tokio(network))

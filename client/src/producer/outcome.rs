@@ -61,14 +61,14 @@ pub enum ProduceError {
         unknown: usize,
         /// The error of the first of these records. With a shared producer, it is the error of the last.
         cause: Error,
-        /// Whether the error has ended a `send`. That call's own record was not queued, and is in neither count.
-        has_ended_send: bool,
+        /// Whether a `send` has returned the error. That call's own record was then not queued, and is in neither count.
+        is_from_send: bool,
     },
 }
 
 impl ProduceError {
     pub(crate) fn undelivered(refused: usize, unknown: usize, cause: Error) -> Self {
-        ProduceError::Undelivered { refused, unknown, cause, has_ended_send: false }
+        ProduceError::Undelivered { refused, unknown, cause, is_from_send: false }
     }
 
     /// Adds records to the totals, unless they were stored.
@@ -82,17 +82,17 @@ impl ProduceError {
     }
 
     /// The same error, as the result of a `send`.
-    pub(crate) fn ending_send(mut self) -> Self {
-        if let ProduceError::Undelivered { has_ended_send, .. } = &mut self {
-            *has_ended_send = true;
+    pub(crate) fn for_send(mut self) -> Self {
+        if let ProduceError::Undelivered { is_from_send, .. } = &mut self {
+            *is_from_send = true;
         }
         self
     }
 
     /// What the message has to say first.
     pub(crate) fn preface(self) -> &'static str {
-        let has_ended_send = matches!(self, ProduceError::Undelivered { has_ended_send: true, .. });
-        if has_ended_send { "this record was not queued, because of earlier ones: " } else { "" }
+        let is_from_send = matches!(self, ProduceError::Undelivered { is_from_send: true, .. });
+        if is_from_send { "this record was not queued, because earlier records failed: " } else { "" }
     }
 }
 

@@ -4,7 +4,7 @@
 
 use crate::bytes::CountingWriter;
 use crate::error::AuthError;
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 use alloc::{boxed::Box, string::String};
 
 /// Supplies OAUTHBEARER tokens. A `&str` is a token that never changes.
@@ -22,7 +22,7 @@ pub trait TokenSource: Sync {
 
     /// Returns an owned source of the same tokens, for an owned client to keep. The default returns `None`. The implementations
     /// for `&str` and `Arc` return a source.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
         None
     }
@@ -33,17 +33,17 @@ impl TokenSource for &str {
         write(self);
     }
 
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
         Some(Box::new(FixedToken(String::from(*self))))
     }
 }
 
 /// An owned copy of a token that never changes.
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 struct FixedToken(String);
 
-#[cfg(feature = "alloc")]
+#[cfg(feature = "std")]
 impl TokenSource for FixedToken {
     fn token(&self, write: &mut dyn FnMut(&str)) {
         write(&self.0);
@@ -64,6 +64,7 @@ impl<T: TokenSource + Send + ?Sized + 'static> TokenSource for alloc::sync::Arc<
         T::extensions(self)
     }
 
+    #[cfg(feature = "std")]
     fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
         Some(Box::new(Self::clone(self)))
     }

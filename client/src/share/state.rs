@@ -204,7 +204,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Like [`close`](Self::close), but waits for no response before it asks to leave.
-    #[cfg(feature = "alloc")]
+    #[cfg(feature = "std")]
     pub(crate) fn abandon(&mut self) {
         self.close();
         self.is_abandoned = true;

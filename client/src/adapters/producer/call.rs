@@ -166,7 +166,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
             }
             if self.is_failure_due(topic) {
                 if let Some(error) = self.report.take_undelivered() {
-                    return Err(error.ending_send());
+                    return Err(error.for_send());
                 }
             }
             match send(self.machine, now) {
@@ -176,8 +176,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
         }
     }
 
-    /// Whether a `send` to this topic has to return the failures of earlier records. A failing topic thus costs the other topics
-    /// no record.
+    /// Whether a `send` to this topic has to return the failures of earlier records. A failing topic never makes a `send` to another
+    /// topic fail.
     fn is_failure_due(&self, topic: &str) -> bool {
         self.report.is_latest_failed_topic(topic) && self.handler.is_none()
     }

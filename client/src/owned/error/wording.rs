@@ -107,7 +107,7 @@ fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts)
     }
 }
 
-fn count_records(count: u64) -> String {
+pub(in crate::owned) fn count_records(count: u64) -> String {
     if count == 1 { "1 record".into() } else { format!("{count} records") }
 }
 
@@ -280,7 +280,7 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
         Error::TimedOut if facts.is_member_blocked => "check what blocks its loop, and wait with `run_for`",
         Error::Network(NetworkError::Tls) => return None,
         Error::Network(NetworkError::PlaintextLogin) => {
-            "turn TLS on with `Client::tls`, or if you trust the network, call `Client::allow_plaintext_secrets`"
+            "turn TLS on with `Client::tls`, or if you trust the network or your connector encrypts, call `Client::allow_plaintext_secrets`"
         }
         Error::Network(NetworkError::Closed) => match facts.hint {
             Some(LoginFailure::MayExpectSasl) => {

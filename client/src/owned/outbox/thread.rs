@@ -4,7 +4,7 @@ use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, Outbox
 use super::copied_record::CopiedRecord;
 use super::refusals::{RefusalRecorder, RefusalSink};
 use super::worker::OutboxWorker;
-use crate::adapters::{self, FileStorage, ThreadedDnsNetwork};
+use crate::adapters::{self, FileStorage, ThreadedNetwork};
 use crate::error::{Error, Invalid};
 use crate::outbox::Status;
 use crate::owned::error::ClientError;
@@ -41,7 +41,7 @@ impl OutboxThread {
         path: &Path,
         is_blocking: bool,
     ) -> Result<(Self, PendingReply<()>), ClientError> {
-        let mut network = settings.std_network(&settings.outbox_config()?.producer.client)?.0;
+        let mut network = settings.unchecked_std_network()?;
         let waker = network.make_responsive()?;
         let (commands, inbox) = channel();
         let report = OutboxReport { status: Status::default(), reported_at: Instant::now(), failure: None };
@@ -147,12 +147,13 @@ impl Drop for OutboxThread {
 fn open_and_run(
     settings: &ClientSettings,
     path: &Path,
-    mut network: ThreadedDnsNetwork,
+    mut network: ThreadedNetwork,
     report: &Mutex<OutboxReport>,
     opened: &mut Option<Reply<()>>,
     commands: &Receiver<OutboxCommand>,
 ) -> Result<(Reply<()>, Result<(), ClientError>), ClientError> {
     let config = settings.outbox_config()?;
+    settings.check_std_connection(&config.producer.client)?;
     let mut memory = Memory::on_heap(settings.memory_len.saturating_add(config.buffer_len));
     let storage = FileStorage::open(path, settings.outbox_len)?;
     let sink = match &settings.on_refusal {

@@ -4,7 +4,7 @@
 
 use super::command::{AppendCall, CloseCall, DiscardCounts, OutboxCommand, OutboxReport};
 use super::refusals::{LatestRefusals, RefusalRecorder, RefusedRecord};
-use crate::adapters::{self, FileStorage, Network, ThreadedDnsNetwork, block_on, fail_if_held_too_long};
+use crate::adapters::{self, FileStorage, Network, ThreadedNetwork, block_on, fail_if_held_too_long};
 use crate::error::Error;
 use crate::outbox::{Obstacle, OutboxError, Status};
 use crate::owned::error::{ClientError, ErrorFacts, ErrorKind};
@@ -34,7 +34,7 @@ const FORWARDING_RETRY_MS: u64 = 1000;
 const FORWARDING_TURN_MS: u64 = 100;
 
 pub(super) type FileOutbox<'m, 'n> =
-    adapters::Outbox<'m, FileStorage, NonWaitingNetwork<'n, ThreadedDnsNetwork>, RefusalRecorder<'n>>;
+    adapters::Outbox<'m, FileStorage, NonWaitingNetwork<'n, ThreadedNetwork>, RefusalRecorder<'n>>;
 
 pub(super) struct OutboxWorker<'m, 'n> {
     outbox: FileOutbox<'m, 'n>,

@@ -164,7 +164,7 @@ fn carry_on_beside_a_failing_topic(program: &mut Program<'_>) {
     for id in 0..MAX_RECORDS / 2 {
         match program.producer.send(&Record::new("audit", b"refused")) {
             Ok(()) => unreported += 1,
-            Err(ProduceError::Undelivered { refused, unknown: 0, has_ended_send: true, .. }) => unreported -= refused,
+            Err(ProduceError::Undelivered { refused, unknown: 0, is_from_send: true, .. }) => unreported -= refused,
             Err(error) => panic!("the failing topic has an unexpected error: {error}"),
         }
         program.pause(program.choose(&[0, 20, 700, 5000]));

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 const AUDIT: &str = "audit";
 
-/// A producer whose `send` to the healthy topic has just read the refusal of one record for `AUDIT`. No step is due.
+/// A producer whose sends to the healthy topic have read the refusal of one record for `AUDIT`. The latest was in this millisecond,
+/// so no step is due.
 fn after_a_refusal() -> Producer<'static, Wire<'static>> {
     let mut world = World::new(0, 1);
     world.cluster.create(Topic::new(TOPIC, 1));
@@ -30,8 +31,8 @@ fn after_a_refusal() -> Producer<'static, Wire<'static>> {
 #[track_caller]
 fn assert_one_refusal(result: Result<(), ProduceError>, is_send: bool) {
     let error = result.unwrap_err();
-    let ProduceError::Undelivered { refused: 1, unknown: 0, has_ended_send, .. } = error else { panic!("{error}") };
-    assert_eq!(has_ended_send, is_send);
+    let ProduceError::Undelivered { refused: 1, unknown: 0, is_from_send, .. } = error else { panic!("{error}") };
+    assert_eq!(is_from_send, is_send);
     assert_eq!(error.to_string().starts_with("this record was not queued"), is_send, "{error}");
 }
 

@@ -115,6 +115,8 @@ fn the_error_of_a_connector_is_quoted() {
     let open = |_: &str, _| Err(io::Error::other("the proxy says no"));
     let client = patient(Client::new("kafka:9092")).grace_period(Duration::ZERO).connector(open, |_, tcp| Ok(tcp));
     assert_mentions(&client.consumer().unwrap_err(), &["kafka:9092", "the proxy says no"]);
+    let client = client.connector(|_, _| panic!("on purpose"), |_, tcp| Ok(tcp));
+    assert_mentions(&client.consumer().unwrap_err(), &["the connector has panicked"]);
 }
 
 #[test]

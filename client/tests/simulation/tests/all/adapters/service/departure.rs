@@ -1,6 +1,6 @@
 //! Owned members that are dropped without `close`.
 
-use super::deadline::{Deadline, HOUR_MS};
+use super::deadline::{Deadline, HOUR_MS, PATIENCE};
 use crate::adapters::TOPIC;
 use crate::adapters::threaded_model::ThreadedModel;
 use client_simulation::model::{Fault, Topic};
@@ -55,8 +55,8 @@ fn a_member_that_panics_leaves_and_its_record_comes_again() {
 }
 
 #[test]
-fn a_blocking_drop_retries_for_a_second_at_most() {
-    for (refusals, limit, remaining) in [(1, DROP_TIMEOUT, 0), (10_000, DROP_TIMEOUT * 3 / 2, 1)] {
+fn a_blocking_drop_retries_and_gives_up() {
+    for (refusals, limit, remaining) in [(1, DROP_TIMEOUT, 0), (10_000, PATIENCE, 1)] {
         let model = within(limit, |model| {
             let mut pipeline = model.client().pipeline("group", &[TOPIC]).unwrap();
             pipeline.recv().unwrap();

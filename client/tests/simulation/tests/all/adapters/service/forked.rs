@@ -6,7 +6,7 @@ use super::own_process::rerun_alone;
 use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
 use kafka_view_client::owned::Producer;
-use kafka_view_client::producer::Record;
+use kafka_view_client::producer::{Delivery, Record};
 use kafka_view_client::{Error, Invalid};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use std::time::Duration;
 const FORKED: Error = Error::Invalid(Invalid::Forked);
 
 /// Lets a child use the producer and drop it. Returns the parent's producer if the child has neither panicked nor hung.
-fn in_child(producer: Producer, test: impl FnOnce(&mut Producer)) -> Producer {
+fn in_child<P>(producer: P, test: impl FnOnce(&mut P)) -> P {
     // SAFETY: the child runs only `test` and the drop, and the C library keeps its allocator usable.
     let child = unsafe { libc::fork() };
     if child == 0 {
@@ -49,8 +49,7 @@ fn assert_every_call_fails(producer: &mut Producer) {
     let first_error = std::iter::repeat_with(|| producer.try_send(&record)).find_map(Result::err);
     assert_eq!(first_error, Some(FORKED));
     producer.disconnect();
-    // It must return, whether or not the lock is free.
-    let _ = producer.last_failure();
+    assert_eq!(producer.last_failure().unwrap().reason(), Some(FORKED));
 }
 
 #[test]
@@ -74,4 +73,37 @@ fn a_child_can_do_no_io_and_leaves_the_parents_producer_working() {
     broker.cluster().elect(0, 0, 0, 0);
     producer.flush().unwrap();
     assert_eq!(broker.values(), ["before", "waiting"]);
+}
+
+#[test]
+fn a_child_neither_calls_nor_drops_the_parents_handler() {
+    struct OnlyInParent(u32);
+    impl OnlyInParent {
+        fn check(&self) {
+            assert_eq!(std::process::id(), self.0);
+        }
+    }
+    impl Drop for OnlyInParent {
+        fn drop(&mut self) {
+            self.check();
+        }
+    }
+
+    if rerun_alone().is_some() {
+        return;
+    }
+    let broker = TcpBroker::start();
+    let guard = OnlyInParent(std::process::id());
+    let (sender, outcomes) = std::sync::mpsc::channel();
+    let handler = move |_: &mut Delivery<'_, '_>| {
+        guard.check();
+        sender.send(()).unwrap();
+    };
+    let mut producer = broker.client().producer_with_handler(handler).unwrap();
+    let record = Record::new(TOPIC, b"value");
+    producer.try_send(&record).unwrap();
+    wait_until(|| producer.with_machine(|machine| machine.is_empty()));
+    let mut producer = in_child(producer, |producer| assert_eq!(producer.try_send(&record), Err(FORKED)));
+    producer.flush().unwrap();
+    assert_eq!(outcomes.try_iter().count(), 1);
 }

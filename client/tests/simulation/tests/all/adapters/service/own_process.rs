@@ -1,5 +1,6 @@
 //! For tests that need a process without other tests, because they install a logger, read standard error or fork.
 
+use super::deadline::PATIENCE;
 use std::process::{Command, Output};
 
 /// Runs the calling test again in a process of its own, checks that it passes, and returns its output. In that process, it
@@ -7,6 +8,11 @@ use std::process::{Command, Output};
 pub fn rerun_alone() -> Option<Output> {
     const IS_CHILD: &str = "KAFKA_VIEW_TEST_IS_ALONE";
     if std::env::var_os(IS_CHILD).is_some() {
+        // A test that hangs has to fail.
+        std::thread::spawn(|| {
+            std::thread::sleep(2 * PATIENCE);
+            std::process::abort();
+        });
         return None;
     }
     let mut child = Command::new(std::env::current_exe().unwrap());

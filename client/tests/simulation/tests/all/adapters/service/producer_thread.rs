@@ -1,6 +1,6 @@
 //! A `Client`'s blocking producer keeps sending while the program does something else.
 
-use super::deadline::{Deadline, PATIENCE};
+use super::deadline::Deadline;
 use super::own_process::rerun_alone;
 use super::tcp_broker::TcpBroker;
 use super::tokens::client_with_tokens;
@@ -12,7 +12,6 @@ use kafka_view_client::producer::{Outcome, Record};
 use kafka_view_client::{AuthError, Error, Sasl};
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
@@ -110,7 +109,7 @@ fn a_failure_on_the_thread_is_returned_by_a_later_send_to_its_topic() {
     producer.send(TOPIC, None, b"value").unwrap();
     let error = producer.send("small", None, b"dropped").unwrap_err().to_string();
     assert!(
-        error.starts_with("this record was not queued, because of earlier ones: 1 record was not stored"),
+        error.starts_with("this record was not queued, because earlier records failed: 1 record was not stored"),
         "{error}"
     );
     producer.flush().unwrap();
@@ -260,10 +259,6 @@ fn a_program_may_hold_the_lock_of_its_logger() {
     if rerun_alone().is_some() {
         return;
     }
-    thread::spawn(|| {
-        thread::sleep(PATIENCE);
-        process::abort();
-    });
     log::set_logger(&StdoutLogger).unwrap();
     log::set_max_level(log::LevelFilter::Trace);
     let broker = TcpBroker::start();

@@ -14,6 +14,9 @@ const UNRETURNED: &str = "a producer has an error that no call has returned yet:
 
 static ERRORS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
+/// The logger waits for this lock after each line.
+static LOGGER_LOCK: Mutex<()> = Mutex::new(());
+
 struct ErrorLog;
 
 impl log::Log for ErrorLog {
@@ -23,6 +26,7 @@ impl log::Log for ErrorLog {
 
     fn log(&self, record: &log::Record<'_>) {
         ERRORS.lock().unwrap().push(record.args().to_string());
+        drop(LOGGER_LOCK.lock());
     }
 
     fn flush(&self) {}
@@ -50,9 +54,11 @@ fn assert_reported(parts: &[&str]) {
     assert!(parts.iter().all(|part| line.contains(part)), "{line}");
 }
 
+/// The flush would hang if the thread held the producer's lock while it reports.
 #[test]
 fn a_refusal_after_try_send_is_reported_and_still_returned() {
     with_error_log(|broker| {
+        let _logger_lock = LOGGER_LOCK.lock().unwrap();
         let mut producer = broker.client().producer().unwrap();
         producer.try_send(&Record::new("small", &[0; 300])).unwrap();
         wait_until(has_report);
@@ -85,7 +91,7 @@ fn a_refusal_that_waits_for_the_handler_is_reported_and_still_handled() {
         let mut producer = client.producer_with_handler(move |it| sender.send(it.outcome()).unwrap()).unwrap();
         producer.try_send(&Record::new("small", &[0; 300])).unwrap();
         wait_until(has_report);
-        assert_reported(&[UNRETURNED, "MESSAGE_TOO_LARGE", "\"small\""]);
+        assert_reported(&["a failed batch that waits for its handler", "MESSAGE_TOO_LARGE", "\"small\""]);
         producer.run_for(Duration::ZERO).unwrap();
         assert!(matches!(outcomes.try_recv(), Ok(Outcome::Refused(_))));
     });
@@ -110,7 +116,7 @@ fn an_outage_is_reported_and_its_records_stay_queued() {
         let mut producer = client.producer().unwrap();
         producer.try_send(&Record::new(TOPIC, b"value").partition(0)).unwrap();
         wait_until(has_report);
-        assert_reported(&["a producer has been failing for", "keeps 1 queued", "LEADER_NOT_AVAILABLE"]);
+        assert_reported(&["a producer has been failing for", "with 1 record still queued", "LEADER_NOT_AVAILABLE"]);
         broker.cluster().elect(0, 0, 0, 0);
         wait_until(|| broker.values() == ["value"]);
     });

@@ -1,4 +1,4 @@
-//! The `StdNetwork` of a `Client`. Another thread can end its wait, and neither DNS lookups nor a connector need block it.
+//! The `StdNetwork` of a `Client`. It can run DNS lookups and connectors on other threads, and another thread can end its wait.
 
 use super::dial::ConnectDeadline;
 use super::host::{NetworkDiagnostics, insert_socket};
@@ -13,15 +13,16 @@ use core::fmt;
 use std::boxed::Box;
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::string::String;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::vec::{IntoIter, Vec};
 
 /// Once it has been made responsive, it looks up each host name on a short-lived thread. It always calls a connector on such a
 /// thread. Until the thread has ended, its socket is not ready.
-pub(crate) struct ThreadedDnsNetwork {
+pub(crate) struct ThreadedNetwork {
     inner: StdNetwork<BoxedStream>,
     /// Without a waker, the network starts no threads, and lookups block.
     waker: Option<Arc<mio::Waker>>,
@@ -59,23 +60,20 @@ enum AttemptResult {
     Opened(io::Result<TcpStream>),
 }
 
-impl ThreadedDnsNetwork {
+impl ThreadedNetwork {
     pub fn new(connector: Option<StdConnector>) -> io::Result<Self> {
         let Some(StdConnector { open, wrap }) = connector else {
-            let reset_on_close = |stream: &BoxedStream| {
-                (&**stream as &dyn Any).downcast_ref().map(StdStream::reset_on_close);
-            };
             let inner = StdNetwork::<BoxedStream>::plain(|tcp| Box::new(tcp), reset_on_close)?;
-            return Ok(ThreadedDnsNetwork { inner, waker: None, open: None, attempts: Vec::new() });
+            return Ok(ThreadedNetwork { inner, waker: None, open: None, attempts: Vec::new() });
         };
         let inner = StdNetwork::with_streams(move |host, tcp| wrap(host, tcp))?;
         let waker = Some(Arc::new(inner.new_waker()?));
-        Ok(ThreadedDnsNetwork { inner, waker, open: Some(open), attempts: Vec::new() })
+        Ok(ThreadedNetwork { inner, waker, open: Some(open), attempts: Vec::new() })
     }
 
     #[cfg(feature = "rustls")]
     pub fn with_tls(self, tls: Option<super::Tls>) -> Self {
-        ThreadedDnsNetwork { inner: self.inner.with_tls(tls), ..self }
+        ThreadedNetwork { inner: self.inner.with_tls(tls), ..self }
     }
 
     /// Moves the lookups to threads, and returns the waker that ends the current or the next `wait`.
@@ -99,10 +97,7 @@ impl ThreadedDnsNetwork {
         let result = match attempt.result.try_recv() {
             Ok(AttemptResult::Resolved(resolved)) => self.inner.connect_resolved(socket, address, resolved, deadline()),
             Ok(AttemptResult::Opened(opened)) => self.inner.adopt(socket, address, opened, deadline()),
-            Err(TryRecvError::Empty) => return Ok(true),
-            Err(TryRecvError::Disconnected) => {
-                self.inner.adopt(socket, address, Err(io::Error::other("the connector has panicked")), deadline())
-            }
+            Err(_) => return Ok(true),
         };
         self.forget_attempt(socket);
         result.map(|()| false)
@@ -115,7 +110,13 @@ impl ThreadedDnsNetwork {
     }
 }
 
-impl Network for ThreadedDnsNetwork {
+fn reset_on_close(stream: &BoxedStream) {
+    if let Some(tcp) = (&**stream as &dyn Any).downcast_ref::<StdStream>() {
+        tcp.reset_on_close();
+    }
+}
+
+impl Network for ThreadedNetwork {
     const SOCKETS: usize = <StdNetwork>::SOCKETS;
 
     fn now(&mut self) -> Time {
@@ -145,7 +146,12 @@ impl Network for ThreadedDnsNetwork {
         let target = (String::from(address.host), address.port);
         let spawned = thread::Builder::new().name("kafka-view-connect".into()).spawn(move || {
             let result = match open {
-                Some(open) => AttemptResult::Opened(open(&target.0, target.1)),
+                Some(open) => {
+                    let opened = catch_unwind(AssertUnwindSafe(|| open(&target.0, target.1)));
+                    AttemptResult::Opened(
+                        opened.unwrap_or_else(|_| Err(io::Error::other("the connector has panicked"))),
+                    )
+                }
                 None => AttemptResult::Resolved(target.to_socket_addrs()),
             };
             // The connect may have timed out meanwhile.
@@ -154,7 +160,7 @@ impl Network for ThreadedDnsNetwork {
             }
         });
         if let Err(error) = spawned {
-            return self.inner.connect_resolved(socket, address, Err(error), deadline);
+            return self.inner.adopt(socket, address, Err(error), deadline);
         }
         let attempt = ThreadedAttempt { host: address.host.into(), port: address.port, deadline, result };
         insert_socket(&mut self.attempts, socket, attempt);
@@ -203,7 +209,7 @@ impl Network for ThreadedDnsNetwork {
     }
 }
 
-impl fmt::Debug for ThreadedDnsNetwork {
+impl fmt::Debug for ThreadedNetwork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.inner.fmt(f)
     }
