@@ -37,6 +37,7 @@ pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/links.js"),
     include_str!("html/schema.js"),
     include_str!("html/lines.js"),
+    include_str!("html/mouse.js"),
     include_str!("html/grid.js"),
     include_str!("html/tree.js"),
     include_str!("html/reader.js"),

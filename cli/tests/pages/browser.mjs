@@ -155,6 +155,13 @@ export class Browser {
     await send('mouseReleased', rest.at(-1) ?? first);
   }
 
+  async doubleClick(place) {
+    await this.drag([place]);
+    for (const type of ['mousePressed', 'mouseReleased']) {
+      await this.send('Input.dispatchMouseEvent', { type, ...place, button: 'left', clickCount: 2 });
+    }
+  }
+
   /** Puts a finger on the first place, and lifts it at the last. */
   async touch(...places) {
     // With its own times, a tap stays a tap on a busy machine.

@@ -2,7 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { browser, button, captured, isInView, oneLargeField, row, site, state, threeRequests } from './support.mjs';
+import {
+  browser,
+  button,
+  captured,
+  isInView,
+  oneLargeField,
+  row,
+  searchFor,
+  site,
+  state,
+  threeRequests,
+} from './support.mjs';
 
 /** The middle of a byte in the grid, without scrolling. */
 const placeOfByte = (offset) =>
@@ -230,5 +241,55 @@ test('at each size, a click on a byte or a field shows it, its value and the but
         }
       }
     }
+  }
+});
+
+/** A place near the top left corner of an element, without scrolling. */
+const cornerOf = (selector) =>
+  browser.run((wanted) => {
+    const { x, y } = document.querySelector(wanted).getBoundingClientRect();
+    return { x: x + 8, y: y + 8 };
+  }, selector);
+
+/** The field that the card explains, and the selected one. */
+const explainedAndSelected = () => state().then(({ path, selected }) => [path.at(-1), selected]);
+
+/** Opens a page in a window so low that a selection scrolls it. */
+async function openInLowWindow() {
+  await browser.resize(1366, 650);
+  await browser.open(site('ShareFetch-0.html#response'));
+}
+
+test('when a selection scrolls the page under the mouse, the card explains the selection until the mouse moves on', async () => {
+  const field = async () => cornerOf(await row('correlation_id'));
+  const click = (place) => browser.drag([place]);
+  for (const [how, find, select] of [
+    ['a click on the field', field, click],
+    ['a click on its byte', () => placeOfByte(4), click],
+    ['a double click on the field', field, (place) => browser.doubleClick(place)],
+    ['a double click on its byte', () => placeOfByte(4), (place) => browser.doubleClick(place)],
+    ['a search', field, (place) => browser.hover(place).then(() => searchFor('correlation ID of the request'))],
+  ]) {
+    await openInLowWindow();
+    const place = await find();
+    await select(place);
+    await browser.hover({ ...place, x: place.x + 2 });
+    assert.deepEqual(await explainedAndSelected(), ['correlation_id', 'correlation_id'], how);
+    await browser.hover(await cornerOf(await row('size')));
+    assert.deepEqual(await explainedAndSelected(), ['size', 'correlation_id'], how);
+  }
+});
+
+test('the buttons fade while the card explains another field than theirs', async () => {
+  await openInLowWindow();
+  await browser.point(await row('correlation_id'), 'left');
+  const copy = await button('Copy hex');
+  for (const [name, expected] of [
+    ['size', true],
+    ['correlation_id', false],
+  ]) {
+    await browser.hover(await cornerOf(await row(name)));
+    const isFaded = await browser.run((wanted) => getComputedStyle(document.querySelector(wanted)).opacity < 1, copy);
+    assert.deepEqual([(await state()).path.at(-1), isFaded], [name, expected]);
   }
 });

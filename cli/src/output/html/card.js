@@ -10,7 +10,7 @@ const MOST_BYTES = 48;
 
 /**
  * The explanation of a view. In a small window, the styles dock it at the bottom, where it is open or closed. Its text may
- * preview what the pointer hovers over, but its buttons always act on the selection.
+ * preview what the pointer hovers over. Its buttons always act on the selection, so they fade during a preview.
  */
 class Card {
   /** The selection that the text is about. */
@@ -70,13 +70,14 @@ class Card {
    */
   preview(pointed) {
     const isFree = !this.isDocked && !this.element.querySelector(':focus-visible');
-    const selection = (isFree && pointed) || this.view.selection;
+    const selection = isFree && pointed && !isSame(pointed, this.view.selection) ? pointed : this.view.selection;
     if (selection !== this.#described) this.#describe(selection);
   }
 
   #describe(selection) {
     const { row, absent } = selection;
     this.#described = selection;
+    this.element.classList.toggle('preview', selection !== this.view.selection);
     if (isNothing(selection)) {
       this.content.replaceChildren(element('h2', {}, 'Point at a byte or a field'), element('p', {}, HELP));
     } else if (absent) {
@@ -177,6 +178,9 @@ class Card {
     else copyText(text, this.copyJson);
   }
 }
+
+/** Whether two selections have the same row and bytes. Each may be undefined. */
+const isSame = (one, other) => ['row', 'from', 'to'].every((key) => one?.[key] === other?.[key]);
 
 /** Whether a selection is the empty one that a view starts with. */
 const isNothing = ({ row, from, to }) => !row.parent && from === to;

@@ -171,7 +171,7 @@ class Grid {
       const at = this.#byteOf(event);
       if (at === undefined || event.pointerType === 'touch') return;
       if (event.buttons) this.#drag(at, event);
-      else this.view.point(this.#selection(at));
+      else this.view.hover(this.#selection(at));
     });
     this.element.addEventListener('pointerleave', () => this.view.point());
     // A swipe causes no click.

@@ -132,7 +132,7 @@ class Tree {
     // Scrolling does not cause `pointermove`, so the explanation of the selected field stays.
     this.element.addEventListener('pointermove', (event) => {
       const row = rowOf(event);
-      if (event.pointerType !== 'touch') this.view.point(row && this.message.whole(row));
+      if (event.pointerType !== 'touch') this.view.hover(row && this.message.whole(row));
     });
     this.element.addEventListener('pointerleave', () => this.view.point());
     this.element.addEventListener('click', (event) => {

@@ -54,6 +54,7 @@ class View {
     const { row, absent } = selection;
     const old = this.selection;
     this.point();
+    mouse.rest();
     this.#measureBar();
     this.selection = selection;
     this.#pane = pane ?? this.#pane;
@@ -98,10 +99,15 @@ class View {
     if (rows[at]) this.select(this.message.whole(rows[at]));
   }
 
+  /** Points at what is under the mouse, if the reader has moved the mouse there. */
+  hover(pointed) {
+    this.point(mouse.isResting ? undefined : pointed);
+  }
+
   /** Points at a possible selection, or at nothing. */
   point(pointed) {
     const old = this.pointed;
-    if (['row', 'from', 'to'].every((key) => pointed?.[key] === old?.[key])) return;
+    if (isSame(pointed, old)) return;
     this.pointed = pointed;
     this.tree.showPointed(old);
     this.grid.redraw(old, pointed);
