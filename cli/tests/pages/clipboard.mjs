@@ -6,11 +6,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
 import {
+  UNCHANGED,
   batch,
   browser,
   button,
   captured,
+  copy,
   despiteErrors,
+  hex,
   kafkaView,
   page,
   produce,
@@ -24,15 +27,6 @@ import {
   zstdFile,
 } from './support.mjs';
 
-const UNCHANGED = 'what the clipboard held before';
-
-/** Clicks a button of the card, and returns the content of the clipboard. */
-async function copy(label) {
-  await browser.run((text) => navigator.clipboard.writeText(text), UNCHANGED);
-  await browser.point(await button(label), 'left');
-  return browser.run(() => navigator.clipboard.readText());
-}
-
 /** Selects a field in the tree, and copies it. */
 async function copyField(name, index = 0, label = 'Copy JSON') {
   await browser.point(`${await row(name, index)} .value`, 'left');
@@ -44,8 +38,6 @@ function batchesOf(bytes) {
   const lines = despiteErrors(['records', '--json', '-'], bytes).toString().trim().split('\n');
   return lines.flatMap((line) => JSON.parse(line).batches);
 }
-
-const hex = (text) => Buffer.from(text).toString('hex');
 
 test('a decompressed record is copied in full, as `records --json` prints it', async () => {
   const body = kafkaView(['json', 'ShareFetchResponse', '--version', '1', '-'], readFileSync(zstdFile).subarray(9));

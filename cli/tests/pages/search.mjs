@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
-import { batch, browser, captured, isInView, produce, row, searchFor, site, state } from './support.mjs';
+import { batch, browser, captured, copy, hex, isInView, produce, row, searchFor, site, state } from './support.mjs';
 
 test('a search counts and visits the matches in records that have no rows, and says what it leaves out', async () => {
   const records = Array.from({ length: 1500 }, (_, i) => ['k', i >= 1000 && i % 5 === 0 ? `Nädel ${i}` : `hay ${i}`]);
@@ -115,4 +115,22 @@ test('a match across two compressed records selects all of the compressed bytes'
   await browser.point(await row('key'), 'left');
   await browser.point(await row('records'), 'left');
   assert.equal(card, (await state()).card);
+});
+
+test('a match beyond the preview of a value selects the value, compressed or not', async () => {
+  const value = `${'x'.repeat(5000)}needle${'y'.repeat(5000)}`;
+  for (const isCompressed of [true, false]) {
+    await browser.open(produce(batch([['k', value]], { isCompressed })));
+    const { selected, card } = await searchFor('needle');
+    assert.equal(selected, 'value');
+    assert.match(card, /xxneedleyy/);
+    if (!isCompressed) assert(await isInView('b.lit.found'), 'the grid shows the match');
+    assert.equal(await copy('Copy JSON'), `"${hex(value)}"`);
+  }
+});
+
+test('a match in the bytes of one field selects the field, and a match across fields selects its bytes', async () => {
+  await browser.open(captured());
+  assert.equal((await searchFor('3a 98')).title, '15000');
+  assert.match((await searchFor('3a 98 02')).title, /^3 bytes of /);
 });

@@ -193,6 +193,17 @@ export const button = (text) =>
     return `.message:not([hidden]) [data-test="${wanted}"]`;
   }, text);
 
+export const UNCHANGED = 'what the clipboard held before';
+
+/** Clicks a button of the card, and returns the content of the clipboard. */
+export async function copy(label) {
+  await browser.run((text) => navigator.clipboard.writeText(text), UNCHANGED);
+  await browser.point(await button(label), 'left');
+  return browser.run(() => navigator.clipboard.readText());
+}
+
+export const hex = (text) => Buffer.from(text).toString('hex');
+
 /** Whether all of an element's first line is in the window, with nothing on top of it. */
 export const isInView = (selector) =>
   browser.run((wanted) => {

@@ -78,7 +78,9 @@ class Grid {
     const first = bytes.start + line * this.width;
     const last = Math.min(first + this.width, bytes.end);
     const isIn = (at, span) => span && at >= span.from && at < span.to;
-    const look = (at) => (isIn(at, selection) ? 'lit' : isIn(at, pointed) ? 'near' : '');
+    const match = selection.row.isInner ? undefined : selection.match;
+    const lit = (at) => (isIn(at, match) ? 'lit found' : 'lit');
+    const look = (at) => (isIn(at, selection) ? lit(at) : isIn(at, pointed) ? 'near' : '');
 
     const cellOf = (at) => [bytes.at(at).index, look(at), at === cursor, at - first < 8].join();
     const cells = runs(first, last, cellOf).map(([from, to]) => {

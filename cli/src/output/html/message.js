@@ -2,7 +2,8 @@
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
 // range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
-// `isWeak` says that a search has found only the type or the description of the row.
+// `isWeak` says that a search has found only the type or the description of the row. `cursor` is the byte that the grid
+// scrolls to, if that is not the first one.
 
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
@@ -83,6 +84,16 @@ class Message {
     return { row: this.bytes.around(from, to), from, to };
   }
 
+  /** The selection of a match in a source: the field that contains it, or else its bytes if the grid has them. */
+  found(source, match) {
+    const row = source.around(match.from, match.to);
+    // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
+    if (source !== row.source) return this.whole(row);
+    if (row.isInner) return { ...this.whole(row), match };
+    const isField = row.parent && !row.children && !row.unlisted;
+    return { ...(isField ? this.whole(row) : { row, ...match }), match, cursor: match.from };
+  }
+
   /** The rows around a row and the row itself, without the message as a whole. */
   path(row) {
     return row.parent ? [...this.path(row.parent), row] : [];
@@ -125,9 +136,7 @@ class Message {
     const first = source.at(match.from);
     const row = source.around(match.from, match.to);
     if (row.unlisted && --room.left < 0) return row.to;
-    // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
-    const selection = source === this.bytes ? { row, ...match } : this.whole(row);
-    if (source === row.source) selection.match = match;
+    const selection = this.found(source, match);
     if (!inBytes.has(row)) inBytes.set(row, [selection]);
     else if (row.unlisted) inBytes.get(row).push(selection);
     if (row.unlisted) return match.to;
@@ -136,10 +145,10 @@ class Message {
     return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
   }
 
-  /** The texts in a selection. A search selects a part of a value, but the value is what the reader wants to see. */
+  /** The texts in a selection. A match among elements without rows comes with the text around it. */
   contentsOf(selection) {
     const { row, from, to, match } = selection;
-    const isWhole = !this.isPart(selection) || (match && !row.children);
+    const isWhole = !this.isPart(selection) || (match && row.unlisted);
     return isWhole ? Content.allOf(row) : [new Content(row.source, from, to)];
   }
 }
