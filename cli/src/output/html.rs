@@ -32,6 +32,7 @@ pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/query.js"),
     include_str!("html/bytes.js"),
     include_str!("html/contents.js"),
+    include_str!("html/unlisted.js"),
     include_str!("html/message.js"),
     include_str!("html/json.js"),
     include_str!("html/links.js"),
@@ -201,7 +202,8 @@ impl<'a> Page<'a> {
             }
             @if self.converter.has_left_out() {
                 p.finding {
-                    "Because of its size, this page leaves out some JSON and decompressed records. You cannot copy or search them."
+                    "Because of its size, this page leaves out some JSON and decompressed records. You cannot copy or search them. "
+                    code { "kafka-view json" } " and " code { "kafka-view records" } " print them."
                 }
             }
         }

@@ -30,6 +30,7 @@ import {
   vectors,
   zstd,
 } from './support.mjs';
+import './unlisted.mjs';
 import './windows.mjs';
 
 test('pointing at a field lights its bytes, and the other way round', async () => {

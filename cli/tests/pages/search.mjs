@@ -27,7 +27,7 @@ test('a search counts and visits the matches in records that have no rows, and s
 });
 
 test('a search says when it stops counting, and finds one character deep in a value', async () => {
-  await browser.open(produce(batch(Array.from({ length: 1500 }, () => ['k', 'needle'.repeat(30)]))));
+  await browser.open(produce(batch(Array.from({ length: 11001 }, () => ['k', 'needle needle']))));
   const { found, gaps } = await searchFor('needle');
   assert.equal(found, '1 of 11000+');
   assert.match(gaps, /stops after 10,000 matches/);

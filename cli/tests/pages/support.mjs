@@ -71,7 +71,7 @@ export const zstdFile = join(project, 'tests/data/zstd/share-fetch-response.bin'
 export const zstd = () => page('zstd.html', ['explain', '--response', 'ShareFetch', '--version', '1', zstdFile]);
 
 /** A batch of magic 2 with records of the form `[key, value, headers]`. */
-export function batch(records, { isCompressed = false } = {}) {
+export function batch(records, { isCompressed = false, baseOffset = 0n } = {}) {
   const varint = (number) => {
     const bytes = [];
     for (var rest = number < 0 ? 1 : 2 * number; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
@@ -85,19 +85,36 @@ export function batch(records, { isCompressed = false } = {}) {
   };
   const payload = Buffer.concat(records.map(record));
   const bytes = Buffer.concat([Buffer.alloc(61), isCompressed ? gzipSync(payload) : payload]);
+  bytes.writeBigInt64BE(baseOffset);
   bytes.writeInt32BE(bytes.length - 12, 8);
   bytes[16] = 2;
   bytes[22] = Number(isCompressed);
   bytes.writeInt32BE(records.length - 1, 23);
   bytes.fill(0xff, 43, 57);
   bytes.writeInt32BE(records.length, 57);
-  let crc = -1;
-  for (const byte of bytes.subarray(21)) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
-  }
-  bytes.writeInt32BE(~crc, 17);
+  bytes.writeInt32BE(crc(bytes.subarray(21), 0x82f63b78), 17);
   return bytes;
+}
+
+/** A message of magic 0 without a key. The codec 1 says that the value is a gzip of other messages. */
+export function oldMessage(offset, value, codec = 0) {
+  const bytes = Buffer.concat([Buffer.alloc(26), Buffer.from(value)]);
+  bytes.writeInt32BE(offset, 4);
+  bytes.writeInt32BE(bytes.length - 12, 8);
+  bytes[17] = codec;
+  bytes.writeInt32BE(-1, 18);
+  bytes.writeInt32BE(bytes.length - 26, 22);
+  bytes.writeInt32BE(crc(bytes.subarray(16), 0xedb88320), 12);
+  return bytes;
+}
+
+function crc(bytes, polynomial) {
+  let sum = -1;
+  for (const byte of bytes) {
+    sum ^= byte;
+    for (let bit = 0; bit < 8; bit++) sum = (sum >>> 1) ^ (sum & 1 ? polynomial : 0);
+  }
+  return ~sum;
 }
 
 /** The body of a Produce request with these batches. */

@@ -35,6 +35,11 @@ class Bytes {
     return this.#values.subarray(from - this.start, to - this.start);
   }
 
+  view(from, to) {
+    const { buffer, byteOffset, length } = this.slice(from, to);
+    return new DataView(buffer, byteOffset, length);
+  }
+
   /** Bytes in hex for display. Masked bytes are marked, so that they do not look like data. */
   show(from, to) {
     const show = (byte, i) => (this.#masked[from - this.start + i] ? '**' : hex(byte));
@@ -43,7 +48,8 @@ class Bytes {
 
   /** The innermost row of a byte. */
   at(offset) {
-    return this.rows[this.#owners[offset - this.start]];
+    const row = this.rows[this.#owners[offset - this.start]];
+    return row.elements?.at(offset) ?? row;
   }
 
   /** The innermost row that contains a range of bytes. */
@@ -55,10 +61,30 @@ class Bytes {
 
   /** The signed varint at an offset, and the offset of its end. */
   varint(at) {
-    const bytes = this.slice(at, at + 10);
-    const size = bytes.findIndex((byte) => byte < 0x80) + 1;
-    const zigzag = bytes.subarray(0, size).reduceRight((sum, byte) => sum * 0x80 + (byte & 0x7f), 0);
-    return { value: zigzag % 2 ? -(zigzag + 1) / 2 : zigzag / 2, end: at + size };
+    let zigzag = 0;
+    let end = at;
+    let byte = 0x80;
+    for (let weight = 1; byte >= 0x80 && end < at + 10; weight *= 0x80) {
+      byte = this.#values[end - this.start];
+      zigzag += (byte & 0x7f) * weight;
+      end++;
+    }
+    return { value: zigzag % 2 ? -(zigzag + 1) / 2 : zigzag / 2, end };
+  }
+
+  /** The range of the bytes whose length is the varint at an offset. Null is an empty range. */
+  sized(at) {
+    const { value, end } = this.varint(at);
+    return { from: end, to: end + Math.max(0, value) };
+  }
+
+  /** The offset delta, and the ranges of the key and the value, of the valid record at an offset. */
+  record(at) {
+    const attributesAt = this.sized(at).from;
+    const timestampDelta = this.varint(attributesAt + 1);
+    const offsetDelta = this.varint(timestampDelta.end);
+    const key = this.sized(offsetDelta.end);
+    return { offsetDelta: offsetDelta.value, key, value: this.sized(key.to) };
   }
 
   /** Calls `found` with each range that matches a query. It returns the offset at which the search continues. */

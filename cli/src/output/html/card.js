@@ -5,6 +5,9 @@ const HELP =
   'Its place, its bytes and its meaning appear here. Click to select it. Drag over bytes to select some of them. ' +
   'Arrow keys move through bytes and fields, and / starts a search.';
 
+/** Why a decompressed row has no bytes. */
+const NO_BYTES = `the page leaves out these bytes because of their size. ${PRINT_RECORDS}`;
+
 /** The number of bytes that an explanation shows in hex. */
 const MOST_BYTES = 48;
 
@@ -113,7 +116,8 @@ class Card {
       ...this.#bytesFacts(row, row),
       schema: this.view.schema.facts(this.message.path(row).map(({ name }) => name)),
     };
-    return { title: value || row.name, about: row.about, facts };
+    const about = row.unlisted ? `${row.about} ${adviceOn(this.message, row)}` : row.about;
+    return { title: value || row.name, about, facts };
   }
 
   #describePart(selection) {
@@ -122,7 +126,7 @@ class Card {
     const { name } = row.unlisted ? row.parent : row;
     return {
       title: `${count(to - from, 'byte')} of ${name}`,
-      about: '',
+      about: row.unlisted ? adviceOn(this.message, row) : '',
       facts: { text: this.#excerpt(selection), ...this.#bytesFacts(row, { from, to }) },
     };
   }
@@ -130,7 +134,7 @@ class Card {
   /** More of a value that the tree shortens, or the text around a match. */
   #excerpt(selection) {
     const { row, match } = selection;
-    if (!row.source || !(match || row.value.includes('…'))) return '';
+    if (!row.source || !(match || row.summary || row.value.includes('…'))) return '';
     const contents = this.message.contentsOf(selection);
     return contents.map((content) => content.excerpt(match)).join(' = ');
   }
@@ -161,7 +165,7 @@ class Card {
     const path = this.message.path(row).slice(-2);
     const title = path.map(({ name }) => name).join(' › ') || row.name;
     if (row.source) openReader(title, this.message.contentsOf(selection), match);
-    else this.notice.replaceChildren('Not shown: the page leaves out these bytes because of their size.');
+    else this.notice.replaceChildren(...prose(`Not shown: ${NO_BYTES}`));
   }
 
   #copyHex() {
@@ -169,7 +173,7 @@ class Card {
     const { row } = selection;
     const { from, to } = row.isInner ? row : selection;
     if (row.source) copyText(Array.from(row.source.slice(from, to), (byte) => hex(byte)).join(''), this.copyHex);
-    else this.notice.replaceChildren('Not copied: the page leaves out these bytes because of their size.');
+    else this.notice.replaceChildren(...prose(`Not copied: ${NO_BYTES}`));
   }
 
   #copyJson() {

@@ -16,13 +16,17 @@ class Content {
     Object.assign(this, { source, from, to });
   }
 
-  /** The value of a row without its length, or else all its bytes. A record's header has a key and a value. */
+  /** The value of a row without its length, or else all its bytes. A record and its headers have a key and a value. */
   static allOf({ source, from, to, kind, region, value }) {
     const last = (size) => new Content(source, to - Math.max(0, size), to);
+    const of = (range) => new Content(source, range.from, range.to);
     if (kind === 'header') {
-      const key = source.varint(from);
-      const keyEnd = key.end + key.value;
-      return [new Content(source, key.end, keyEnd), last(source.varint(keyEnd).value)];
+      const key = source.sized(from);
+      return [of(key), of(source.sized(key.to))];
+    }
+    if (kind === 'record') {
+      const record = source.record(from);
+      return record.key.from < record.key.to ? [of(record.key), of(record.value)] : [of(record.value)];
     }
     const [, isCompact, length] = /len(\+1)?=(-?\d+)$/.exec(splitValue(value).prefix) ?? [];
     if (length) return [last(isCompact ? length - 1 : Number(length))];
@@ -44,9 +48,13 @@ class Content {
     return printable(this.source.slice(this.#boundary(from), this.#boundary(to)));
   }
 
+  overlaps({ from, to }) {
+    return to > this.from && from < this.to;
+  }
+
   /** The beginning of the text, or the part around a match in it. */
   excerpt(match) {
-    const isInside = match && match.to > this.from && match.from < this.to;
+    const isInside = match && this.overlaps(match);
     const from = Math.max(this.from, isInside ? match.from - BEFORE_MATCH : 0);
     const to = from + EXCERPT;
     return `${from > this.from ? '…' : ''}${this.show(from, to)}${to < this.to ? '…' : ''}`;

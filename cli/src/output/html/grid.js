@@ -82,7 +82,7 @@ class Grid {
     const lit = (at) => (isIn(at, match) ? 'lit found' : 'lit');
     const look = (at) => (isIn(at, selection) ? lit(at) : isIn(at, pointed) ? 'near' : '');
 
-    const cellOf = (at) => [bytes.at(at).index, look(at), at === cursor, at - first < 8].join();
+    const cellOf = (at) => [bytes.at(at).index, bytes.at(at).from, look(at), at === cursor, at - first < 8].join();
     const cells = runs(first, last, cellOf).map(([from, to]) => {
       const row = bytes.at(from);
       const classes = [

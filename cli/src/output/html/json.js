@@ -2,8 +2,8 @@
 
 /** Why a row has no JSON on the page. */
 const NO_JSON = {
-  large:
-    'Not copied: the page leaves out this JSON because of its size. Use `kafka-view json` or `kafka-view records`.',
+  large: 'Not copied: the page leaves out this JSON because of its size. `kafka-view json` prints it.',
+  largeBatch: `Not copied: the page leaves out this JSON because of its size. ${PRINT_RECORDS}`,
   damaged: 'Not copied: this part of the message is damaged or cut off. You can copy the intact fields in it.',
   repeated: 'Not copied: a later tagged field with the same tag replaces this one.',
   omitted: 'Not copied: JSON leaves out tagged fields that have their default value, and fields after an error.',
@@ -22,9 +22,10 @@ function jsonOf(message, row) {
   const path = message.path(row);
   const start = path.findLastIndex(({ document }) => document !== undefined);
   const steps = path.slice(start + 1).filter(({ pointer }) => pointer);
-  const isLast = (step) => message.childrenOf(step.parent).findLast(({ pointer }) => pointer === step.pointer) === step;
-  if (path[start].document === null) return { refusal: NO_JSON.large };
-  if (!steps.every(isLast)) return { refusal: NO_JSON.repeated };
+  const isReplaced = ({ parent, index, pointer }) =>
+    message.childrenOf(parent).some((other) => other.index > index && other.pointer === pointer);
+  if (path[start].document === null) return { refusal: isBatch(path[start]) ? NO_JSON.largeBatch : NO_JSON.large };
+  if (steps.some(isReplaced)) return { refusal: NO_JSON.repeated };
   const keys = steps.flatMap(({ pointer }) => pointer.split('/'));
   const text = extract(path[start].document, keys);
   return text === undefined ? { refusal: NO_JSON.omitted } : { text };

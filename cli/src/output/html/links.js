@@ -24,13 +24,13 @@ function resolveBytes(message, at, name) {
     return { from, to: last + 1 };
   });
   const isAt = (row, { from, to }) => row.from === from && row.to === to;
-  const row = message.rows.findLast(
-    (candidate) =>
-      candidate.isInner === Boolean(inner) &&
-      isAt(candidate, inner ?? outer) &&
-      isAt(message.outer(candidate), outer) &&
-      (!name || nameOf(message, candidate) === name),
-  );
+  const wanted = inner ?? outer;
+  const isInSource = (row) => row.isInner === Boolean(inner) && (!inner || isAt(message.outer(row), outer));
+  const isWanted = (row) => isAt(row, wanted) && isInSource(row) && (!name || nameOf(message, row) === name);
+  const summaries = message.rows.filter((row) => row.elements && isInSource(row));
+  const summary = summaries.findLast(({ from, to }) => from <= wanted.from && wanted.to <= to);
+  const unlisted = summary?.elements.at(wanted.from);
+  const row = unlisted && isWanted(unlisted) ? unlisted : message.rows.findLast(isWanted);
   if (row) return message.whole(row);
   const from = Math.max(message.bytes.start, Math.min(outer.from, message.bytes.end - 1));
   const to = Math.min(outer.to, message.bytes.end);

@@ -5,6 +5,12 @@
 // `isWeak` says that a search has found only the type or the description of the row. `cursor` is the byte that the grid
 // scrolls to, if that is not the first one.
 
+/** Whether a row is a batch, or a message of magic 0 or 1 that is not inside another. */
+const isBatch = (row) => row.region === 'batch' && row.document !== undefined;
+
+/** Whether a row is an element of an array, a batch, a record or a header of a record. */
+const isElement = (row) => isBatch(row) || /^(records\/)?\d+$/.test(row.pointer);
+
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
   constructor({ start, bytes, masked, texts, rows, decompressed, documents, damaged }) {
@@ -24,6 +30,8 @@ class Message {
       pointer: texts[pointer],
       document: documents[index],
       children: 0,
+      // The number of children that are elements. Each has its index in the list as `number`.
+      listed: 0,
       // One row stands for the end of a long list. This is the number of elements in it.
       unlisted: texts[name].startsWith('and ') ? parseInt(texts[name].slice(4)) : 0,
       searched: [name, kind, about, value],
@@ -41,8 +49,9 @@ class Message {
     const summaries = this.rows.filter((row) => row.unlisted);
     /** The number of elements that have no rows. */
     this.unlisted = summaries.reduce((sum, row) => sum + row.unlisted, 0);
-    const hasRecords = this.rows.some(({ kind }) => kind === 'records');
-    this.mayHideBatches = hasRecords && summaries.some(({ kind }) => kind === 'batches' || kind === 'elements');
+    for (const summary of summaries) summary.elements = Unlisted.of(summary);
+    this.hasRecords = this.rows.some(({ kind }) => kind === 'records');
+    this.mayHideBatches = this.hasRecords && summaries.some(({ kind }) => kind === 'batches' || kind === 'elements');
     this.lacksRecords = this.rows.some((row) => !row.source);
   }
 
@@ -53,6 +62,7 @@ class Message {
       while (open.length > row.depth) open.pop().end = row.index;
       row.parent = open.at(-1);
       row.place = row.parent ? ++row.parent.children : 1;
+      if (isElement(row)) row.number = row.parent.listed++;
       row.source = row.isInner ? this.decompressed.get(this.outer(row).index) : this.bytes;
       row.source?.assign(row);
       open.push(row);
@@ -107,7 +117,8 @@ class Message {
 
   /**
    * Finds a query in the texts of the rows and in the bytes, and returns selections in the order of the rows. A field is
-   * one match. In elements without rows, each occurrence is one, and takes one from `room.left`.
+   * one match, and so is a record that the tree leaves out. In elements that cannot be told apart, each occurrence is one.
+   * Each match in a summary takes one from `room.left`.
    */
   find(query, room) {
     const inBytes = new Map();
@@ -134,21 +145,26 @@ class Message {
   /** Adds a match to the selections of its row. Returns the offset from which another match would count. */
   #addMatch(inBytes, source, match, room) {
     const first = source.at(match.from);
-    const row = source.around(match.from, match.to);
-    if (row.unlisted && --room.left < 0) return row.to;
+    const summary = first.unlisted ? first : first.summary;
+    if (summary && --room.left < 0) return summary.to;
     const selection = this.found(source, match);
-    if (!inBytes.has(row)) inBytes.set(row, [selection]);
-    else if (row.unlisted) inBytes.get(row).push(selection);
+    const { row } = selection;
+    const listed = row.summary ?? row;
+    if (!inBytes.has(listed)) inBytes.set(listed, []);
+    const selections = inBytes.get(listed);
+    if (row.unlisted || selections.at(-1)?.row !== row) selections.push(selection);
     if (row.unlisted) return match.to;
     // In a field that has been found, only a match that reaches beyond its end can be new.
     const size = match.to - match.from;
     return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
   }
 
-  /** The texts in a selection. A match among elements without rows comes with the text around it. */
+  /** The texts in a selection. They include its match, and the text around that. */
   contentsOf(selection) {
     const { row, from, to, match } = selection;
-    const isWhole = !this.isPart(selection) || (match && row.unlisted);
-    return isWhole ? Content.allOf(row) : [new Content(row.source, from, to)];
+    if (this.isPart(selection) && !(match && row.unlisted)) return [new Content(row.source, from, to)];
+    const contents = Content.allOf(row);
+    const hasMatch = !match || contents.some((content) => content.overlaps(match));
+    return hasMatch ? contents : [new Content(row.source, row.from, row.to)];
   }
 }

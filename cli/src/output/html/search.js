@@ -6,6 +6,14 @@ const PASSAGES = 'main :is(.finding, h1, header p, .facts div, .error, summary, 
 /** The most matches that a search lists in elements without rows. A page may have millions. */
 const MOST_UNLISTED_MATCHES = 10_000;
 
+/** Marks the rows of some hits, or removes their marks. A summary has the mark of its elements. */
+function markHits(hits, isHit) {
+  for (const { selection } of hits.filter((hit) => hit.selection)) {
+    selection.row.isHit = isHit;
+    if (selection.row.summary) selection.row.summary.isHit = isHit;
+  }
+}
+
 /** Searches all that a page shows: first the fields of all messages, and then the texts around them. */
 class MessageSearch {
   /** Each has the number of a message on the page and a selection in it, or else a passage. */
@@ -31,12 +39,12 @@ class MessageSearch {
     const fields = all.flatMap((message, number) => {
       return message.find(query, room).map((selection) => ({ number, selection }));
     });
-    for (const { selection } of this.#hits) if (selection) selection.row.isHit = false;
-    for (const { selection } of fields) selection.row.isHit = true;
+    markHits(this.#hits, false);
+    markHits(fields, true);
     for (const view of messages.views.values()) view.tree.lines.redraw();
     this.#hits = text ? fields.concat(this.#findPassages(query)) : [];
     this.#hasMore = room.left < 0;
-    this.gaps.textContent = this.#describeGaps(all);
+    this.gaps.replaceChildren(...this.#describeGaps(all));
     const strong = fields.filter(({ selection }) => !selection.isWeak);
     const candidates = strong.length ? strong : fields;
     const first = candidates.find((hit) => this.#order(hit) >= 0) ?? candidates[0];
@@ -64,22 +72,25 @@ class MessageSearch {
     return this.#passages.filter(({ text }) => query.isInWords(text));
   }
 
-  /** Says what the search of some messages has not covered. The text is empty if it has covered everything. */
+  /** Says what the search of some messages has not covered. Returns no nodes if it has covered everything. */
   #describeGaps(all) {
     const unlisted = all.reduce((sum, message) => sum + message.unlisted, 0);
     const gaps = [
       unlisted && `The tree leaves out ${count(unlisted, 'element')}, where only the bytes are searched.`,
       all.some((message) => message.mayHideBatches) && 'Batches among them are not decompressed.',
       this.#hasMore && `The search stops after ${MOST_UNLISTED_MATCHES.toLocaleString('en')} matches there.`,
-      all.some((message) => message.lacksRecords) && 'The page leaves out some decompressed records.',
+      all.some((message) => message.lacksRecords) && `The page leaves out some decompressed records. ${PRINT_RECORDS}`,
     ].filter(Boolean);
-    return gaps.length ? `The count may be incomplete. ${gaps.join(' ')}` : '';
+    return gaps.length ? prose(`The count may be incomplete. ${gaps.join(' ')}`) : [];
   }
 
   /** A number that is negative if a hit is before the selection, and positive if it is after it. */
   #order({ number, selection }) {
     const { view, number: current } = this.messages;
-    return selection ? number - current || selection.row.index - view.selection.row.index : 1;
+    if (!selection) return 1;
+    const { index, from } = view.selection.row;
+    // The elements of a summary share its index.
+    return number - current || selection.row.index - index || selection.row.from - from;
   }
 
   /** Shows a hit. The index -1 means the last one. */

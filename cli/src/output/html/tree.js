@@ -5,6 +5,8 @@ class Tree {
   #folded = new Set();
   /** The row on each line. */
   #shown = [];
+  /** The element of a summary that was selected last. It has a line below its summary. */
+  #unlisted;
 
   constructor(view) {
     this.view = view;
@@ -19,8 +21,10 @@ class Tree {
   /** Draws the rows that folding does not hide. */
   layOut() {
     this.#shown = [];
+    const rows = this.message.rows.slice(1);
+    if (this.#unlisted) rows.splice(this.#unlisted.index, 0, this.#unlisted);
     let end = 0;
-    for (const row of this.message.rows.slice(1)) {
+    for (const row of rows) {
       if (row.index >= end) {
         this.#shown.push(row);
         if (this.#folded.has(row)) end = row.end;
@@ -59,7 +63,7 @@ class Tree {
     const attributes = {
       class: `field ${row.region}${row.isHit ? ' found' : ''}`,
       style: `--depth: ${row.depth - 1}`,
-      'data-row': row.index,
+      'data-row': row.summary ? undefined : row.index,
       role: 'treeitem',
       tabindex: row === this.#current ? 0 : -1,
       'aria-selected': row === this.view.selection.row,
@@ -93,7 +97,10 @@ class Tree {
   showSelection() {
     const { row } = this.view.selection;
     const around = this.message.path(row).slice(0, -1);
-    if (around.filter((outer) => this.#folded.delete(outer)).length) this.layOut();
+    const unfolded = around.filter((outer) => this.#folded.delete(outer));
+    const lacksLine = row.summary && row !== this.#unlisted;
+    if (lacksLine) this.#unlisted = row;
+    if (unfolded.length || lacksLine) this.layOut();
     for (const field of this.element.querySelectorAll('[tabindex="0"]')) {
       field.setAttribute('aria-selected', false);
       field.setAttribute('tabindex', -1);
@@ -105,8 +112,15 @@ class Tree {
 
   /** Moves the hover highlight from the old row to the current one. */
   showPointed(old) {
-    this.lines.drawn(old?.row.line)?.classList.remove('near');
-    this.lines.drawn(this.view.pointed?.row.line)?.classList.add('near');
+    const { pointed } = this.view;
+    if (old) this.#drawn(old.row)?.classList.remove('near');
+    if (pointed) this.#drawn(pointed.row)?.classList.add('near');
+  }
+
+  /** The element that shows a row or its summary, if it is drawn. */
+  #drawn(row) {
+    const { line } = row.summary && row !== this.#unlisted ? row.summary : row;
+    return this.lines.drawn(line);
   }
 
   /** Scrolls to the current row, and returns its element. */
@@ -128,7 +142,10 @@ class Tree {
   }
 
   #listenToPointers() {
-    const rowOf = ({ target }) => this.message.rows[target.closest('.field')?.dataset.row];
+    const rowOf = ({ target }) => {
+      const field = target.closest('.field');
+      return field ? (this.message.rows[field.dataset.row] ?? this.#unlisted) : undefined;
+    };
     // Scrolling does not cause `pointermove`, so the explanation of the selected field stays.
     this.element.addEventListener('pointermove', (event) => {
       const row = rowOf(event);

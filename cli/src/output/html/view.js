@@ -94,9 +94,11 @@ class View {
   /** Selects the previous or next field that has no fields of its own. */
   step(by) {
     const { rows } = this.message;
-    let at = this.selection.row.index + by;
+    const { index, summary, number } = this.selection.row;
+    let at = index + by;
     while (rows[at]?.children) at += by;
-    if (rows[at]) this.select(this.message.whole(rows[at]));
+    const next = summary?.elements.get(number + by) ?? rows[at];
+    if (next) this.select(this.message.whole(next));
   }
 
   /** Points at what is under the mouse, if the reader has moved the mouse there. */
