@@ -35,6 +35,7 @@ pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/unlisted.js"),
     include_str!("html/message.js"),
     include_str!("html/json.js"),
+    include_str!("html/places.js"),
     include_str!("html/links.js"),
     include_str!("html/schema.js"),
     include_str!("html/lines.js"),
@@ -158,7 +159,7 @@ impl<'a> Page<'a> {
             }
             (more)
             label.search {
-                span.hidden { "Search fields, values and bytes" }
+                span.hidden { "Search fields, paths, offsets, values and bytes" }
                 input type="search" placeholder="Search fields, values, bytes" autocomplete="off" spellcheck="false";
                 output {}
                 kbd { "/" }

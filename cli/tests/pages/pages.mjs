@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
 import './clipboard.mjs';
+import './places.mjs';
 import './reader.mjs';
 import './search.mjs';
 import {

@@ -48,13 +48,9 @@ class Content {
     return printable(this.source.slice(this.#boundary(from), this.#boundary(to)));
   }
 
-  overlaps({ from, to }) {
-    return to > this.from && from < this.to;
-  }
-
   /** The beginning of the text, or the part around a match in it. */
   excerpt(match) {
-    const isInside = match && this.overlaps(match);
+    const isInside = match && match.to > this.from && match.from < this.to;
     const from = Math.max(this.from, isInside ? match.from - BEFORE_MATCH : 0);
     const to = from + EXCERPT;
     return `${from > this.from ? '…' : ''}${this.show(from, to)}${to < this.to ? '…' : ''}`;

@@ -37,7 +37,7 @@ function resolveBytes(message, at, name) {
   return from < to ? message.range(from, to) : message.whole(message.rows[0]);
 }
 
-/** Selects the first field with a name. If the message lacks a declared field, selects the place where it would be. */
+/** Selects the first field with a name or a path. If the message lacks a declared field, selects the place where it would be. */
 function resolveName(message, schema, name) {
   const named = (names, outer) => {
     const wanted = names.join('.');
@@ -46,7 +46,8 @@ function resolveName(message, schema, name) {
   const [all] = message.rows;
   const names = name.split('.');
   const row = named(names, all);
-  if (row || !schema.find(names)) return message.whole(row ?? all);
+  if (row) return message.whole(row);
+  if (!schema.find(names)) return message.whole(followPath(message, parsePath(name))[0] ?? all);
   const body = message.childrenOf(all).find((part) => part.name === all.name) ?? all;
   const missing = names.findIndex((_, i) => !named(names.slice(0, i + 1), body));
   const present = names.slice(0, missing);

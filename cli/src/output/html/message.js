@@ -2,8 +2,8 @@
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
 // range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
-// `isWeak` says that a search has found only the type or the description of the row. `cursor` is the byte that the grid
-// scrolls to, if that is not the first one.
+// `isWeak` says that a search has found only the type or the description of the row, and `isPlace` that the query is its
+// path or its offset. `cursor` is the byte that the grid scrolls to, if that is not the first one.
 
 /** Whether a row is a batch, or a message of magic 0 or 1 that is not inside another. */
 const isBatch = (row) => row.region === 'batch' && row.document !== undefined;
@@ -100,7 +100,7 @@ class Message {
     // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
     if (source !== row.source) return this.whole(row);
     if (row.isInner) return { ...this.whole(row), match };
-    const isField = row.parent && !row.children && !row.unlisted;
+    const isField = row.parent && !row.unlisted && row === source.at(match.from);
     return { ...(isField ? this.whole(row) : { row, ...match }), match, cursor: match.from };
   }
 
@@ -159,12 +159,13 @@ class Message {
     return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
   }
 
-  /** The texts in a selection. They include its match, and the text around that. */
+  /** The texts in a selection. A match in a summary comes with the text around it. */
   contentsOf(selection) {
     const { row, from, to, match } = selection;
     if (this.isPart(selection) && !(match && row.unlisted)) return [new Content(row.source, from, to)];
     const contents = Content.allOf(row);
-    const hasMatch = !match || contents.some((content) => content.overlaps(match));
-    return hasMatch ? contents : [new Content(row.source, row.from, row.to)];
+    // The headers of a record follow its value.
+    const { to: end } = contents.at(-1);
+    return match?.to > end ? [...contents, new Content(row.source, end, row.to)] : contents;
   }
 }

@@ -10,6 +10,8 @@ class Query {
     this.name = joinWords(this.lower);
     /** Matches a string with one character per byte, if the bytes are the query in UTF-8 or the query is their hex. */
     this.pattern = new RegExp([...hexPatterns(text), textPattern(text)].join('|'), 'g');
+    this.path = parsePath(text);
+    this.offset = parseOffset(text);
   }
 
   /** Whether a value from a message contains the query, with the same separators. */

@@ -6,6 +6,19 @@ const PASSAGES = 'main :is(.finding, h1, header p, .facts div, .error, summary, 
 /** The most matches that a search lists in elements without rows. A page may have millions. */
 const MOST_UNLISTED_MATCHES = 10_000;
 
+/** The places that a query names and its other matches, in the order of the rows. */
+function findInMessage(message, query, room) {
+  const places = findPlaces(message, query).map((selection) => ({ ...selection, isPlace: true }));
+  const found = message.find(query, room);
+  if (!places.length) return found;
+  const rows = new Set(places.map(({ row }) => row));
+  const others = found.filter(({ row }) => row.unlisted || !rows.has(row));
+  return places.concat(others).sort(compareRows);
+}
+
+/** Orders two selections of a message by their rows. The elements of a summary share its index. */
+const compareRows = ({ row: one }, { row: other }) => one.index - other.index || one.from - other.from;
+
 /** Marks the rows of some hits, or removes their marks. A summary has the mark of its elements. */
 function markHits(hits, isHit) {
   for (const { selection } of hits.filter((hit) => hit.selection)) {
@@ -30,14 +43,17 @@ class MessageSearch {
     document.querySelector('.bar').append(this.gaps);
   }
 
-  /** Marks the rows that match, and selects the first of them from the selection on. It prefers those that are not weak. */
+  /**
+   * Marks the rows that match, and selects the first of them from the selection on. It prefers places, above all those in the
+   * current message, and then matches that are not weak.
+   */
   find(text) {
     const { messages } = this;
     const query = new Query(text);
     const all = text ? messages.sections.map((section) => messages.messageOf(section)) : [];
     const room = { left: MOST_UNLISTED_MATCHES };
     const fields = all.flatMap((message, number) => {
-      return message.find(query, room).map((selection) => ({ number, selection }));
+      return findInMessage(message, query, room).map((selection) => ({ number, selection }));
     });
     markHits(this.#hits, false);
     markHits(fields, true);
@@ -45,8 +61,12 @@ class MessageSearch {
     this.#hits = text ? fields.concat(this.#findPassages(query)) : [];
     this.#hasMore = room.left < 0;
     this.gaps.replaceChildren(...this.#describeGaps(all));
-    const strong = fields.filter(({ selection }) => !selection.isWeak);
-    const candidates = strong.length ? strong : fields;
+    const ranks = [
+      ({ selection, number }) => selection.isPlace && number === messages.number,
+      ({ selection }) => selection.isPlace,
+      ({ selection }) => !selection.isWeak,
+    ];
+    const candidates = fields.filter(ranks.find((rank) => fields.some(rank)) ?? Boolean);
     const first = candidates.find((hit) => this.#order(hit) >= 0) ?? candidates[0];
     return this.#show(first ? fields.indexOf(first) : 0);
   }
@@ -87,10 +107,7 @@ class MessageSearch {
   /** A number that is negative if a hit is before the selection, and positive if it is after it. */
   #order({ number, selection }) {
     const { view, number: current } = this.messages;
-    if (!selection) return 1;
-    const { index, from } = view.selection.row;
-    // The elements of a summary share its index.
-    return number - current || selection.row.index - index || selection.row.from - from;
+    return selection ? number - current || compareRows(selection, view.selection) : 1;
   }
 
   /** Shows a hit. The index -1 means the last one. */

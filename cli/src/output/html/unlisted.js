@@ -130,7 +130,9 @@ class Unlisted {
 
 /** Tells the reader how to see the elements that a summary stands for. */
 function adviceOn(message, summary) {
-  if (summary.elements) return 'A search finds each of them.';
+  if (summary.elements) {
+    return `To see one, search for a text in it, or for a name such as \`${summary.elements.at(summary.from).name}\`.`;
+  }
   if (!summary.source) return PRINT_RECORDS;
   const records = ' Pass their records to `kafka-view records --json --from base64 -`.';
   return `\`kafka-view json\` prints all elements of the list.${message.hasRecords ? records : ''}`;
