@@ -20,7 +20,7 @@ test('a search counts and visits the matches in records that have no rows, and s
     await browser.press('Enter', SHIFT);
     assert.equal((await state()).found, '100 of 100');
     assert.match((await state()).card, /Nädel 1495/);
-    assert.equal((await searchFor('ä')).found, '1 of 100');
+    assert.equal((await searchFor('ä')).found, '100 of 100', 'a new search begins at the selected record');
     await browser.press('Escape');
     assert.equal((await state()).gaps, '');
   }

@@ -102,6 +102,7 @@ test('a search also selects a header, an old message or a batch that the tree le
 test('a page that cannot hold a record names a command that prints it', async () => {
   const large = [null, Buffer.alloc(17 << 20, 'x')];
   await browser.open(produce(batch([['k', 'needle'], large], { isCompressed: true })));
+  assert.match(await browser.run(() => document.querySelector('.finding').innerText), /kafka-view records/);
   const { found, gaps } = await searchFor('6e 65 65 64 6c 65');
   assert.equal(found, '0 of 0');
   assert.match(gaps, /kafka-view records/);
