@@ -32,11 +32,14 @@ pub(crate) const SCRIPT: &str = concat!(
     include_str!("html/query.js"),
     include_str!("html/bytes.js"),
     include_str!("html/contents.js"),
+    include_str!("html/unlisted.js"),
     include_str!("html/message.js"),
     include_str!("html/json.js"),
+    include_str!("html/places.js"),
     include_str!("html/links.js"),
     include_str!("html/schema.js"),
     include_str!("html/lines.js"),
+    include_str!("html/mouse.js"),
     include_str!("html/grid.js"),
     include_str!("html/tree.js"),
     include_str!("html/reader.js"),
@@ -156,7 +159,7 @@ impl<'a> Page<'a> {
             }
             (more)
             label.search {
-                span.hidden { "Search fields, values and bytes" }
+                span.hidden { "Search fields, paths, offsets, values and bytes" }
                 input type="search" placeholder="Search fields, values, bytes" autocomplete="off" spellcheck="false";
                 output {}
                 kbd { "/" }
@@ -200,7 +203,8 @@ impl<'a> Page<'a> {
             }
             @if self.converter.has_left_out() {
                 p.finding {
-                    "Because of its size, this page leaves out some JSON and decompressed records. You cannot copy or search them."
+                    "Because of its size, this page leaves out some JSON and decompressed records. You cannot copy or search them. "
+                    code { "kafka-view json" } " and " code { "kafka-view records" } " print them."
                 }
             }
         }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SHIFT } from './browser.mjs';
 import './clipboard.mjs';
+import './places.mjs';
 import './reader.mjs';
 import './search.mjs';
 import {
@@ -30,6 +31,7 @@ import {
   vectors,
   zstd,
 } from './support.mjs';
+import './unlisted.mjs';
 import './windows.mjs';
 
 test('pointing at a field lights its bytes, and the other way round', async () => {

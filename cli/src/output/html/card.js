@@ -5,12 +5,15 @@ const HELP =
   'Its place, its bytes and its meaning appear here. Click to select it. Drag over bytes to select some of them. ' +
   'Arrow keys move through bytes and fields, and / starts a search.';
 
+/** Why a decompressed row has no bytes. */
+const NO_BYTES = `the page leaves out these bytes because of their size. ${PRINT_RECORDS}`;
+
 /** The number of bytes that an explanation shows in hex. */
 const MOST_BYTES = 48;
 
 /**
  * The explanation of a view. In a small window, the styles dock it at the bottom, where it is open or closed. Its text may
- * preview what the pointer hovers over, but its buttons always act on the selection.
+ * preview what the pointer hovers over. Its buttons always act on the selection, so they fade during a preview.
  */
 class Card {
   /** The selection that the text is about. */
@@ -70,13 +73,14 @@ class Card {
    */
   preview(pointed) {
     const isFree = !this.isDocked && !this.element.querySelector(':focus-visible');
-    const selection = (isFree && pointed) || this.view.selection;
+    const selection = isFree && pointed && !isSame(pointed, this.view.selection) ? pointed : this.view.selection;
     if (selection !== this.#described) this.#describe(selection);
   }
 
   #describe(selection) {
     const { row, absent } = selection;
     this.#described = selection;
+    this.element.classList.toggle('preview', selection !== this.view.selection);
     if (isNothing(selection)) {
       this.content.replaceChildren(element('h2', {}, 'Point at a byte or a field'), element('p', {}, HELP));
     } else if (absent) {
@@ -112,7 +116,8 @@ class Card {
       ...this.#bytesFacts(row, row),
       schema: this.view.schema.facts(this.message.path(row).map(({ name }) => name)),
     };
-    return { title: value || row.name, about: row.about, facts };
+    const about = row.unlisted ? `${row.about} ${adviceOn(this.message, row)}` : row.about;
+    return { title: value || row.name, about, facts };
   }
 
   #describePart(selection) {
@@ -121,7 +126,7 @@ class Card {
     const { name } = row.unlisted ? row.parent : row;
     return {
       title: `${count(to - from, 'byte')} of ${name}`,
-      about: '',
+      about: row.unlisted ? adviceOn(this.message, row) : '',
       facts: { text: this.#excerpt(selection), ...this.#bytesFacts(row, { from, to }) },
     };
   }
@@ -129,7 +134,7 @@ class Card {
   /** More of a value that the tree shortens, or the text around a match. */
   #excerpt(selection) {
     const { row, match } = selection;
-    if (!row.source || !(match || row.value.includes('…'))) return '';
+    if (!row.source || !(match || row.summary || row.value.includes('…'))) return '';
     const contents = this.message.contentsOf(selection);
     return contents.map((content) => content.excerpt(match)).join(' = ');
   }
@@ -160,7 +165,7 @@ class Card {
     const path = this.message.path(row).slice(-2);
     const title = path.map(({ name }) => name).join(' › ') || row.name;
     if (row.source) openReader(title, this.message.contentsOf(selection), match);
-    else this.notice.replaceChildren('Not shown: the page leaves out these bytes because of their size.');
+    else this.notice.replaceChildren(...prose(`Not shown: ${NO_BYTES}`));
   }
 
   #copyHex() {
@@ -168,7 +173,7 @@ class Card {
     const { row } = selection;
     const { from, to } = row.isInner ? row : selection;
     if (row.source) copyText(Array.from(row.source.slice(from, to), (byte) => hex(byte)).join(''), this.copyHex);
-    else this.notice.replaceChildren('Not copied: the page leaves out these bytes because of their size.');
+    else this.notice.replaceChildren(...prose(`Not copied: ${NO_BYTES}`));
   }
 
   #copyJson() {
@@ -177,6 +182,9 @@ class Card {
     else copyText(text, this.copyJson);
   }
 }
+
+/** Whether two selections have the same row and bytes. Each may be undefined. */
+const isSame = (one, other) => ['row', 'from', 'to'].every((key) => one?.[key] === other?.[key]);
 
 /** Whether a selection is the empty one that a view starts with. */
 const isNothing = ({ row, from, to }) => !row.parent && from === to;

@@ -78,9 +78,11 @@ class Grid {
     const first = bytes.start + line * this.width;
     const last = Math.min(first + this.width, bytes.end);
     const isIn = (at, span) => span && at >= span.from && at < span.to;
-    const look = (at) => (isIn(at, selection) ? 'lit' : isIn(at, pointed) ? 'near' : '');
+    const match = selection.row.isInner ? undefined : selection.match;
+    const lit = (at) => (isIn(at, match) ? 'lit found' : 'lit');
+    const look = (at) => (isIn(at, selection) ? lit(at) : isIn(at, pointed) ? 'near' : '');
 
-    const cellOf = (at) => [bytes.at(at).index, look(at), at === cursor, at - first < 8].join();
+    const cellOf = (at) => [bytes.at(at).index, bytes.at(at).from, look(at), at === cursor, at - first < 8].join();
     const cells = runs(first, last, cellOf).map(([from, to]) => {
       const row = bytes.at(from);
       const classes = [
@@ -171,7 +173,7 @@ class Grid {
       const at = this.#byteOf(event);
       if (at === undefined || event.pointerType === 'touch') return;
       if (event.buttons) this.#drag(at, event);
-      else this.view.point(this.#selection(at));
+      else this.view.hover(this.#selection(at));
     });
     this.element.addEventListener('pointerleave', () => this.view.point());
     // A swipe causes no click.

@@ -24,20 +24,20 @@ function resolveBytes(message, at, name) {
     return { from, to: last + 1 };
   });
   const isAt = (row, { from, to }) => row.from === from && row.to === to;
-  const row = message.rows.findLast(
-    (candidate) =>
-      candidate.isInner === Boolean(inner) &&
-      isAt(candidate, inner ?? outer) &&
-      isAt(message.outer(candidate), outer) &&
-      (!name || nameOf(message, candidate) === name),
-  );
+  const wanted = inner ?? outer;
+  const isInSource = (row) => row.isInner === Boolean(inner) && (!inner || isAt(message.outer(row), outer));
+  const isWanted = (row) => isAt(row, wanted) && isInSource(row) && (!name || nameOf(message, row) === name);
+  const summaries = message.rows.filter((row) => row.elements && isInSource(row));
+  const summary = summaries.findLast(({ from, to }) => from <= wanted.from && wanted.to <= to);
+  const unlisted = summary?.elements.at(wanted.from);
+  const row = unlisted && isWanted(unlisted) ? unlisted : message.rows.findLast(isWanted);
   if (row) return message.whole(row);
   const from = Math.max(message.bytes.start, Math.min(outer.from, message.bytes.end - 1));
   const to = Math.min(outer.to, message.bytes.end);
   return from < to ? message.range(from, to) : message.whole(message.rows[0]);
 }
 
-/** Selects the first field with a name. If the message lacks a declared field, selects the place where it would be. */
+/** Selects the first field with a name or a path. If the message lacks a declared field, selects the place where it would be. */
 function resolveName(message, schema, name) {
   const named = (names, outer) => {
     const wanted = names.join('.');
@@ -46,7 +46,8 @@ function resolveName(message, schema, name) {
   const [all] = message.rows;
   const names = name.split('.');
   const row = named(names, all);
-  if (row || !schema.find(names)) return message.whole(row ?? all);
+  if (row) return message.whole(row);
+  if (!schema.find(names)) return message.whole(followPath(message, parsePath(name))[0] ?? all);
   const body = message.childrenOf(all).find((part) => part.name === all.name) ?? all;
   const missing = names.findIndex((_, i) => !named(names.slice(0, i + 1), body));
   const present = names.slice(0, missing);

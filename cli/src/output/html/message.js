@@ -2,7 +2,14 @@
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
 // range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
-// `isWeak` says that a search has found only the type or the description of the row.
+// `isWeak` says that a search has found only the type or the description of the row, and `isPlace` that the query is its
+// path or its offset. `cursor` is the byte that the grid scrolls to, if that is not the first one.
+
+/** Whether a row is a batch, or a message of magic 0 or 1 that is not inside another. */
+const isBatch = (row) => row.region === 'batch' && row.document !== undefined;
+
+/** Whether a row is an element of an array, a batch, a record or a header of a record. */
+const isElement = (row) => isBatch(row) || /^(records\/)?\d+$/.test(row.pointer);
 
 /** The bytes and fields of a message, from `data` in data.rs. Offsets count from the start of the input. */
 class Message {
@@ -23,6 +30,8 @@ class Message {
       pointer: texts[pointer],
       document: documents[index],
       children: 0,
+      // The number of children that are elements. Each has its index in the list as `number`.
+      listed: 0,
       // One row stands for the end of a long list. This is the number of elements in it.
       unlisted: texts[name].startsWith('and ') ? parseInt(texts[name].slice(4)) : 0,
       searched: [name, kind, about, value],
@@ -40,8 +49,9 @@ class Message {
     const summaries = this.rows.filter((row) => row.unlisted);
     /** The number of elements that have no rows. */
     this.unlisted = summaries.reduce((sum, row) => sum + row.unlisted, 0);
-    const hasRecords = this.rows.some(({ kind }) => kind === 'records');
-    this.mayHideBatches = hasRecords && summaries.some(({ kind }) => kind === 'batches' || kind === 'elements');
+    for (const summary of summaries) summary.elements = Unlisted.of(summary);
+    this.hasRecords = this.rows.some(({ kind }) => kind === 'records');
+    this.mayHideBatches = this.hasRecords && summaries.some(({ kind }) => kind === 'batches' || kind === 'elements');
     this.lacksRecords = this.rows.some((row) => !row.source);
   }
 
@@ -52,6 +62,7 @@ class Message {
       while (open.length > row.depth) open.pop().end = row.index;
       row.parent = open.at(-1);
       row.place = row.parent ? ++row.parent.children : 1;
+      if (isElement(row)) row.number = row.parent.listed++;
       row.source = row.isInner ? this.decompressed.get(this.outer(row).index) : this.bytes;
       row.source?.assign(row);
       open.push(row);
@@ -83,6 +94,16 @@ class Message {
     return { row: this.bytes.around(from, to), from, to };
   }
 
+  /** The selection of a match in a source: the field that contains it, or else its bytes if the grid has them. */
+  found(source, match) {
+    const row = source.around(match.from, match.to);
+    // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
+    if (source !== row.source) return this.whole(row);
+    if (row.isInner) return { ...this.whole(row), match };
+    const isField = row.parent && !row.unlisted && row === source.at(match.from);
+    return { ...(isField ? this.whole(row) : { row, ...match }), match, cursor: match.from };
+  }
+
   /** The rows around a row and the row itself, without the message as a whole. */
   path(row) {
     return row.parent ? [...this.path(row.parent), row] : [];
@@ -96,7 +117,8 @@ class Message {
 
   /**
    * Finds a query in the texts of the rows and in the bytes, and returns selections in the order of the rows. A field is
-   * one match. In elements without rows, each occurrence is one, and takes one from `room.left`.
+   * one match, and so is a record that the tree leaves out. In elements that cannot be told apart, each occurrence is one.
+   * Each match in a summary takes one from `room.left`.
    */
   find(query, room) {
     const inBytes = new Map();
@@ -123,23 +145,27 @@ class Message {
   /** Adds a match to the selections of its row. Returns the offset from which another match would count. */
   #addMatch(inBytes, source, match, room) {
     const first = source.at(match.from);
-    const row = source.around(match.from, match.to);
-    if (row.unlisted && --room.left < 0) return row.to;
-    // A match across decompressed records belongs to the row of the compressed bytes, which has other offsets.
-    const selection = source === this.bytes ? { row, ...match } : this.whole(row);
-    if (source === row.source) selection.match = match;
-    if (!inBytes.has(row)) inBytes.set(row, [selection]);
-    else if (row.unlisted) inBytes.get(row).push(selection);
+    const summary = first.unlisted ? first : first.summary;
+    if (summary && --room.left < 0) return summary.to;
+    const selection = this.found(source, match);
+    const { row } = selection;
+    const listed = row.summary ?? row;
+    if (!inBytes.has(listed)) inBytes.set(listed, []);
+    const selections = inBytes.get(listed);
+    if (row.unlisted || selections.at(-1)?.row !== row) selections.push(selection);
     if (row.unlisted) return match.to;
     // In a field that has been found, only a match that reaches beyond its end can be new.
     const size = match.to - match.from;
     return Math.max(match.from + 1, first.children ? 0 : first.to - size + 1);
   }
 
-  /** The texts in a selection. A search selects a part of a value, but the value is what the reader wants to see. */
+  /** The texts in a selection. A match in a summary comes with the text around it. */
   contentsOf(selection) {
     const { row, from, to, match } = selection;
-    const isWhole = !this.isPart(selection) || (match && !row.children);
-    return isWhole ? Content.allOf(row) : [new Content(row.source, from, to)];
+    if (this.isPart(selection) && !(match && row.unlisted)) return [new Content(row.source, from, to)];
+    const contents = Content.allOf(row);
+    // The headers of a record follow its value.
+    const { to: end } = contents.at(-1);
+    return match?.to > end ? [...contents, new Content(row.source, end, row.to)] : contents;
   }
 }

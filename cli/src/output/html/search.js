@@ -6,6 +6,27 @@ const PASSAGES = 'main :is(.finding, h1, header p, .facts div, .error, summary, 
 /** The most matches that a search lists in elements without rows. A page may have millions. */
 const MOST_UNLISTED_MATCHES = 10_000;
 
+/** The places that a query names and its other matches, in the order of the rows. */
+function findInMessage(message, query, room) {
+  const places = findPlaces(message, query).map((selection) => ({ ...selection, isPlace: true }));
+  const found = message.find(query, room);
+  if (!places.length) return found;
+  const rows = new Set(places.map(({ row }) => row));
+  const others = found.filter(({ row }) => row.unlisted || !rows.has(row));
+  return places.concat(others).sort(compareRows);
+}
+
+/** Orders two selections of a message by their rows. The elements of a summary share its index. */
+const compareRows = ({ row: one }, { row: other }) => one.index - other.index || one.from - other.from;
+
+/** Marks the rows of some hits, or removes their marks. A summary has the mark of its elements. */
+function markHits(hits, isHit) {
+  for (const { selection } of hits.filter((hit) => hit.selection)) {
+    selection.row.isHit = isHit;
+    if (selection.row.summary) selection.row.summary.isHit = isHit;
+  }
+}
+
 /** Searches all that a page shows: first the fields of all messages, and then the texts around them. */
 class MessageSearch {
   /** Each has the number of a message on the page and a selection in it, or else a passage. */
@@ -22,23 +43,30 @@ class MessageSearch {
     document.querySelector('.bar').append(this.gaps);
   }
 
-  /** Marks the rows that match, and selects the first of them from the selection on. It prefers those that are not weak. */
+  /**
+   * Marks the rows that match, and selects the first of them from the selection on. It prefers places, above all those in the
+   * current message, and then matches that are not weak.
+   */
   find(text) {
     const { messages } = this;
     const query = new Query(text);
     const all = text ? messages.sections.map((section) => messages.messageOf(section)) : [];
     const room = { left: MOST_UNLISTED_MATCHES };
     const fields = all.flatMap((message, number) => {
-      return message.find(query, room).map((selection) => ({ number, selection }));
+      return findInMessage(message, query, room).map((selection) => ({ number, selection }));
     });
-    for (const { selection } of this.#hits) if (selection) selection.row.isHit = false;
-    for (const { selection } of fields) selection.row.isHit = true;
+    markHits(this.#hits, false);
+    markHits(fields, true);
     for (const view of messages.views.values()) view.tree.lines.redraw();
     this.#hits = text ? fields.concat(this.#findPassages(query)) : [];
     this.#hasMore = room.left < 0;
-    this.gaps.textContent = this.#describeGaps(all);
-    const strong = fields.filter(({ selection }) => !selection.isWeak);
-    const candidates = strong.length ? strong : fields;
+    this.gaps.replaceChildren(...this.#describeGaps(all));
+    const ranks = [
+      ({ selection, number }) => selection.isPlace && number === messages.number,
+      ({ selection }) => selection.isPlace,
+      ({ selection }) => !selection.isWeak,
+    ];
+    const candidates = fields.filter(ranks.find((rank) => fields.some(rank)) ?? Boolean);
     const first = candidates.find((hit) => this.#order(hit) >= 0) ?? candidates[0];
     return this.#show(first ? fields.indexOf(first) : 0);
   }
@@ -64,22 +92,22 @@ class MessageSearch {
     return this.#passages.filter(({ text }) => query.isInWords(text));
   }
 
-  /** Says what the search of some messages has not covered. The text is empty if it has covered everything. */
+  /** Says what the search of some messages has not covered. Returns no nodes if it has covered everything. */
   #describeGaps(all) {
     const unlisted = all.reduce((sum, message) => sum + message.unlisted, 0);
     const gaps = [
       unlisted && `The tree leaves out ${count(unlisted, 'element')}, where only the bytes are searched.`,
       all.some((message) => message.mayHideBatches) && 'Batches among them are not decompressed.',
       this.#hasMore && `The search stops after ${MOST_UNLISTED_MATCHES.toLocaleString('en')} matches there.`,
-      all.some((message) => message.lacksRecords) && 'The page leaves out some decompressed records.',
+      all.some((message) => message.lacksRecords) && `The page leaves out some decompressed records. ${PRINT_RECORDS}`,
     ].filter(Boolean);
-    return gaps.length ? `The count may be incomplete. ${gaps.join(' ')}` : '';
+    return gaps.length ? prose(`The count may be incomplete. ${gaps.join(' ')}`) : [];
   }
 
   /** A number that is negative if a hit is before the selection, and positive if it is after it. */
   #order({ number, selection }) {
     const { view, number: current } = this.messages;
-    return selection ? number - current || selection.row.index - view.selection.row.index : 1;
+    return selection ? number - current || compareRows(selection, view.selection) : 1;
   }
 
   /** Shows a hit. The index -1 means the last one. */

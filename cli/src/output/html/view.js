@@ -54,6 +54,7 @@ class View {
     const { row, absent } = selection;
     const old = this.selection;
     this.point();
+    mouse.rest();
     this.#measureBar();
     this.selection = selection;
     this.#pane = pane ?? this.#pane;
@@ -93,15 +94,22 @@ class View {
   /** Selects the previous or next field that has no fields of its own. */
   step(by) {
     const { rows } = this.message;
-    let at = this.selection.row.index + by;
+    const { index, summary, number } = this.selection.row;
+    let at = index + by;
     while (rows[at]?.children) at += by;
-    if (rows[at]) this.select(this.message.whole(rows[at]));
+    const next = summary?.elements.get(number + by) ?? rows[at];
+    if (next) this.select(this.message.whole(next));
+  }
+
+  /** Points at what is under the mouse, if the reader has moved the mouse there. */
+  hover(pointed) {
+    this.point(mouse.isResting ? undefined : pointed);
   }
 
   /** Points at a possible selection, or at nothing. */
   point(pointed) {
     const old = this.pointed;
-    if (['row', 'from', 'to'].every((key) => pointed?.[key] === old?.[key])) return;
+    if (isSame(pointed, old)) return;
     this.pointed = pointed;
     this.tree.showPointed(old);
     this.grid.redraw(old, pointed);
