@@ -59,8 +59,7 @@ impl<'w> Window<'w> {
     ///
     /// This first moves the unread bytes to the front, so that all free memory is in one piece.
     pub fn space(&mut self) -> &mut [u8] {
-        self.keep(0);
-        self.memory.get_mut(self.end..).unwrap_or_default()
+        self.space_keeping(0)
     }
 
     /// Same as [`space`](Self::space), but keeps the last `n` [released](Self::released) bytes.

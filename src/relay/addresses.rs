@@ -1,5 +1,6 @@
 //! Replaces the brokers' addresses in a response.
 
+use super::error::is_lack_of_memory;
 use super::incoming::{Incoming, Progress};
 use super::last_send::LastSend;
 use crate::messages::SCHEMAS;
@@ -127,15 +128,6 @@ fn max_growth(rest: &ChunkedSelect) -> isize {
     let uncounted = if hosts.may_be_more { MAX_UNCOUNTED_HOSTS } else { 0 };
     let growth = hosts.at_least.saturating_add(uncounted).saturating_mul(MAX_HOST_GROWTH);
     0_isize.saturating_add_unsigned(growth)
-}
-
-/// Whether larger buffers would have avoided the error.
-const fn is_lack_of_memory(error: RewriteError) -> bool {
-    match error {
-        RewriteError::Decode(_) => false,
-        RewriteError::Encode(error) => error.needed().is_some(),
-        RewriteError::WindowTooSmall { .. } => true,
-    }
 }
 
 pub(super) fn replace_address<H: AsRef<str>>(

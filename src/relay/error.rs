@@ -71,11 +71,20 @@ impl RelayError {
     pub(super) fn of_rewrite(error: RewriteError, api_key: ApiKey, size: usize) -> Self {
         match error {
             RewriteError::Decode(error) => RelayError::Invalid(Peer::Broker, error),
-            RewriteError::Encode(error) if error.needed().is_none() => RelayError::InvalidAddress(error),
+            RewriteError::Encode(cause) if !is_lack_of_memory(error) => RelayError::InvalidAddress(cause),
             RewriteError::Encode(_) | RewriteError::WindowTooSmall { .. } => {
                 RelayError::ResponseBufferTooSmall { api_key, size }
             }
         }
+    }
+}
+
+/// Whether larger buffers would have avoided the error.
+pub(super) const fn is_lack_of_memory(error: RewriteError) -> bool {
+    match error {
+        RewriteError::Decode(_) => false,
+        RewriteError::Encode(error) => error.needed().is_some(),
+        RewriteError::WindowTooSmall { .. } => true,
     }
 }
 
