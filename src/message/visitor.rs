@@ -131,7 +131,9 @@ impl<T: FieldValue> FieldValue for Option<T> {
 impl<'a, T: Visit + Read<'a>> Visit for Array<'a, T> {
     fn visit(&self, version: i16, visitor: &mut dyn Visitor) {
         visitor.begin_array(self.len());
-        self.iter().for_each(|item| item.visit(version, visitor));
+        for item in self.iter() {
+            item.visit(version, visitor);
+        }
         visitor.end_array();
     }
 }

@@ -72,7 +72,18 @@ impl<'a, T: Read<'a>> Array<'a, T> {
 /// Compares the elements. They may come from different versions of a message.
 impl<'a, T: Read<'a> + PartialEq> PartialEq for Array<'a, T> {
     fn eq(&self, other: &Self) -> bool {
-        self.count() == other.count() && self.iter().eq(other.iter())
+        self.count() == other.count() && have_same_elements(self.iter(), other.iter())
+    }
+}
+
+/// Same as [`Iterator::eq`], which takes several times as long to compile.
+pub(super) fn have_same_elements<I: Iterator<Item: PartialEq>>(mut one: I, mut other: I) -> bool {
+    loop {
+        match (&one.next(), &other.next()) {
+            (Some(a), Some(b)) if *a == *b => {}
+            (None, None) => return true,
+            _ => return false,
+        }
     }
 }
 
@@ -107,8 +118,19 @@ pub(crate) fn debug_list<T: fmt::Debug>(
     len: usize,
     items: impl Iterator<Item = T> + Clone,
 ) -> fmt::Result {
+    debug_entries(f, len, &|list| {
+        for item in items.clone() {
+            list.entry(&item);
+        }
+    })
+}
+
+/// The part of [`debug_list`] that all types of elements share.
+fn debug_entries(f: &mut fmt::Formatter<'_>, len: usize, add: &dyn Fn(&mut fmt::DebugList<'_, '_>)) -> fmt::Result {
     debug_bounded(f, &|f| {
         write!(f, "{len} of ")?;
-        f.debug_list().entries(items.clone()).finish()
+        let mut list = f.debug_list();
+        add(&mut list);
+        list.finish()
     })
 }

@@ -1,8 +1,8 @@
 //! Arrays in values.
 
 use super::{
-    Array, Generator, Read, Reader, Search, Transcode, Write, Writer, debug_list, element::transcode,
-    generator::DynGenerator,
+    Array, ArrayIter, Generator, Read, Reader, Search, Transcode, Write, Writer, array_iter::have_same_elements,
+    debug_list, element::transcode, generator::DynGenerator,
 };
 use crate::error::clamp;
 use core::panic::{RefUnwindSafe, UnwindSafe};
@@ -123,7 +123,7 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
             Elements::Untyped(Untyped::Decoded { array, .. }, _) => (&[][..], array.cast::<V>()),
             Elements::Untyped(Untyped::Generated { .. }, _) => (&[][..], Array::default()),
         };
-        slice.iter().copied().chain(array.iter().map(T::from))
+        ItemsIter { slice, array: array.iter() }
     }
 
     /// Whether `search` finds any element, including generated ones.
@@ -140,6 +140,38 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Items<'a, T, V> {
             }
             Elements::Untyped(Untyped::Generated { source, .. }, _) => source.contains(search),
         }
+    }
+}
+
+/// The elements of a slice, or those of an array as values.
+///
+/// The adapters of `core` would add some twenty functions for each struct of each message to an unoptimized build.
+struct ItemsIter<'a, T, V> {
+    slice: &'a [T],
+    array: ArrayIter<'a, V>,
+}
+
+impl<T, V> Clone for ItemsIter<'_, T, V> {
+    fn clone(&self) -> Self {
+        ItemsIter { slice: self.slice, array: self.array.clone() }
+    }
+}
+
+impl<'a, T: Copy + From<V>, V: Read<'a>> Iterator for ItemsIter<'a, T, V> {
+    type Item = T;
+
+    #[inline]
+    fn next(&mut self) -> Option<T> {
+        if let [first, rest @ ..] = self.slice {
+            self.slice = rest;
+            return Some(*first);
+        }
+        self.array.next().map(T::from)
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        let len = self.slice.len().max(self.array.len());
+        (len, Some(len))
     }
 }
 
@@ -196,7 +228,7 @@ impl<'a, T: Copy + From<V> + PartialEq, V: Read<'a>> PartialEq for Items<'a, T, 
     fn eq(&self, other: &Self) -> bool {
         self.len() == other.len()
             && match (self.source(), other.source()) {
-                (None, None) => self.iter().eq(other.iter()),
+                (None, None) => have_same_elements(self.iter(), other.iter()),
                 (Some(one), Some(other)) => core::ptr::addr_eq(one, other),
                 _ => false,
             }
@@ -217,7 +249,7 @@ impl<T, V> defmt::Format for Items<'_, T, V> {
 }
 
 impl<T: Write, V> Write for Items<'_, T, V> {
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn write(&self, w: &mut Writer<'_>) {
         match &self.0 {
             Elements::Slice(slice) => {
