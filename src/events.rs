@@ -155,7 +155,7 @@ impl<'a, M: Decode<'a>> Events<'a, M> {
 impl<'a, M: Decode<'a>> Iterator for Events<'a, M> {
     type Item = Result<M::Event, DecodeError>;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn next(&mut self) -> Option<Self::Item> {
         if self.ended {
             return None;

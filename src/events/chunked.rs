@@ -414,7 +414,9 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         decompressor: Option<&'x mut Decompressor<'_>>,
     ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
         let (input, unread) = window.input(self.at, self.end);
-        if let (true, Content::Records { start, end }) = (Self::HAS_RECORDS, self.content) {
+        if Self::HAS_RECORDS
+            && let Content::Records { start, end } = self.content
+        {
             if let Some((record, size)) = self.records.short_record(input.bytes(), self.at - start) {
                 *unread += size;
                 (self.at, self.wanted) = (self.at + size, 0);

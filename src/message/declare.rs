@@ -123,7 +123,7 @@ macro_rules! message_events {
             }
         }
         impl<'a> $crate::message::ReadEvent<'a> for $event<'a> {
-            #[cfg_attr(not(kafka_view_small), inline(always))]
+            #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
             #[cfg_attr(kafka_view_small, inline(never))]
             fn read_event<const MODE: u8>(
                 struct_id: u8, first: u8, r: &mut $crate::wire::Reader<'a>,
@@ -220,7 +220,7 @@ macro_rules! define_struct {
                 };
                 const RUST_NAMES: &'static str = stringify!($view $($field)*);
 
-                #[cfg_attr(not(kafka_view_small), inline(always))]
+                #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
                 fn read_part<const MODE: u8>(r: &mut Reader<'a>, first: u8) -> (Part<Self>, PartEnd) {
                     let version = r.version;
                     let mut part = PartReader::new(first, MODE != WHOLE && Self::HAS_PARTS);
@@ -266,7 +266,8 @@ macro_rules! define_struct {
                        }
                    } )?
 
-                #[cfg_attr(not(kafka_view_small), inline(always))]
+                #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
+                #[cfg_attr(all(not(kafka_view_small), debug_assertions), inline)]
                 fn write(&self, w: &mut Writer<'_>) {
                     let version = w.version;
                     let mut tagged = 0;

@@ -138,7 +138,7 @@ pub trait StructId {
 impl<'a, T: MessageStruct<'a>> Read<'a> for T {
     const FLAT: Option<FlatLayout> = Field::flat_layout(T::FIELDS);
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {
         T::read_part::<WHOLE>(r, 0).0.fields

@@ -194,7 +194,7 @@ impl<'a> RecordBatch<'a> {
         self.plain_records()
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn plain_records(&self) -> Result<RecordIter<'a>, DecodeError> {
         let Some(fields) = self.header.fields else { return self.message_records() };
@@ -308,7 +308,7 @@ impl<'a> RecordBatch<'a> {
     }
 
     // Without inlining, the caller would keep its iterator on the stack instead of in registers, even for magic 2.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, cold)]
     fn message_records(&self) -> Result<RecordIter<'a>, DecodeError> {
         let codec = self.codec();

@@ -128,7 +128,7 @@ impl<'a> Batches<'a> {
         error.shifted(self.consumed)
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn entry(&mut self) -> Result<RecordBatch<'a>, DecodeError> {
         let left = self.rest.len();
         let prefix = match EntryPrefix::read(self.rest, left) {
@@ -161,7 +161,7 @@ impl<'a> Batches<'a> {
 impl<'a> Iterator for Batches<'a> {
     type Item = Result<RecordBatch<'a>, DecodeError>;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn next(&mut self) -> Option<Self::Item> {
         if self.rest.is_empty() || self.next == Next::Nothing {

@@ -531,7 +531,7 @@ impl<'b> RecordBatchBuilder<'b> {
     /// # Errors
     /// All errors leave the batch unchanged. [`BufferTooSmall`](BuildError::BufferTooSmall) has the size of the batch including
     /// this record.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub fn push(&mut self, record: &NewRecord<'_>) -> Result<(), BuildError> {
         self.write(record, record.value)
     }
@@ -560,7 +560,7 @@ impl<'b> RecordBatchBuilder<'b> {
         self.write(&record, ControlValue::measure(control)?)
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn write(&mut self, record: &NewRecord<'_>, value: impl Field) -> Result<(), BuildError> {
         let (deltas, totals) = self.totals.with(&self.settings, record, value)?;
         self.buf.grow(totals.size);
@@ -661,7 +661,7 @@ impl Totals {
     }
 
     /// Returns the numbers of the next record, and the totals including it.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn with(
         self,
         settings: &BatchSettings,
@@ -725,7 +725,7 @@ impl Deltas {
     }
 
     /// The number of bytes that [`write`](Self::write) writes.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn size(&self, record: &NewRecord<'_>, value: impl Field) -> Result<usize, BuildError> {
         let mut size = self.numbers_size().saturating_add(record.key.size()?).saturating_add(value.size()?);
         if record.headers.len() == 0 {
@@ -739,7 +739,7 @@ impl Deltas {
     }
 
     /// Writes a record without its length.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn write(&self, record: &NewRecord<'_>, value: impl Field, w: &mut Writer<'_>) -> Result<(), BuildError> {
         self.write_numbers(w);
         record.key.write(w)?;

@@ -116,7 +116,7 @@ impl<'a> Record<'a> {
     }
 
     /// Reads the record at the front of `reader`, if it is valid and has short numbers.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline(never))]
     pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
         let r = &mut Short { ..*reader }; // a copy stays in registers

@@ -144,7 +144,7 @@ pub struct RecordHeaderIter<'a> {
 impl<'a> Iterator for RecordHeaderIter<'a> {
     type Item = RecordHeader<'a>;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn next(&mut self) -> Option<RecordHeader<'a>> {
         self.left = self.left.checked_sub(1)?;
         if !SMALL {

@@ -106,7 +106,7 @@ impl<'p, 'b> Pass<'p, 'b> {
         self.end_tags(usize::MAX);
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub(super) fn show(&mut self, found: &Found<'b>) {
         let start = self.position(found.start);
         if self.left_out.contains(&found.event, start) {
@@ -150,7 +150,7 @@ impl<'p, 'b> Pass<'p, 'b> {
     }
 
     /// Shows a field to the editor. Returns whether it keeps its value.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn edit(&mut self, found: &Found<'b>, entity: Entity, value: &Value<'b>) -> bool {
         let Some(field) = self.schema.field(found.field) else { return true };
         let context = self.context(found.field);

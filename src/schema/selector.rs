@@ -167,7 +167,7 @@ impl Selector {
     }
 
     /// Reads what [`seek`](Self::seek) has reached. Returns whether something was `found`.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub(crate) fn read<'a>(&mut self, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         let start = source.position();
         let element = self.skipper.element_start();
@@ -194,7 +194,7 @@ impl Selector {
         is_complete
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn read_field<'a>(&mut self, id: FieldId, source: &mut StepReader<'a>, found: &mut Found<'a>) -> bool {
         let Some(field) = self.schema.field(id) else { return self.commit(State::Skipping, source) };
         let is_nullable = field.is_nullable_in(source.version());
@@ -236,7 +236,7 @@ impl Selector {
     }
 
     /// Reads a value, and finds out what it identifies. Other fields of its struct may decide that.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn read_value<'a>(
         &mut self,
         id: FieldId,

@@ -312,7 +312,7 @@ impl<'a> Walk<'a> {
 }
 
 /// Reads a value that is no struct.
-#[cfg_attr(not(kafka_view_small), inline(always))]
+#[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
 pub(super) fn read_value<'a>(r: &mut Reader<'a>, field_type: FieldType, is_nullable: bool) -> Value<'a> {
     let value = match field_type {
         FieldType::Bool => return Value::Bool(bool::read(r)),

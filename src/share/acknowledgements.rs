@@ -96,7 +96,7 @@ impl<const N: usize> Acknowledgements<N> {
     /// # Errors
     /// [`Full`](ShareError::Full) or [`InvalidRange`](ShareError::InvalidRange). Every record keeps the acknowledgement
     /// that it had.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub fn add(&mut self, offsets: RangeInclusive<i64>, kind: AcknowledgeType) -> Result<(), ShareError> {
         let (first, last) = offsets.into_inner();
         if first < 0 || last < first {

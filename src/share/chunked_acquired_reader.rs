@@ -186,7 +186,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     /// [`Throttled`](ShareError::Throttled) comes with the response's last event before [`Next::End`].
     #[cfg_attr(kafka_view_small, inline(never))]
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub fn observe<'x>(
         &mut self,
         events: &ChunkedEvents<ShareFetchResponseView<'_>>,
@@ -226,7 +226,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     ///
     /// It adds the [offsets without a record](crate::share#offsets-without-a-record) that it passes to `acks`, which
     /// must belong to the current partition. The range itself stays locked until you acknowledge it.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     pub fn next_range<const M: usize>(&mut self, acks: &mut Acknowledgements<M>) -> Option<AcquiredRange> {
         loop {
             let wanted = self.range.peek()?;
@@ -275,7 +275,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         scope.check(error_code).map_err(ShareError::Broker)
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn batch_event<'x>(&mut self, event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match event {
             BatchEvent::Begin(header) => self.begin_batch(&header)?,
@@ -305,7 +305,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         Ok(())
     }
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     fn begin_record(&mut self, offset: i64) {
         self.complete = self.seen;
         self.batch.in_candidate = self.is_next_in_batch(offset);

@@ -186,7 +186,7 @@ impl<'a, 'w, const N: usize> ShareDelivery<'a, 'w, N> {
     }
 
     /// Finds the next step if the reader has no record on its fast path, or if the acknowledgements are full.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline(never))]
     fn advance(&mut self) -> Next {
         match mem::replace(&mut self.pending, Pending::Nothing) {

@@ -603,7 +603,7 @@ impl<'a> Read<'a> for Str<'a> {
 }
 
 impl<'a, T: Read<'a>> Read<'a> for Array<'a, T> {
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(not(any(kafka_view_small, debug_assertions)), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {
         if SMALL && T::WIDTH > 0 {

@@ -52,7 +52,7 @@ impl FlatLayout {
 /// Skips up to `count` short structs from position `start`. Returns the new position and the number of structs that are left.
 ///
 /// `arrays` and `rest` are as in [`FlatLayout`]. If they are constants, the compiler unrolls the loops over the arrays.
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 pub(super) fn after_short_structs(
     bytes: &[u8],
     start: usize,
