@@ -16,7 +16,8 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicP
 use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::schema::MessageKind;
 use kafka_view::{
-    ApiKey, Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, ErrorCode, ReadError, Request, Response, Window,
+    ApiKey, Decode, DecodeError, DecodeErrorKind as Kind, Encode, EncodeError, EncodeErrorKind, ErrorCode, ReadError,
+    Request, Response, Schema, Str, Window,
 };
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -27,7 +28,9 @@ use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 use test_support::signals::Interrupting;
 
-fn written(encode: impl Fn(&mut [u8]) -> Result<usize, kafka_view::EncodeError>, len: usize) -> Vec<u8> {
+type Length = Result<usize, EncodeError>;
+
+fn written(encode: &dyn Fn(&mut [u8]) -> Length, len: usize) -> Vec<u8> {
     for short in [0, 3, 4, 8, len / 2, len.saturating_sub(1)].into_iter().filter(|short| *short < len) {
         let error = encode(&mut vec![0; short]).unwrap_err();
         assert_eq!(error.kind, EncodeErrorKind::BufferTooSmall { needed: len });
@@ -38,16 +41,67 @@ fn written(encode: impl Fn(&mut [u8]) -> Result<usize, kafka_view::EncodeError>,
     buf
 }
 
-fn check_request<R: Request>(message: &R) {
-    let api = R::API_KEY;
-    assert_eq!((R::SCHEMA.kind, R::SCHEMA.api_key), (MessageKind::Request, Some(api)));
-    for version in R::SCHEMA.versions() {
+/// A request of any type, so that its checks are compiled once.
+trait AnyRequest {
+    fn encoded_len(&self, version: i16) -> Length;
+    fn encode(&self, version: i16, buf: &mut [u8]) -> Length;
+    fn frame_len(&self, version: i16, client_id: Option<Str<'_>>) -> Length;
+    fn encode_frame(&self, version: i16, id: i32, client_id: Option<Str<'_>>, buf: &mut [u8]) -> Length;
+    /// Decodes the frame of a response, and encodes its body again. Returns the correlation ID.
+    fn copy_response(&self, frame: &[u8], version: i16, body: &mut [u8]) -> Result<i32, DecodeError>;
+}
+
+/// The same for a response.
+trait AnyResponse {
+    fn encoded_len(&self, version: i16) -> Length;
+    fn encode_frame(&self, version: i16, id: i32, buf: &mut [u8]) -> Length;
+}
+
+struct Typed<M>(M);
+
+impl<R: Request> AnyRequest for Typed<R> {
+    fn encoded_len(&self, version: i16) -> Length {
+        self.0.encoded_len(version)
+    }
+
+    fn encode(&self, version: i16, buf: &mut [u8]) -> Length {
+        self.0.encode(version, buf)
+    }
+
+    fn frame_len(&self, version: i16, client_id: Option<Str<'_>>) -> Length {
+        frame::request_len(&self.0, version, client_id)
+    }
+
+    fn encode_frame(&self, version: i16, id: i32, client_id: Option<Str<'_>>, buf: &mut [u8]) -> Length {
+        frame::encode_request(&self.0, version, id, client_id, buf)
+    }
+
+    fn copy_response(&self, frame: &[u8], version: i16, body: &mut [u8]) -> Result<i32, DecodeError> {
+        let (id, decoded) = frame::decode_response::<R>(frame, version)?;
+        <R::Response<'_> as Decode<'_>>::Value::from(decoded).encode(version, body).unwrap();
+        Ok(id)
+    }
+}
+
+impl<M: Response> AnyResponse for Typed<M> {
+    fn encoded_len(&self, version: i16) -> Length {
+        self.0.encoded_len(version)
+    }
+
+    fn encode_frame(&self, version: i16, id: i32, buf: &mut [u8]) -> Length {
+        frame::encode_response(&self.0, version, id, buf)
+    }
+}
+
+fn check_request(api: ApiKey, schema: &Schema, message: &dyn AnyRequest) {
+    assert_eq!((schema.kind, schema.api_key), (MessageKind::Request, Some(api)));
+    for version in schema.versions() {
         let client_id = Some("client".into());
         if message.encoded_len(version).is_err() {
             continue;
         }
-        let len = frame::request_len(message, version, client_id).unwrap();
-        let bytes = written(|buf| frame::encode_request(message, version, 77, client_id, buf), len);
+        let len = message.frame_len(version, client_id).unwrap();
+        let bytes = written(&|buf| message.encode_frame(version, 77, client_id, buf), len);
         let (request, rest) = frame::split(&bytes, FrameKind::Request, len).unwrap();
         assert!(rest.is_empty());
         let (header, body) = RequestHeaderView::split(request).unwrap();
@@ -58,32 +112,28 @@ fn check_request<R: Request>(message: &R) {
         assert_eq!(message.encode(version, &mut wanted), Ok(body.len()));
         assert_eq!(wanted, body);
     }
-    let unsupported = frame::encode_request(message, 99, 0, None, &mut []).unwrap_err();
+    let unsupported = message.encode_frame(99, 0, None, &mut []).unwrap_err();
     assert_eq!(unsupported.kind, EncodeErrorKind::UnsupportedVersion);
 }
 
-fn check_response<R: Request, M: Response>(message: &M) {
-    let api = R::API_KEY;
-    assert_eq!(M::API_KEY, api);
-    let unsupported = frame::encode_response(message, 99, 0, &mut []).unwrap_err();
+fn check_response(api: ApiKey, schema: &Schema, request: &dyn AnyRequest, message: &dyn AnyResponse) {
+    let unsupported = message.encode_frame(99, 0, &mut []).unwrap_err();
     assert_eq!(unsupported.kind, EncodeErrorKind::UnsupportedVersion);
-    assert_eq!((M::SCHEMA.kind, M::SCHEMA.api_key), (MessageKind::Response, Some(api)));
-    for version in M::SCHEMA.versions() {
+    assert_eq!((schema.kind, schema.api_key), (MessageKind::Response, Some(api)));
+    for version in schema.versions() {
         let Ok(body_len) = message.encoded_len(version) else { continue };
         let header_len = if api.response_header_version(version) == Some(0) { 4 } else { 5 };
-        let bytes =
-            written(|buf| frame::encode_response(message, version, -5, buf), frame::PREFIX + header_len + body_len);
+        let bytes = written(&|buf| message.encode_frame(version, -5, buf), frame::PREFIX + header_len + body_len);
         let (response, rest) = frame::split(&bytes, FrameKind::Response, bytes.len()).unwrap();
         let (header, body) = ResponseHeaderView::split(response, api, version).unwrap();
         assert_eq!((header.correlation_id, body.len(), rest.len()), (-5, body_len, 0));
         // Brokers may send more bytes than the response has, but not fewer.
         let longer = [response, &[1, 2, 3]].concat();
-        let (id, decoded) = frame::decode_response::<R>(&longer, version).unwrap();
         let mut again = vec![0; body_len];
-        <R::Response<'_> as Decode<'_>>::Value::from(decoded).encode(version, &mut again).unwrap();
+        let id = request.copy_response(&longer, version, &mut again).unwrap();
         assert_eq!((id, &*again), (-5, body), "{api} {version}");
         for len in 0..response.len() {
-            let error = frame::decode_response::<R>(&response[..len], version).unwrap_err();
+            let error = request.copy_response(&response[..len], version, &mut again).unwrap_err();
             assert!(!error.is_incomplete() && error.offset as usize <= len, "{api} {version}: {error}");
         }
         // The preamble is returned as soon as it is complete. Before that, the error states how many bytes are missing.
@@ -105,8 +155,14 @@ fn check_response<R: Request, M: Response>(message: &M) {
 }
 
 fn check<R: Request + Default>() -> ApiKey {
-    check_request(&R::default());
-    check_response::<R, _>(&<R::Response<'_> as Decode<'_>>::Value::default());
+    check_pair(R::default(), <R::Response<'_> as Decode<'_>>::Value::default())
+}
+
+fn check_pair<R: Request, M: Response>(request: R, response: M) -> ApiKey {
+    let request = Typed(request);
+    check_request(R::API_KEY, R::SCHEMA, &request);
+    assert_eq!(M::API_KEY, R::API_KEY);
+    check_response(R::API_KEY, M::SCHEMA, &request, &Typed(response));
     R::API_KEY
 }
 
@@ -147,7 +203,7 @@ fn responses_that_do_not_fit_the_request() {
 #[test]
 fn frames_have_the_expected_bytes() {
     let request = ControlledShutdownRequest { broker_id: 1, ..Default::default() };
-    let bytes = written(|buf| frame::encode_request(&request, 0, 2, Some("x".into()), buf), 16);
+    let bytes = written(&|buf| frame::encode_request(&request, 0, 2, Some("x".into()), buf), 16);
     assert_eq!(bytes, b"\0\0\0\x0c\0\x07\0\0\0\0\0\x02\0\0\0\x01");
     // A client id that is too long for any header, and a field that the version lacks.
     let long = "x".repeat(40_000);
@@ -164,8 +220,8 @@ fn frames_have_the_expected_bytes() {
     for room in 0..64 {
         assert_eq!(frame::encode_request(&request, 1, 2, None, &mut vec![0; room]), Err(error), "in {room} bytes");
     }
-    assert_eq!(written(|buf| frame::encode_raw(b"token", buf), 9), b"\0\0\0\x05token");
-    assert_eq!(written(|buf| frame::encode_raw(b"", buf), 4), b"\0\0\0\0");
+    assert_eq!(written(&|buf| frame::encode_raw(b"token", buf), 9), b"\0\0\0\x05token");
+    assert_eq!(written(&|buf| frame::encode_raw(b"", buf), 4), b"\0\0\0\0");
 }
 
 #[test]
@@ -510,7 +566,7 @@ fn requests_in_pieces() {
     let topics = [TopicProduceData { partition_data: (&partitions).into(), ..Default::default() }];
     let request = ProduceRequest { topic_data: (&topics).into(), ..Default::default() };
     let len = frame::request_len(&request, 9, None).unwrap();
-    let expected = written(|buf| frame::encode_request(&request, 9, 1, None, buf), len);
+    let expected = written(&|buf| frame::encode_request(&request, 9, 1, None, buf), len);
     for step in [1, 7, 1000] {
         let mut buf = [0; 64];
         let mut pieces = frame::request_pieces(&request, 9, 1, None, &mut buf).unwrap();

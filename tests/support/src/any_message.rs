@@ -82,11 +82,11 @@ fn decode<M: WithLifetime>(bytes: &[u8], version: i16) -> Result<(), DecodeError
 }
 
 fn check_events<M: WithLifetime>(bytes: &[u8], version: i16) -> Result<(), DecodeError> {
-    each_event::<M>(bytes, version, |_| {})
+    each_event::<M>(bytes, version, &mut |_| {})
 }
 
 fn events<M: WithLifetime>(bytes: &[u8], version: i16, then: &mut dyn FnMut(&dyn Visit)) -> Result<(), DecodeError> {
-    each_event::<M>(bytes, version, |event| then(&event))
+    each_event::<M>(bytes, version, &mut |event| then(event))
 }
 
 fn chunked<M: WithLifetime>(
@@ -137,7 +137,7 @@ fn debug<M: WithLifetime>(bytes: &[u8], version: i16, then: &mut dyn FnMut(&dyn 
         then(&view);
         then(&value::<M>(bytes, version));
     }
-    each_event::<M>(bytes, version, |event| then(&event))
+    each_event::<M>(bytes, version, &mut |event| then(event))
 }
 
 /// The library inlines its readers into every caller. The functions above share this copy.
@@ -161,16 +161,16 @@ type EventOf<'a, M> = <<M as WithLifetime>::View<'a> as Decode<'a>>::Event;
 fn each_event<'a, M: WithLifetime>(
     bytes: &'a [u8],
     version: i16,
-    mut then: impl FnMut(EventOf<'a, M>),
+    then: &mut dyn FnMut(&EventOf<'a, M>),
 ) -> Result<(), DecodeError> {
-    fn next<'a, M: WithLifetime>(events: &mut Events<'a, M::View<'a>>) -> Option<Result<EventOf<'a, M>, DecodeError>> {
-        events.next()
-    }
     let mut events = Events::<M::View<'a>>::new(bytes, version)?;
-    while let Some(event) = next::<M>(&mut events) {
-        then(event?);
+    loop {
+        match &events.next() {
+            Some(Ok(event)) => then(event),
+            Some(Err(error)) => return Err(*error),
+            None => return Ok(()),
+        }
     }
-    Ok(())
 }
 
 /// Reads the events of a message in chunks, as [`ChunkedEvents`].
