@@ -9,14 +9,19 @@ use std::fs;
 use std::path::Path;
 use test_support::project;
 
+/// [`assert_layers`] checks the other crates.
 #[test]
 fn modules_do_not_import_each_other() {
-    for root in ["src", "cli/src", "client/src", "fuzz/models/src", "gateway/src", "tls/src"] {
-        let imports = Sources::read(root).imports(&[]);
-        assert!(imports.len() > 3, "{root}: only {} modules import anything", imports.len());
-        if let Some(cycle) = cycle(&imports) {
-            panic!("{root}: these modules import each other: {}", cycle.join(" -> "));
-        }
+    for root in ["src", "fuzz/models/src", "tls/src"] {
+        assert_no_cycle(root, &Sources::read(root));
+    }
+}
+
+fn assert_no_cycle(root: &str, sources: &Sources) {
+    let imports = sources.imports(&[]);
+    assert!(imports.len() > 3, "{root}: only {} modules import anything", imports.len());
+    if let Some(cycle) = cycle(&imports) {
+        panic!("{root}: these modules import each other: {}", cycle.join(" -> "));
     }
 }
 
@@ -67,12 +72,14 @@ fn the_folders_of_the_client_import_only_lower_ones() {
     assert_layers("client/src", &[&base[..], &clients, &["properties", "owned"]].concat());
 }
 
-/// Two folders can import each other although no two of their files do.
+/// Checks the files and the folders. Two folders can import each other although no two of their files do.
 fn assert_layers(root: &str, layers: &[&str]) {
     let level = |module: &str| {
         layers.iter().position(|layer| *layer == module).unwrap_or_else(|| panic!("{module:?} is in no layer"))
     };
-    for (module, imports) in Sources::read(root).imports(layers) {
+    let sources = Sources::read(root);
+    assert_no_cycle(root, &sources);
+    for (module, imports) in sources.imports(layers) {
         // The crate's root only re-exports, and `pub(crate)` is not an import.
         for import in imports.iter().filter(|import| !import.is_empty()) {
             assert!(level(import) < level(&module), "{module} imports {import}");
@@ -120,8 +127,8 @@ fn every_file_of_tests_is_in_a_program() {
     }
 }
 
-/// The tokens of each module, without its tests. The name of the crate's root is empty.
-struct Sources(BTreeMap<String, TokenStream>);
+/// The [paths](collect_paths) in each module, without its tests. The name of the crate's root is empty.
+struct Sources(BTreeMap<String, Vec<(Vec<String>, bool)>>);
 
 impl Sources {
     fn read(root: &str) -> Self {
@@ -145,19 +152,23 @@ impl Sources {
     }
 
     fn from(modules: impl IntoIterator<Item = (impl Into<String>, impl AsRef<str>)>) -> Self {
-        Sources(modules.into_iter().map(|(name, text)| (name.into(), text.as_ref().parse().unwrap())).collect())
+        let mut paths = BTreeMap::new();
+        for (name, text) in modules {
+            let mut found = Vec::new();
+            collect_paths(text.as_ref().parse().unwrap(), &mut found);
+            paths.insert(name.into(), found);
+        }
+        Sources(paths)
     }
 
     /// Returns the imports of each module. Modules below one of `layers` count as that layer.
     fn imports(&self, layers: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
         let mut re_exports = BTreeMap::new();
         let mut paths = Vec::new();
-        for (module, tokens) in &self.0 {
-            let mut found = Vec::new();
-            collect_paths(tokens.clone(), &mut found);
+        for (module, found) in &self.0 {
             for (path, is_re_export) in found {
-                let Some(path) = self.absolute(module, &path) else { continue };
-                if is_re_export {
+                let Some(path) = self.absolute(module, path) else { continue };
+                if *is_re_export {
                     let (name, path) = (path.1, path.0);
                     // A module inside the file may export the same name once more.
                     re_exports.entry(join(module, &name)).or_insert(path);
