@@ -17,6 +17,7 @@ use kafka_view::records::{
     RecordHeader,
 };
 use kafka_view::{Encode, ReadError, Window, WithLifetime};
+use lzzzz::lz4f;
 use std::collections::BTreeSet;
 use std::io::Write as _;
 
@@ -278,16 +279,14 @@ fn compressed(codec: Codec, batch: &[u8]) -> Vec<u8> {
                 encoder.finish().unwrap()
             }
             Codec::Lz4 => {
-                let mut encoder = lz4::EncoderBuilder::new()
-                    .block_size(lz4::BlockSize::Max64KB)
-                    .block_mode(lz4::BlockMode::Independent)
-                    .checksum(lz4::ContentChecksum::NoChecksum)
-                    .build(Vec::new())
-                    .unwrap();
+                let preferences = lz4f::PreferencesBuilder::new()
+                    .block_size(lz4f::BlockSize::Max64KB)
+                    .block_mode(lz4f::BlockMode::Independent)
+                    .block_checksum(lz4f::BlockChecksum::Enabled)
+                    .build();
+                let mut encoder = lz4f::WriteCompressor::new(Vec::new(), preferences).unwrap();
                 encoder.write_all(records).unwrap();
-                let (bytes, result) = encoder.finish();
-                result.unwrap();
-                bytes
+                encoder.into_inner()
             }
             Codec::Snappy => {
                 let mut bytes = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01".to_vec();

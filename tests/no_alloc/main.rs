@@ -54,6 +54,7 @@ use kafka_view::{
     ApiKey, Decode, Encode, ErrorCode, Events, ReadError, Records, Str, TaggedFields, Uuid, Visitor, Window, frame,
     varint,
 };
+use lzzzz::lz4f;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use test_support::any_message::{AnyMessage, Chunked};
@@ -441,14 +442,25 @@ fn is_heap_free(codec: Codec) -> bool {
     }
 }
 
+/// A frame from liblz4, with linked blocks and both checksums. It states `content_size` unless that is 0.
+fn linked_lz4(content: &[u8], content_size: usize) -> Vec<u8> {
+    let preferences = lz4f::PreferencesBuilder::new()
+        .block_mode(lz4f::BlockMode::Linked)
+        .block_checksum(lz4f::BlockChecksum::Enabled)
+        .content_checksum(lz4f::ContentChecksum::Enabled)
+        .content_size(content_size)
+        .build();
+    let mut encoder = lz4f::WriteCompressor::new(Vec::new(), preferences).unwrap();
+    encoder.write_all(content).unwrap();
+    encoder.into_inner()
+}
+
 /// gzip, snappy and lz4 work in memory that the caller owns, for any input.
 #[test]
 fn codecs_do_not_allocate() {
     let content: Vec<u8> = (0..300_000u32).map(|i| (i.wrapping_mul(2_654_435_761) >> 29) as u8).collect();
     let mut gzip = GzEncoder::new(Vec::new(), flate2::Compression::default());
     gzip.write_all(&content).unwrap();
-    let mut linked = lz4::EncoderBuilder::new().content_size(content.len() as u64).build(Vec::new()).unwrap();
-    linked.write_all(&content).unwrap();
     let mut xerial = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01".to_vec();
     for chunk in content.chunks(32 << 10) {
         let block = snap::raw::Encoder::new().compress_vec(chunk).unwrap();
@@ -458,7 +470,7 @@ fn codecs_do_not_allocate() {
     let raw = snap::raw::Encoder::new().compress_vec(&content).unwrap();
     let inputs = [
         (Codec::Gzip, gzip.finish().unwrap(), 40 << 10),
-        (Codec::Lz4, linked.finish().0, 128 << 10),
+        (Codec::Lz4, linked_lz4(&content, content.len()), 128 << 10),
         (Codec::Snappy, xerial, 32 << 10),
         (Codec::Snappy, raw, content.len()),
     ];
@@ -532,8 +544,6 @@ fn a_record_reader_does_not_allocate() {
     let plain = builder.finish().unwrap();
     let mut gzip = GzEncoder::new(Vec::new(), flate2::Compression::default());
     gzip.write_all(plain.payload()).unwrap();
-    let mut lz4 = lz4::EncoderBuilder::new().build(Vec::new()).unwrap();
-    lz4.write_all(plain.payload()).unwrap();
     let mut xerial = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01".to_vec();
     for chunk in plain.payload().chunks(4 << 10) {
         let block = snap::raw::Encoder::new().compress_vec(chunk).unwrap();
@@ -544,7 +554,7 @@ fn a_record_reader_does_not_allocate() {
     let payloads = [
         (Codec::None, plain.payload().to_vec()),
         (Codec::Gzip, gzip.finish().unwrap()),
-        (Codec::Lz4, lz4.finish().0),
+        (Codec::Lz4, linked_lz4(plain.payload(), 0)),
         (Codec::Snappy, xerial),
     ];
     for (codec, payload) in payloads.into_iter().filter(|(codec, _)| is_heap_free(*codec)) {

@@ -35,7 +35,7 @@ fn by_library(codec: Codec, mut input: &[u8]) -> Vec<u8> {
                 input = rest;
             }
         }
-        Codec::Lz4 => _ = lz4::Decoder::new(input).unwrap().read_to_end(&mut out).unwrap(),
+        Codec::Lz4 => _ = lzzzz::lz4f::decompress_to_vec(input, &mut out).unwrap(),
         Codec::Zstd => out = zstd::decode_all(input).unwrap(),
         _ => out.extend(input),
     }
@@ -181,7 +181,7 @@ fn ratio() {
     let batch = events(2000);
     let payload = &batch[HEADER_LEN..];
     let by_snap = payload.chunks(32 << 10).map(|chunk| snap::raw::Encoder::new().compress_vec(chunk).unwrap().len());
-    let by_lz4 = payload.chunks(64 << 10).map(|chunk| lz4::block::compress(chunk, None, false).unwrap().len());
+    let by_lz4 = payload.chunks(64 << 10).map(|chunk| lzzzz::lz4::compress_to_vec(chunk, &mut Vec::new(), 1).unwrap());
     let by_zlib = {
         let mut gzip = flate2::read::GzEncoder::new(payload, flate2::Compression::default());
         std::io::copy(&mut gzip, &mut std::io::sink()).unwrap() as usize

@@ -12,8 +12,7 @@ use flate2::write::GzEncoder;
 use kafka_view::compression::{Codec, DecompressError, DecompressErrorKind as Kind, Decompressor, decompress};
 use kafka_view::records::{Batches, RecordBatch, RecordReader};
 use kafka_view::{DecodeErrorKind, ReadError};
-use lz4::liblz4::BlockChecksum;
-use lz4::{BlockMode, BlockSize, ContentChecksum};
+use lzzzz::lz4f::{self, BlockChecksum, BlockMode, BlockSize, ContentChecksum};
 use serde_json::Value;
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -61,23 +60,18 @@ fn raw_snappy(bytes: &[u8]) -> Vec<u8> {
     snap::raw::Encoder::new().compress_vec(bytes).unwrap()
 }
 
-fn lz4(mode: BlockMode, block: BlockSize, checksums: bool, tells: bool, level: u32, bytes: &[u8]) -> Vec<u8> {
-    let mut builder = lz4::EncoderBuilder::new();
-    builder.block_mode(mode).block_size(block).level(level);
-    builder.checksum(if checksums { ContentChecksum::ChecksumEnabled } else { ContentChecksum::NoChecksum });
-    builder.block_checksum(if checksums {
-        BlockChecksum::BlockChecksumEnabled
-    } else {
-        BlockChecksum::NoBlockChecksum
-    });
-    if tells {
-        builder.content_size(bytes.len() as u64);
+fn lz4(mode: BlockMode, block: BlockSize, checksums: bool, tells: bool, level: i32, bytes: &[u8]) -> Vec<u8> {
+    let mut builder = lz4f::PreferencesBuilder::new();
+    builder.block_mode(mode).block_size(block).compression_level(level);
+    if checksums {
+        builder.content_checksum(ContentChecksum::Enabled).block_checksum(BlockChecksum::Enabled);
     }
-    let mut encoder = builder.build(Vec::new()).unwrap();
+    if tells {
+        builder.content_size(bytes.len());
+    }
+    let mut encoder = lz4f::WriteCompressor::new(Vec::new(), builder.build()).unwrap();
     encoder.write_all(bytes).unwrap();
-    let (out, result) = encoder.finish();
-    result.unwrap();
-    out
+    encoder.into_inner()
 }
 
 fn zstd(level: i32, tells: bool, checksum: bool, window_log: u32, bytes: &[u8]) -> Vec<u8> {
@@ -116,12 +110,11 @@ fn ways() -> Vec<Way> {
             for (checksums, tells, level) in [(false, false, 0), (true, true, 0), (true, false, 9)] {
                 let more = if tells { " size" } else { "" };
                 let name = format!("lz4 {name} {size} {checksums} {level}{more}");
-                let (mode, block) = (mode.clone(), block.clone());
                 add(
                     name,
                     Codec::Lz4,
                     history + size,
-                    Box::new(move |bytes| lz4(mode.clone(), block.clone(), checksums, tells, level, bytes)),
+                    Box::new(move |bytes| lz4(mode, block, checksums, tells, level, bytes)),
                 );
             }
         }
@@ -670,7 +663,9 @@ fn an_lz4_block_may_fill_each_block_size_but_not_exceed_it() {
     for (descriptor, size) in [(0x40, 64 << 10), (0x50, 256 << 10), (0x60, 1 << 20), (0x70, 4 << 20)] {
         let stored = |block: &[u8]| lz4_frame(0x60, descriptor, b"", &[block]);
         let compressed = |content: &[u8]| {
-            let mut frame = stored(&lz4::block::compress(content, None, false).unwrap());
+            let mut block = Vec::new();
+            lzzzz::lz4::compress_to_vec(content, &mut block, 1).unwrap();
+            let mut frame = stored(&block);
             frame[10] &= 0x7f; // clears the flag of a stored block
             frame
         };
