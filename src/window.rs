@@ -59,7 +59,8 @@ impl<'w> Window<'w> {
     ///
     /// This first moves the unread bytes to the front, so that all free memory is in one piece.
     pub fn space(&mut self) -> &mut [u8] {
-        self.space_keeping(0)
+        self.keep(0);
+        self.memory.get_mut(self.end..).unwrap_or_default()
     }
 
     /// Same as [`space`](Self::space), but keeps the last `n` [released](Self::released) bytes.
@@ -105,9 +106,14 @@ impl<'w> Window<'w> {
     #[inline]
     pub(crate) fn input(&mut self, at: usize, end: usize) -> (Input<'_>, &mut usize) {
         let capacity = self.memory.len();
-        let unread = self.memory.get(self.start..self.end).unwrap_or_default();
-        let bytes = unread.get(..end - at).unwrap_or(unread);
-        (Input { bytes, at, end, capacity }, &mut self.start)
+        let (unread, start) = self.unread_and_start();
+        (Input::in_window(unread, at, end, capacity), start)
+    }
+
+    /// Same as [`input`](Self::input), but returns all unread bytes.
+    #[inline]
+    pub(crate) fn unread_and_start(&mut self) -> (&[u8], &mut usize) {
+        (self.memory.get(self.start..self.end).unwrap_or_default(), &mut self.start)
     }
 
     /// Moves the unread bytes, and at least the last `history` bytes, to the front. Returns the number of dropped bytes.
@@ -147,6 +153,12 @@ impl<'x> Input<'x> {
     /// Input that is completely available. Its next byte has position `at`.
     pub(crate) const fn new(bytes: &'x [u8], at: usize) -> Self {
         Input { bytes, at, end: at.saturating_add(bytes.len()), capacity: usize::MAX }
+    }
+
+    /// Input from position `at` to position `end`, which begins with the `unread` bytes of a window of this capacity.
+    #[inline]
+    pub(crate) fn in_window(unread: &'x [u8], at: usize, end: usize, capacity: usize) -> Self {
+        Input { bytes: unread.get(..end - at).unwrap_or(unread), at, end, capacity }
     }
 
     /// The position of the next byte.

@@ -413,24 +413,27 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         window: &'x mut Window<'_>,
         decompressor: Option<&'x mut Decompressor<'_>>,
     ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
-        let (input, unread) = window.input(self.at, self.end);
+        let capacity = window.capacity();
+        let (received, unread) = window.unread_and_start();
+        // The fast paths stay within a batch, so hosts do not limit them to the message. On microcontrollers, all paths share
+        // that limit, which takes less flash.
+        let bytes = if SMALL { Input::in_window(received, self.at, self.end, capacity).bytes() } else { received };
         if Self::HAS_RECORDS
             && let Content::Records { start, end } = self.content
         {
-            if let Some((record, size)) = self.records.short_record(input.bytes(), self.at - start) {
+            if let Some((record, size)) = self.records.short_record(bytes, self.at - start) {
                 *unread += size;
                 (self.at, self.wanted) = (self.at + size, 0);
                 return Ok(Next::Records(Ok(BatchEvent::Record(record))));
             }
-            if !SMALL
-                && let Some((event, size)) = self.records.batch_boundary(input.bytes(), self.at - start, end - self.at)
-            {
+            if !SMALL && let Some((event, size)) = self.records.batch_boundary(bytes, self.at - start, end - self.at) {
                 *unread += size;
                 self.at += size;
                 self.wanted = 0;
                 return Ok(Next::Records(Ok(event)));
             }
         }
+        let input = Input::in_window(received, self.at, self.end, capacity);
         let next = self.any_event(input, unread, decompressor);
         if Self::HAS_RECORDS && !SMALL {
             // Keeps the compiler from letting `any_event` write straight into the return value. That would force the fast paths
