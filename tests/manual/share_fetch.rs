@@ -95,6 +95,16 @@ mod read {
     }
 
     #[test]
+    fn accepts_the_job_that_it_prints() {
+        consume([job()].into_iter(), 1).unwrap();
+        let lines = printed();
+        let acks = lines.iter().find(|line| line.starts_with("put ")).unwrap();
+        let accepted =
+            format!("first_offset: 0, last_offset: 0, acknowledge_types: 1 of [{}]", AcknowledgeType::ACCEPT.0);
+        assert!(acks.contains(&accepted), "{acks}");
+    }
+
+    #[test]
     fn continues_after_a_failed_request() {
         let failed = ShareFetchResponse { error_code: ErrorCode::SHARE_SESSION_NOT_FOUND, ..Default::default() };
         consume([framed(&encode(&failed, 1)), job()].into_iter(), 1).unwrap();

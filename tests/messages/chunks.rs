@@ -436,6 +436,13 @@ fn a_compressed_batch_is_an_error() {
 }
 
 #[test]
+fn a_compressed_batch_comes_whole_on_request() {
+    let batch = compressed(Codec::Gzip, &plain(0, 20, 200));
+    let seen = seen_asking_for(ChunkedEvents::allow_whole_batches, &batch, None, Chunks::Any(5), batch.len() + 61);
+    assert!(matches!(seen[..], [Seen::Begin(..), Seen::Whole(_), Seen::End]), "{seen:?}");
+}
+
+#[test]
 fn a_skipped_batch_has_no_error_but_its_checksum() {
     let mut entries = vec![plain(0, 2, 300), compressed(Codec::Gzip, &plain(0, 20, 200))];
     for field in fields() {

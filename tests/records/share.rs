@@ -425,6 +425,31 @@ fn a_record_that_exceeds_the_window_is_released_alone() {
     }
 }
 
+#[test]
+fn skipping_after_a_large_record_releases_the_rest_of_its_batch() {
+    let body = response(&batch_with_large_records(&[0, 3, 4], &[3]), &[(0, 4)]);
+    let skipping = Chunked {
+        interfere: |events, next| {
+            if matches!(next, Next::Records(Err(_))) {
+                events.skip_batch()
+            }
+        },
+        ..PLAIN
+    };
+    assert_eq!(skipping.read::<8>(&body).acks, [(0..=0, Type::ACCEPT), (1..=2, Type::GAP), (3..=4, Type::RELEASE)]);
+}
+
+#[test]
+fn the_wrong_offset_of_a_large_record_hides_no_other_batch() {
+    let mut log = batch_with_large_records(&[0, 5], &[5]);
+    // The header says that the batch ends at offset 0.
+    log[23..27].fill(0);
+    let crc = kafka_view::records::crc32c(&log[21..]);
+    log[17..21].copy_from_slice(&crc.to_be_bytes());
+    log.extend(batch(&[1, 2], Codec::None));
+    assert_eq!(PLAIN.read::<8>(&response(&log, &[(0, 2)])).acks, [(0..=2, Type::ACCEPT)]);
+}
+
 /// With too few runs, confirmed ranges span gaps. They must not span a record that the member has not seen.
 #[test]
 fn a_reader_without_room_confirms_no_unread_record() {
