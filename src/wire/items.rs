@@ -170,8 +170,7 @@ impl<'a, T: Copy + From<V>, V: Read<'a>> Iterator for ItemsIter<'a, T, V> {
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
-        let len = self.slice.len().max(self.array.len());
-        (len, Some(len))
+        if self.slice.is_empty() { self.array.size_hint() } else { self.slice.iter().size_hint() }
     }
 }
 
