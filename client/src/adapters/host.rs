@@ -40,8 +40,9 @@ pub(super) struct HostNetworkCore {
     /// The latest error of each address that has failed recently. The oldest is first.
     peer_errors: Vec<PeerError>,
     pub suspects: SuspectAddresses,
-    /// Whether the application answers for the link: it has supplied the streams, or has allowed plaintext secrets.
-    pub is_link_trusted: bool,
+    /// Whether the application supplies the streams. It then answers for the link.
+    pub has_connector: bool,
+    pub allows_plaintext_secrets: bool,
     /// Where the next connect may go.
     pub reach: Reach,
     patience: ConnectPatience,
@@ -181,7 +182,8 @@ impl HostNetworkCore {
             last_error: None,
             peer_errors: Vec::new(),
             suspects: SuspectAddresses::default(),
-            is_link_trusted: true,
+            has_connector: true,
+            allows_plaintext_secrets: false,
             reach: Reach::Anywhere,
             patience: ConnectPatience::default(),
             #[cfg(feature = "log")]
@@ -266,11 +268,15 @@ impl HostNetworkCore {
 
     /// Keeps the following connects on loopback if their login would reveal a password or token.
     pub fn limit_reach(&mut self, config: &Config<'_>) {
-        self.reach = Reach::of(config, self.is_link_trusted || self.has_tls());
+        self.reach = Reach::of(config, self.has_connector || self.allows_plaintext_secrets || self.has_tls());
     }
 
     pub fn diagnostics(&self) -> NetworkDiagnostics<'_> {
-        NetworkDiagnostics { has_tls: self.has_tls(), peer_errors: &self.peer_errors }
+        NetworkDiagnostics {
+            has_tls: self.has_tls(),
+            has_connector: self.has_connector,
+            peer_errors: &self.peer_errors,
+        }
     }
 
     fn has_tls(&self) -> bool {
@@ -296,12 +302,13 @@ impl HostNetworkCore {
 /// What a host's network can add to the explanation of an error.
 pub(crate) struct NetworkDiagnostics<'a> {
     pub has_tls: bool,
+    pub has_connector: bool,
     peer_errors: &'a [PeerError],
 }
 
 impl NetworkDiagnostics<'_> {
     pub fn without_socket_errors(has_tls: bool) -> Self {
-        NetworkDiagnostics { has_tls, peer_errors: &[] }
+        NetworkDiagnostics { has_tls, has_connector: false, peer_errors: &[] }
     }
 
     /// The latest error of a socket to `peer`, which is a host and a port, if that error was reported as `reported`.

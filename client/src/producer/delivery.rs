@@ -50,6 +50,8 @@ pub(crate) struct FailureContext {
     pub topic: heapless::String<{ crate::cluster::MAX_TOPIC_NAME_LEN }>,
     pub partition: Option<i32>,
     pub give_up_reason: Option<super::outcome::GiveUpReason>,
+    /// Whether the error also counts later failures in other topics.
+    pub has_other_topics: bool,
 }
 
 impl<'a, 'm> Delivery<'a, 'm> {
@@ -112,6 +114,7 @@ impl<'a, 'm> Delivery<'a, 'm> {
             topic: self.topic.try_into().unwrap_or_default(),
             partition: self.partition(),
             give_up_reason: self.batch().give_up_reason.get().copied(),
+            has_other_topics: false,
         }
     }
 

@@ -33,6 +33,8 @@ impl DeliveryReport {
             #[cfg(feature = "std")]
             if self.undelivered.is_none() {
                 self.first_undelivered = delivery.failure_context();
+            } else if self.first_undelivered.topic != delivery.topic() {
+                self.first_undelivered.has_other_topics = true;
             }
             self.latest_topic_hash = crc32c(delivery.topic().as_bytes());
             ProduceError::count(&mut self.undelivered, delivery.outcome(), delivery.count());

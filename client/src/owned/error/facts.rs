@@ -28,6 +28,8 @@ pub(in crate::owned) struct ErrorFacts {
     pub topic: Option<String>,
     /// Whether the topic exists. If its metadata still has an error, the error is about one partition.
     pub topic_exists: bool,
+    /// Whether the error also counts later failures in other topics.
+    pub has_other_topics: bool,
     pub give_up_reason: Option<GiveUpReason>,
     pub resend_method: ResendMethod,
     /// Whether the client knows more than one broker.
@@ -37,6 +39,7 @@ pub(in crate::owned) struct ErrorFacts {
     /// The bootstrap list and the group of a share consumer, for the command that configures the group.
     pub share_group: Option<(String, String)>,
     pub has_tls: bool,
+    pub has_connector: bool,
     /// Whether `source` explains a failure of TLS, with its own remedy.
     pub is_tls_failure: bool,
     /// The file of an outbox or of properties.
@@ -88,6 +91,7 @@ impl ErrorFacts {
         });
         let topic = destination.map(|(topic, _)| topic).or_else(|| topic_at_fault(kind, client));
         let mut facts = ErrorFacts { topic: topic.map(String::from), has_tls: network.has_tls, ..Self::default() };
+        facts.has_connector = network.has_connector;
         facts.has_several_brokers = brokers.known_broker_count() > 1;
         let Some(reason) = kind.reason() else { return facts };
         let slot = topic.and_then(|topic| brokers.topics.find_by_name(topic.as_bytes()));
@@ -124,7 +128,7 @@ impl ErrorFacts {
         network: &NetworkDiagnostics<'_>,
     ) -> Self {
         let facts = Self::collect(kind, Some((&context.topic, context.partition)), client, network);
-        ErrorFacts { give_up_reason: context.give_up_reason, ..facts }
+        ErrorFacts { give_up_reason: context.give_up_reason, has_other_topics: context.has_other_topics, ..facts }
     }
 
     /// The facts about a bootstrap server to which the client has not connected.

@@ -100,6 +100,9 @@ fn write_consequence(f: &mut Formatter<'_>, kind: ErrorKind, facts: &ErrorFacts)
         }
         _ => return Ok(()),
     }
+    if facts.has_other_topics {
+        f.write_str(", in several topics, and this is the first failure")?;
+    }
     // The text for a broker's error code names the topic itself.
     match (&facts.topic, kind.reason()) {
         (None, _) | (_, Some(Error::Broker(..))) => f.write_str(": "),
@@ -281,6 +284,11 @@ fn remedy_for_cause(cause: Error, facts: &ErrorFacts) -> Option<&'static str> {
         Error::Network(NetworkError::Tls) => return None,
         Error::Network(NetworkError::PlaintextLogin) => {
             "turn TLS on with `Client::tls`, or if you trust the network or your connector encrypts, call `Client::allow_plaintext_secrets`"
+        }
+        Error::Network(_) | Error::TimedOut
+            if facts.has_connector && facts.hint != Some(LoginFailure::MayExpectSasl) =>
+        {
+            "check the connector and its tunnel or TLS settings, and that the broker is running"
         }
         Error::Network(NetworkError::Closed) => match facts.hint {
             Some(LoginFailure::MayExpectSasl) => {

@@ -114,7 +114,7 @@ async fn no_client_bypasses_a_connector_that_it_cannot_use() {
 fn the_error_of_a_connector_is_quoted() {
     let open = |_: &str, _| Err(io::Error::other("the proxy says no"));
     let client = patient(Client::new("kafka:9092")).grace_period(Duration::ZERO).connector(open, |_, tcp| Ok(tcp));
-    assert_mentions(&client.consumer().unwrap_err(), &["kafka:9092", "the proxy says no"]);
+    assert_mentions(&client.consumer().unwrap_err(), &["kafka:9092", "the proxy says no", "check the connector"]);
     let client = client.connector(|_, _| panic!("on purpose"), |_, tcp| Ok(tcp));
     assert_mentions(&client.consumer().unwrap_err(), &["the connector has panicked"]);
 }

@@ -117,6 +117,22 @@ fn a_failure_on_the_thread_is_returned_by_a_later_send_to_its_topic() {
 }
 
 #[test]
+fn an_error_says_if_its_totals_cover_several_topics() {
+    let broker = TcpBroker::start();
+    for name in ["small", "tiny"] {
+        broker.cluster().create(Topic { max_message_bytes: 200, ..Topic::new(name, 1) });
+    }
+    let mut producer = broker.client().producer().unwrap();
+    for (topics, expected) in [(["small", "tiny"], ", in several topics"), (["small", "small"], ": ")] {
+        for topic in topics {
+            producer.try_send(&Record::new(topic, &[0; 300])).unwrap();
+        }
+        let error = producer.flush().unwrap_err().to_string();
+        assert!(error.starts_with(&format!("2 records were not stored{expected}")), "{error}");
+    }
+}
+
+#[test]
 fn a_program_that_pauses_learns_of_a_missing_topic() {
     let broker = TcpBroker::start();
     let mut producer = broker.client().grace_period(Duration::from_millis(100)).producer().unwrap();
