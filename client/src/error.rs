@@ -53,7 +53,7 @@ pub enum Error {
     /// The application has released many records in a row, so its share consumer
     /// [pauses between records](crate::share::ShareConfig::release_pause_ms). No call fails with this error.
     JobsReleased,
-    /// The application has received a record, and then acknowledged or renewed none for a lock duration, so its share consumer
+    /// The application has received many records, and then acknowledged or renewed none for a lock duration, so its share consumer
     /// [pauses between records](crate::share::ShareConfig::release_pause_ms). No call fails with this error.
     JobsUnacknowledged,
 }
@@ -121,7 +121,7 @@ impl fmt::Display for Error {
                  records until one is accepted or rejected; Kafka still archives each job that runs out of deliveries",
             ),
             Error::JobsUnacknowledged => f.write_str(
-                "a job's lock has expired without an acknowledgement, so the worker waits for `release_pause_ms` \
+                "the locks of many jobs have expired without an acknowledgement, so the worker waits for `release_pause_ms` \
                  (release.pause.ms) between records until one is accepted or rejected; accept, release or reject every job, \
                  and renew the lock of a long job or raise the group's share.record.lock.duration.ms",
             ),

@@ -38,7 +38,7 @@ impl ApplicationState {
     pub fn on_job_started(&mut self, receipt: &Receipt, now: u64) {
         self.job_time.on_job_started(now);
         self.prefetch.on_job_started(receipt);
-        self.slowdown.on_job_started(now);
+        self.slowdown.on_job_started(receipt, now);
     }
 
     /// Notes the application's own acknowledgement, whatever its result will be.

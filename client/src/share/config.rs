@@ -48,8 +48,8 @@ pub struct ShareConfig<'a> {
     pub window_len: usize,
     /// The pause between records while all jobs fail, so that they do not use up the deliveries of a whole backlog.
     ///
-    /// The consumer slows down once you have released 16 first deliveries in a row. Until your first accept or reject,
-    /// redeliveries count too. It also slows down if you receive a record, and then acknowledge or renew none for a lock duration.
+    /// The consumer slows down once you have released 16 first deliveries in a row. It also does if you receive that many, and
+    /// then let a lock duration pass without any acknowledgement or renewal. Until your first accept or reject, redeliveries count too.
     ///
     /// It hands over the records that it has, and then acquires one record after each pause, or one batch on Kafka 4.1. An accept
     /// or a reject ends that. A longer pause also delays the good jobs behind a run of bad ones, and 0 turns the slowdown off.

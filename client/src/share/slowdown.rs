@@ -8,11 +8,10 @@
 
 use super::receipt::Receipt;
 use crate::error::Error;
-use crate::time::NEVER;
 
-/// The number of releases in a row after which the member slows down. With fewer, a healthy application meets such a run by
-/// chance. With more, a failing one loses more jobs.
-const RELEASES_IN_A_ROW: u8 = 16;
+/// The number of released or skipped jobs in a row after which the member slows down. With fewer, a healthy application meets such
+/// a run by chance. With more, a failing one loses more jobs.
+const FAILURES_IN_A_ROW: u8 = 16;
 
 /// Watches how the application's jobs end, and decides when the member may acquire its next record.
 pub(super) struct Slowdown {
@@ -23,8 +22,19 @@ pub(super) struct Slowdown {
     has_finished_job: bool,
     /// When the latest job started, or releases slowed the member down if that was later.
     pause_started_at: u64,
-    /// When the first job since the latest acknowledgement or renewal started, or `NEVER` if none has.
-    unacknowledged_since: u64,
+    unacknowledged: Unacknowledged,
+}
+
+/// The jobs that have started since the latest acknowledgement or renewal.
+#[derive(Clone, Copy)]
+enum Unacknowledged {
+    Few {
+        count: u8,
+    },
+    /// Their count reached `FAILURES_IN_A_ROW` at this uptime.
+    Many {
+        since: u64,
+    },
 }
 
 #[derive(Clone, Copy)]
@@ -36,7 +46,8 @@ enum Pace {
 impl Slowdown {
     pub const fn new(pause_ms: u32) -> Self {
         let pace = Pace::Full { releases: 0 };
-        Slowdown { pause_ms, pace, has_finished_job: false, pause_started_at: 0, unacknowledged_since: NEVER }
+        let unacknowledged = Unacknowledged::Few { count: 0 };
+        Slowdown { pause_ms, pace, has_finished_job: false, pause_started_at: 0, unacknowledged }
     }
 
     /// Why the member acquires one record at a time, with a pause after each, if it does.
@@ -60,21 +71,29 @@ impl Slowdown {
         self.cause().filter(|_| now < self.next_fetch_at() + u64::from(self.pause_ms))
     }
 
-    /// Slows down if a job has gone unacknowledged for a whole lock. That needs no timer, because only a step sends a fetch.
+    /// Slows down if many jobs have gone unacknowledged for a whole lock. That needs no timer, because only a step sends a fetch.
     pub fn on_step(&mut self, now: u64, lock_ms: u32) {
-        if now > self.unacknowledged_since.saturating_add(lock_ms.into()) {
+        let Unacknowledged::Many { since } = self.unacknowledged else { return };
+        if now > since.saturating_add(lock_ms.into()) {
             self.pace = Pace::Slow { cause: Error::JobsUnacknowledged };
         }
     }
 
-    pub fn on_job_started(&mut self, now: u64) {
+    pub fn on_job_started(&mut self, receipt: &Receipt, now: u64) {
         self.pause_started_at = now;
-        self.unacknowledged_since = self.unacknowledged_since.min(now);
+        if self.may_be_bad_job(receipt) {
+            return;
+        }
+        let Unacknowledged::Few { count } = &mut self.unacknowledged else { return };
+        *count = count.saturating_add(1);
+        if *count >= FAILURES_IN_A_ROW {
+            self.unacknowledged = Unacknowledged::Many { since: now };
+        }
     }
 
     /// Notes an acknowledgement of any kind, including a renewal.
     pub fn on_acknowledged(&mut self) {
-        self.unacknowledged_since = NEVER;
+        self.unacknowledged = Unacknowledged::Few { count: 0 };
     }
 
     /// Notes that the application has accepted or rejected a record.
@@ -84,15 +103,19 @@ impl Slowdown {
     }
 
     pub fn on_job_released(&mut self, receipt: &Receipt, now: u64) {
-        let Pace::Full { releases } = &mut self.pace else { return };
-        // Bad jobs come back together, so their redeliveries fail in a row even if the application is healthy.
-        if receipt.is_redelivered() && self.has_finished_job {
+        if self.may_be_bad_job(receipt) {
             return;
         }
+        let Pace::Full { releases } = &mut self.pace else { return };
         *releases = releases.saturating_add(1);
-        if *releases >= RELEASES_IN_A_ROW {
+        if *releases >= FAILURES_IN_A_ROW {
             self.pace = Pace::Slow { cause: Error::JobsReleased };
             self.pause_started_at = now;
         }
+    }
+
+    /// Bad jobs come back together, so their redeliveries fail in a row even if the application is healthy.
+    fn may_be_bad_job(&self, receipt: &Receipt) -> bool {
+        receipt.is_redelivered() && self.has_finished_job
     }
 }

@@ -300,7 +300,7 @@ impl ShareConsumer<'_> {
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result. Many releases in a row
-    /// [slow the consumer down](ShareConfig::release_pause_ms), and so does a whole lock duration without an acknowledgement.
+    /// [slow the consumer down](ShareConfig::release_pause_ms), and so do many records that you never acknowledge.
     ///
     /// # Errors
     ///

@@ -222,6 +222,32 @@ fn a_worker_that_skips_every_job_for_170_s_keeps_the_backlog() {
     }
 }
 
+/// The skipped jobs come back together after each lock, and Kafka hands them out before the good jobs that arrive later.
+#[test]
+fn a_worker_that_skips_only_bad_jobs_keeps_its_pace() {
+    let mut world = world(1, 1);
+    let mut workshop = Workshop::new(&mut world);
+    workshop.bad_jobs.extend((9..1000).step_by(10));
+    let mut writer = Writer::new(Codec::None);
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
+    for (job_count, duration_ms, expected_done) in [(1000, 5 * LOCK_MS / 2, 900), (100, 2000, 100)] {
+        writer.write_sized(&mut workshop.world.borrow_mut(), 0, job_count, 100);
+        let end = workshop.now() + duration_ms;
+        let mut done = 0;
+        while workshop.now() < end {
+            let Some(job) = worker.recv_timeout(Duration::from_millis(500)).unwrap() else { continue };
+            let receipt = job.receipt;
+            if workshop.run_job(&job) == AcknowledgeType::ACCEPT {
+                worker.accept(receipt).unwrap();
+                done += 1;
+            }
+            assert_eq!(worker.machine().last_error(), None);
+        }
+        assert_eq!(done, expected_done);
+    }
+}
+
 fn next_receipt(worker: &mut blocking::ShareConsumer<'_, impl Network + Blocking>) -> Receipt {
     worker.recv_timeout(Duration::from_secs(60)).unwrap().expect("no job has arrived").receipt
 }
@@ -239,7 +265,9 @@ fn the_slowdown_for_skipped_jobs_starts_after_one_lock_and_lasts_until_an_accept
         workshop.add_jobs(1, 100);
         let mut memory = Memory::on_heap(4 << 20);
         let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
-        next_receipt(&mut worker);
+        for _ in 0..16 {
+            next_receipt(&mut worker);
+        }
         worker.run_for(Duration::from_millis(LOCK_MS - 500)).unwrap();
         next_receipt(&mut worker);
         assert_eq!(worker.machine().last_error(), None);
@@ -257,13 +285,13 @@ fn the_slowdown_for_skipped_jobs_starts_after_one_lock_and_lasts_until_an_accept
 /// How a careful worker spends several lock durations.
 #[derive(Clone, Copy, Debug)]
 enum Interlude {
-    /// It renews the lock of one job, and still holds that job afterward.
+    /// It renews the locks of its jobs, and still holds them afterward.
     RenewedJob,
-    /// Its job blocks the thread, or its device sleeps. It then acknowledges the job.
+    /// Its job blocks the thread, or its device sleeps. It then acknowledges one job.
     BlockingJob(AcknowledgeType),
-    /// It holds a job through an outage, and then accepts it.
+    /// It holds its jobs through an outage, and then accepts one.
     Outage,
-    /// It has accepted its job, and waits for the next one.
+    /// It has accepted its jobs, and waits for the next one.
     Idle,
 }
 
@@ -280,29 +308,30 @@ fn a_careful_worker_keeps_its_pace_after_several_lock_durations() {
         let mut world = world(1, 1);
         let workshop = Workshop::new(&mut world);
         let mut writer = Writer::new(Codec::None);
-        writer.write_sized(&mut workshop.world.borrow_mut(), 0, 1, 100);
+        writer.write_sized(&mut workshop.world.borrow_mut(), 0, 16, 100);
         let mut memory = Memory::on_heap(4 << 20);
         let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
-        let receipt = next_receipt(&mut worker);
+        // Fewer jobs could not start a slowdown.
+        let receipts = [(); 16].map(|()| next_receipt(&mut worker));
         match interlude {
             Interlude::RenewedJob => {
                 for _ in 0..6 {
                     worker.run_for(lock / 2).unwrap();
-                    worker.renew(receipt).unwrap();
+                    receipts.iter().for_each(|receipt| worker.renew(*receipt).unwrap());
                 }
             }
             Interlude::BlockingJob(kind) => {
                 workshop.world.borrow_mut().sleep(2 * LOCK_MS);
-                worker.acknowledge(receipt, kind).unwrap();
+                worker.acknowledge(receipts[0], kind).unwrap();
             }
             Interlude::Outage => {
                 workshop.world.borrow_mut().cause(Incident::Stop(0));
                 assert!(worker.recv_timeout(3 * lock).unwrap().is_none());
                 workshop.world.borrow_mut().cause(Incident::Start(0));
-                worker.accept(receipt).unwrap();
+                worker.accept(receipts[0]).unwrap();
             }
             Interlude::Idle => {
-                worker.accept(receipt).unwrap();
+                receipts.iter().for_each(|receipt| worker.accept(*receipt).unwrap());
                 assert!(worker.recv_timeout(3 * lock).unwrap().is_none());
             }
         }
