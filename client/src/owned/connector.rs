@@ -9,12 +9,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
 #[cfg(feature = "tokio")]
-use {core::pin::Pin, std::string::String, tokio::io::AsyncRead, tokio::io::AsyncWrite};
-
-/// Returns the future of a stream to a host and a port.
-#[cfg(feature = "tokio")]
-pub(super) type TokioConnector =
-    Arc<dyn Fn(String, u16) -> Pin<Box<dyn Future<Output = io::Result<BoxedAsyncStream>> + Send>> + Send + Sync>;
+use {std::string::String, tokio::io::AsyncRead, tokio::io::AsyncWrite};
 
 /// The connector of blocking clients and outboxes.
 impl Client {

@@ -5,7 +5,7 @@
 use super::error::{ClientError, ErrorFacts};
 use super::runtime::Std;
 #[cfg(feature = "tokio")]
-use super::{connector::TokioConnector, runtime::Tokio};
+use super::runtime::{Tokio, TokioConnector};
 #[cfg(feature = "rustls")]
 use crate::adapters::Tls;
 use crate::adapters::{Reach, StdConnector, ThreadedNetwork};
