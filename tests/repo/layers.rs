@@ -69,7 +69,7 @@ fn the_folders_of_the_client_import_only_lower_ones() {
         "adapters",
         "blocking",
     ];
-    assert_layers("client/src", &[&base[..], &clients, &["properties", "owned"]].concat());
+    assert_layers("client/src", &[&base[..], &clients, &["properties", "owned_record", "owned"]].concat());
 }
 
 /// Checks the files and the folders. Two folders can import each other although no two of their files do.
