@@ -300,6 +300,7 @@ impl HostNetworkCore {
 }
 
 /// What a host's network can add to the explanation of an error.
+#[derive(Default)]
 pub(crate) struct NetworkDiagnostics<'a> {
     pub has_tls: bool,
     pub has_connector: bool,
@@ -307,8 +308,8 @@ pub(crate) struct NetworkDiagnostics<'a> {
 }
 
 impl NetworkDiagnostics<'_> {
-    pub fn without_socket_errors(has_tls: bool) -> Self {
-        NetworkDiagnostics { has_tls, has_connector: false, peer_errors: &[] }
+    pub fn without_socket_errors(&self) -> NetworkDiagnostics<'static> {
+        NetworkDiagnostics { has_tls: self.has_tls, has_connector: self.has_connector, peer_errors: &[] }
     }
 
     /// The latest error of a socket to `peer`, which is a host and a port, if that error was reported as `reported`.

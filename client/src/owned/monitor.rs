@@ -95,14 +95,15 @@ impl Monitor {
 /// The member's end of a [`Monitor`].
 pub(super) struct MonitorFeed {
     monitor: Monitor,
-    has_tls: bool,
+    network: NetworkDiagnostics<'static>,
     session_timeout_ms: u32,
 }
 
 impl MonitorFeed {
     pub fn new(network: &NetworkDiagnostics<'_>, session_timeout_ms: u32) -> (Self, Monitor) {
         let monitor = Monitor(Arc::default());
-        let feed = MonitorFeed { monitor: monitor.clone(), has_tls: network.has_tls, session_timeout_ms };
+        let feed =
+            MonitorFeed { monitor: monitor.clone(), network: network.without_socket_errors(), session_timeout_ms };
         (feed, monitor)
     }
 
@@ -117,8 +118,7 @@ impl MonitorFeed {
         heartbeat_sent_at: u64,
         assignment: impl Iterator<Item = MonitoredPartition>,
     ) {
-        let network = NetworkDiagnostics::without_socket_errors(self.has_tls);
-        let failure = member.current_error().map(|error| explain(error.into(), member, &network));
+        let failure = member.current_error().map(|error| explain(error.into(), member, &self.network));
         // The session counts from the latest heartbeat. A running member whose heartbeat is much older is still joining, has a
         // failure of its own, or has a longer session.
         let heartbeat_age_ms = member.as_brokers().context.now().saturating_sub(heartbeat_sent_at);
@@ -205,7 +205,7 @@ mod tests {
         const IS_BLOCKING: bool = true;
 
         fn diagnostics(&self) -> NetworkDiagnostics<'_> {
-            NetworkDiagnostics::without_socket_errors(false)
+            NetworkDiagnostics::default()
         }
     }
 
@@ -257,7 +257,7 @@ mod tests {
         let mut memory = Memory::on_heap(4 << 20);
         let mut member = GroupConsumer::new(&config, &mut memory, [0; 32]).unwrap();
         Machine::advance(&mut member, Time::new(10_000, None));
-        let (feed, monitor) = MonitorFeed::new(&NetworkDiagnostics::without_socket_errors(false), 3000);
+        let (feed, monitor) = MonitorFeed::new(&NetworkDiagnostics::default(), 3000);
         assert_eq!(feed.update_interval_ms(), 1000);
         for (heartbeat_sent_at, lifetime_ms) in [(10_000, 3000), (9500, 2500), (0, 2000)] {
             let lifetime = Duration::from_millis(lifetime_ms);

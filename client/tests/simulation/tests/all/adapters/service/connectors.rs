@@ -1,6 +1,6 @@
 //! Clients that reach their cluster through a connector, and pipelines between two clusters.
 
-use super::deadline::{PATIENCE, patient};
+use super::deadline::{Deadline, PATIENCE, patient};
 use super::mistakes::assert_mentions;
 use super::tcp_broker::{HOST, TcpBroker, TestFile, UNKNOWN_HOST, trust};
 use crate::adapters::TOPIC;
@@ -117,6 +117,20 @@ fn the_error_of_a_connector_is_quoted() {
     assert_mentions(&client.consumer().unwrap_err(), &["kafka:9092", "the proxy says no", "check the connector"]);
     let client = client.connector(|_, _| panic!("on purpose"), |_, tcp| Ok(tcp));
     assert_mentions(&client.consumer().unwrap_err(), &["the connector has panicked"]);
+}
+
+#[test]
+fn a_monitor_points_to_the_connector() {
+    let open = |_: &str, _| Err(io::Error::other("the proxy says no"));
+    let client = patient(Client::new("kafka:9092")).lazy().connector(open, |_, tcp| Ok(tcp));
+    let mut member = client.group_consumer("billing", &[TOPIC]).unwrap();
+    let monitor = member.monitor();
+    let deadline = Deadline::start();
+    while monitor.last_failure().is_none() {
+        deadline.check();
+        member.run_for(Duration::from_millis(10)).unwrap();
+    }
+    assert_mentions(&monitor.last_failure().unwrap(), &["check the connector"]);
 }
 
 #[test]
