@@ -179,7 +179,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> ProducerCall<'_, 'm, N, H>
     /// Whether a `send` to this topic has to return the failures of earlier records. A failing topic never makes a `send` to another
     /// topic fail.
     fn is_failure_due(&self, topic: &str) -> bool {
-        self.report.is_latest_failed_topic(topic) && self.handler.is_none()
+        self.handler.is_none() && self.report.is_latest_failed_topic(topic)
     }
 
     /// What `send` waits for if a step is due, and until when. It only waits after a pause in which nothing could be sent.
