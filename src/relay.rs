@@ -1,4 +1,4 @@
-//! Relays a connection between a Kafka client and a broker in 32 KiB of RAM. It reports the records that share groups acquire and
+//! Relays a connection between a Kafka client and a broker in about 32 KiB of RAM. It reports the records that share groups acquire and
 //! acknowledge, and the committed offsets that clients fetch.
 //!
 //! A [`Relay`] streams messages of any size in both directions, with backpressure. It needs neither `std` nor a heap. It handles

@@ -1,7 +1,7 @@
 //! The buffers of a relay.
 
-/// The buffers of one connection, and the number of its requests that may be in flight. With the defaults, a relay takes less than 32 KiB
-/// of RAM on a microcontroller, including its state and its stack.
+/// The buffers of one connection, and the number of its requests that may be in flight. With the defaults and one observer, a relay takes
+/// less than 32 KiB of RAM on a microcontroller, including its state and its stack.
 ///
 /// No buffer limits the size of a message. Only these parts have to fit:
 ///

@@ -55,6 +55,7 @@ pub struct ProducerConfig<'a> {
     ///
     /// The application's pauses do not count. A pause is a gap between two calls that do I/O, if it lasts over half a second or
     /// over a hundredth of this timeout, whichever is shorter. A freeze while a call waits, as in a suspend, is a pause too.
+    /// For a shared producer, only a freeze is a pause.
     ///
     /// A batch takes records for a sixteenth of this time, so that young records do not expire with old ones. It stays open longer
     /// for `linger_ms`, for a slow broker, and where the memory is too small for more batches.

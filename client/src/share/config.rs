@@ -37,8 +37,8 @@ pub struct ShareConfig<'a> {
     /// Replaces `max_wait_ms` while there are no records, which saves bytes. Such a request acquires nothing, so the first
     /// record after it takes one more round trip.
     ///
-    /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker has
-    /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
+    /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker runs
+    /// Kafka 4.2 to 4.4.0. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
     pub idle_wait_ms: u32,
     /// A soft limit for a response. A response is also limited by the measured rate, and by the
     /// memory. Default: 50 MiB.
