@@ -6,7 +6,9 @@
 use super::delivery_error::DeliveryError;
 use crate::error::Error;
 use crate::producer::ProduceError;
+use core::sync::atomic::{AtomicBool, Ordering};
 use slab::Slab;
+use std::sync::Arc;
 
 #[derive(Default)]
 pub(super) struct FailureReports {
@@ -14,6 +16,10 @@ pub(super) struct FailureReports {
     total: FailureCounts,
     /// The failures that no handle has reported.
     unreported: FailureCounts,
+    /// The failures since the application last got one, from a flush or from a record's future.
+    unheard: FailureCounts,
+    /// Set when the application gets a failure. The futures share it, because they do not take the producer's lock.
+    pub has_heard: Arc<AtomicBool>,
     latest_cause: Option<Error>,
     handles: Slab<HandleStart>,
 }
@@ -67,6 +73,7 @@ impl FailureReports {
         };
         self.total = self.total.plus(failure);
         self.unreported = self.unreported.plus(failure);
+        self.unheard = self.unheard.plus(failure);
         self.latest_cause = Some(cause);
     }
 
@@ -95,12 +102,27 @@ impl FailureReports {
         if let Some(next_start) = self.handles.get_mut(handle.0) {
             *next_start = HandleStart { total: self.total, unreported: left };
         }
-        self.error_for(reported).map_or(Ok(()), Err)
+        let Some(error) = self.error_for(reported) else { return Ok(()) };
+        self.has_heard.store(true, Ordering::Relaxed);
+        Err(error)
     }
 
     /// The failures that no handle has reported.
     pub fn unreported(&self) -> Option<ProduceError> {
         self.error_for(self.unreported)
+    }
+
+    /// Clears the unheard failures if the application has got a failure since the last call. Returns whether it has.
+    pub fn clear_if_heard(&mut self) -> bool {
+        let has_heard = self.has_heard.swap(false, Ordering::Relaxed);
+        if has_heard {
+            self.unheard = FailureCounts::default();
+        }
+        has_heard
+    }
+
+    pub fn unheard(&self) -> Option<ProduceError> {
+        self.error_for(self.unheard)
     }
 
     fn error_for(&self, counts: FailureCounts) -> Option<ProduceError> {

@@ -1,4 +1,4 @@
-//! Decides when a producer's thread reports a failure that the application has not heard of.
+//! Decides when a producer's thread or task reports a failure that the application has not heard of.
 //!
 //! The times are real ones. Unlike in the delivery timeout, the application's pauses count.
 

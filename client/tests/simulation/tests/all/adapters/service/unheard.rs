@@ -1,6 +1,6 @@
-//! A producer's thread reports the failures that no call returns.
+//! A producer's thread or task reports the failures that no call returns.
 
-use super::deadline::{Deadline, wait_until};
+use super::deadline::{Deadline, until, wait_until};
 use super::own_process::rerun_alone;
 use super::tcp_broker::TcpBroker;
 use crate::adapters::TOPIC;
@@ -119,5 +119,32 @@ fn an_outage_is_reported_and_its_records_stay_queued() {
         assert_reported(&["a producer has been failing for", "with 1 record still queued", "LEADER_NOT_AVAILABLE"]);
         broker.cluster().elect(0, 0, 0, 0);
         wait_until(|| broker.values() == ["value"]);
+    });
+}
+
+/// The two other producers have had their failures for longer, so they would report first.
+#[test]
+fn a_shared_producer_reports_only_the_refusals_that_nobody_awaits() {
+    with_error_log(|broker| {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let client = broker.client().tokio();
+            let awaited = client.shared_producer().await.unwrap();
+            awaited.send("small", None, &[0; 300]).await.unwrap().await.unwrap_err();
+            let flushed = client.shared_producer().await.unwrap();
+            drop(flushed.send("small", None, &[0; 300]).await.unwrap());
+            // Partitions keep their order, so the refusal is known before the flush begins.
+            flushed.send_record(&Record::new("small", b"").partition(0)).await.unwrap().await.unwrap();
+            flushed.flush().await.unwrap_err();
+            tokio::time::sleep(Duration::from_secs(2)).await;
+
+            let ignored = client.shared_producer().await.unwrap();
+            for _ in 0..2 {
+                drop(ignored.send("small", None, &[0; 300]).await.unwrap());
+            }
+            until(|| ERRORS.lock().unwrap().iter().any(|line| line.contains("2 records"))).await;
+            assert_reported(&["a shared producer has an error", "2 records were not stored", "MESSAGE_TOO_LARGE"]);
+            assert!(ignored.close().await.unwrap_err().to_string().starts_with("2 records were not stored"));
+        });
     });
 }
