@@ -117,6 +117,20 @@ test('a match across two compressed records selects all of the compressed bytes'
   assert.equal(card, (await state()).card);
 });
 
+test('a search prefers a record to the same text in its compressed bytes', async () => {
+  const records = Array.from({ length: 1002 }, (_, i) => ['k', `<${i}>`]);
+  // At level 0, gzip stores text as it is. So do lz4 and snappy with any text that is new.
+  const address = produce(batch(records, { isCompressed: true, level: 0 }));
+  for (const [query, expected] of [
+    ['<7>', 'value'],
+    ['<1001>', 'Record[1001]'],
+    ['1f 8b 08', 'records'],
+  ]) {
+    await browser.open(address);
+    assert.equal((await searchFor(query)).selected, expected, query);
+  }
+});
+
 test('a match beyond the preview of a value selects the value, compressed or not', async () => {
   const value = `${'x'.repeat(5000)}needle${'y'.repeat(5000)}`;
   for (const isCompressed of [true, false]) {

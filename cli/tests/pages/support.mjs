@@ -70,8 +70,8 @@ export const oneLargeField = (size) => page('token.html', explainToken, saslToke
 export const zstdFile = join(project, 'tests/data/zstd/share-fetch-response.bin');
 export const zstd = () => page('zstd.html', ['explain', '--response', 'ShareFetch', '--version', '1', zstdFile]);
 
-/** A batch of magic 2 with records of the form `[key, value, headers]`. */
-export function batch(records, { isCompressed = false, baseOffset = 0n } = {}) {
+/** A batch of magic 2 with records of the form `[key, value, headers]`. `level` is that of gzip. */
+export function batch(records, { isCompressed = false, level, baseOffset = 0n } = {}) {
   const varint = (number) => {
     const bytes = [];
     for (var rest = number < 0 ? 1 : 2 * number; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
@@ -84,7 +84,7 @@ export function batch(records, { isCompressed = false, baseOffset = 0n } = {}) {
     return sized(Buffer.concat([...fields, ...headers.flat().map(sized)]));
   };
   const payload = Buffer.concat(records.map(record));
-  const bytes = Buffer.concat([Buffer.alloc(61), isCompressed ? gzipSync(payload) : payload]);
+  const bytes = Buffer.concat([Buffer.alloc(61), isCompressed ? gzipSync(payload, { level }) : payload]);
   bytes.writeBigInt64BE(baseOffset);
   bytes.writeInt32BE(bytes.length - 12, 8);
   bytes[16] = 2;

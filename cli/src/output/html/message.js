@@ -2,8 +2,8 @@
 //
 // A selection is `{ row, from, to }`: a row, and all or some of its bytes in the message. It may also have `match`, the
 // range in the row's source that a search has found, or `absent`, the name of a field that the message lacks.
-// `isWeak` says that a search has found only the type or the description of the row, and `isPlace` that the query is its
-// path or its offset. `cursor` is the byte that the grid scrolls to, if that is not the first one.
+// `isWeak` says that a search has found only the type, the description or the compressed bytes of the row, and `isPlace`
+// that the query is its path or its offset. `cursor` is the byte that the grid scrolls to, if that is not the first one.
 
 /** Whether a row is a batch, or a message of magic 0 or 1 that is not inside another. */
 const isBatch = (row) => row.region === 'batch' && row.document !== undefined;
@@ -149,6 +149,8 @@ class Message {
     if (summary && --room.left < 0) return summary.to;
     const selection = this.found(source, match);
     const { row } = selection;
+    // Codecs store new text as it is, so the compressed bytes often repeat a match in the records.
+    selection.isWeak = this.decompressed.has(row.index);
     const listed = row.summary ?? row;
     if (!inBytes.has(listed)) inBytes.set(listed, []);
     const selections = inBytes.get(listed);
