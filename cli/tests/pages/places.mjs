@@ -4,12 +4,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import {
   batch,
   browser,
   captured,
   isInView,
   kafkaView,
+  oldMessage,
   page,
   produce,
   project,
@@ -109,4 +111,20 @@ test('a search finds the field at an offset, before the bytes that look like the
   assert(await isInView('#response b.found'));
   await browser.open(threeRequests());
   assert.equal((await searchFor('0x84')).message, 'ProduceRequest v9', 'offsets count from the start of the input');
+});
+
+test('a search finds an offset in decompressed records as an error prints it', async () => {
+  const intact = batch([['k', 'v'.repeat(100)]], { isCompressed: true });
+  // The second message has a wrong checksum.
+  const damaged = oldMessage(1, 'v');
+  damaged[12] ^= 1;
+  const wrapper = oldMessage(1, gzipSync(Buffer.concat([oldMessage(0, 'v'), damaged])), 1);
+  await browser.open(produce(Buffer.concat([intact, wrapper])));
+  const error = await browser.run(() => document.querySelector('.error').textContent);
+  const [place, inAnyBatch] = /(at byte \d+ of the decompressed records) of the batch at byte \d+/.exec(error);
+  await assertFinds([
+    [inAnyBatch, 'RecordBatch[0]', 'records', 'Record[0]', 'value'],
+    [place, 'Message[1]', 'value', 'Message', 'crc'],
+  ]);
+  assert.equal((await state()).found, '1 of 2', 'the place and the error');
 });

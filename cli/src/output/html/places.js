@@ -3,6 +3,9 @@
 /** A name and its index, if it has one: `partitions`, `partitions[0]` or `batch 0`. */
 const PATH_STEP = /^([a-z]\w*)(?:\[(\d+)\]|(?<=^batch|^record) (\d+))?$/;
 
+/** An offset as errors print it. One in decompressed records comes with the offset of their batch. */
+const ERROR_OFFSET = /^(?:at )?byte (\d+)( of the decompressed records(?: of the batch at byte (\d+))?)?$/i;
+
 /** Kafka's schemas, the command's JSON and the library spell a name in different ways. They have the same key. */
 const keyOf = (name) => name.toLowerCase().replaceAll('_', '');
 
@@ -23,16 +26,23 @@ function parsePath(text) {
 function parseOffset(text) {
   const [, sign, inHex] = /^(\+?)(0x[\da-f]+)$/i.exec(text) ?? [];
   if (inHex) return { at: Number(inHex), isInner: sign === '+' };
-  const [, inDecimal] = /^(?:at )?byte (\d+)$/i.exec(text) ?? [];
-  return inDecimal ? { at: Number(inDecimal), isInner: false } : undefined;
+  const [, inDecimal, ofRecords, batchAt] = ERROR_OFFSET.exec(text) ?? [];
+  if (!inDecimal) return undefined;
+  return { at: Number(inDecimal), isInner: Boolean(ofRecords), batchAt: batchAt && Number(batchAt) };
 }
 
 /** The selections in a message that a query names by a path or an offset. */
 function findPlaces(message, { path, offset }) {
   if (!offset) return followPath(message, path).map((row) => message.whole(row));
-  const sources = offset.isInner ? [...message.decompressed.values()] : [message.bytes];
-  const holders = sources.filter(({ start, end }) => offset.at >= start && offset.at < end);
+  const holders = sourcesOf(message, offset).filter(({ start, end }) => offset.at >= start && offset.at < end);
   return holders.map((source) => message.found(source, { from: offset.at, to: offset.at + 1 }));
+}
+
+/** The bytes that an offset may refer to. */
+function sourcesOf(message, { isInner, batchAt }) {
+  if (!isInner) return [message.bytes];
+  const isInBatch = ([index]) => batchAt === undefined || message.rows[index].parent.from === batchAt;
+  return [...message.decompressed].filter(isInBatch).map(([, source]) => source);
 }
 
 /**
