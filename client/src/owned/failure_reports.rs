@@ -112,13 +112,11 @@ impl FailureReports {
         self.error_for(self.unreported)
     }
 
-    /// Clears the unheard failures if the application has got a failure since the last call. Returns whether it has.
-    pub fn clear_if_heard(&mut self) -> bool {
-        let has_heard = self.has_heard.swap(false, Ordering::Relaxed);
-        if has_heard {
+    /// Clears the unheard failures if the application has got a failure since the last call.
+    pub fn clear_if_heard(&mut self) {
+        if self.has_heard.swap(false, Ordering::Relaxed) {
             self.unheard = FailureCounts::default();
         }
-        has_heard
     }
 
     pub fn unheard(&self) -> Option<ProduceError> {

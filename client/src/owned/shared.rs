@@ -46,8 +46,8 @@ pub struct SharedProducer<N = Tokio> {
 
 impl SharedProducer {
     /// Queues a record with an optional key, and waits while the queue is too long for the memory or the link.
-    /// Returns the future of the record's outcome, which you can await at once, later or never. If neither a future nor
-    /// a flush returns a failure within five seconds, the producer reports it to the logger, or else on standard error.
+    /// Returns the future of the record's outcome, which you can await at once, later or never. If the record fails, and no future
+    /// or flush returns any failure within five seconds, the producer reports the record to the logger, or else on standard error.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
@@ -167,7 +167,7 @@ impl SharedProducer {
             state.outcomes.pending_outcome_futures()
         };
         for queued in pending {
-            let _ = queued.await;
+            let _ = poll_fn(|context| queued.poll_outcome(context)).await;
         }
         let outcomes = &mut lock(&self.state).outcomes;
         let result = outcomes.failures.report(self.id, start, scope);

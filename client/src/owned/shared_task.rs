@@ -1,5 +1,6 @@
 //! The background task of a shared producer. It alternates between I/O under the lock and waiting without the lock.
 
+use super::producer_drop::report_unheard;
 use super::reply::lock;
 use super::runtime::Tokio;
 use super::shared_state::SharedProducerState;
@@ -16,6 +17,11 @@ pub(super) fn producer_task(state: Arc<Mutex<SharedProducerState>>, mut network:
     let guard = FailPendingRecordsOnDrop(state);
     async move {
         loop {
+            // The lock is released before the report, because a logger may call the producer.
+            let unheard = lock(&guard.0).check_for_unheard_failure();
+            if let Some(error) = unheard {
+                report_unheard(format_args!("a shared producer has an error that no call has returned yet: {error}"));
+            }
             let wake_at =
                 poll_fn(|context| Poll::Ready(lock(&guard.0).do_background_work(&mut network, context))).await;
             let Some(wake_at) = wake_at else { break };

@@ -133,8 +133,6 @@ fn a_shared_producer_reports_only_the_refusals_that_nobody_awaits() {
             awaited.send("small", None, &[0; 300]).await.unwrap().await.unwrap_err();
             let flushed = client.shared_producer().await.unwrap();
             drop(flushed.send("small", None, &[0; 300]).await.unwrap());
-            // Partitions keep their order, so the refusal is known before the flush begins.
-            flushed.send_record(&Record::new("small", b"").partition(0)).await.unwrap().await.unwrap();
             flushed.flush().await.unwrap_err();
             tokio::time::sleep(Duration::from_secs(2)).await;
 
@@ -145,6 +143,26 @@ fn a_shared_producer_reports_only_the_refusals_that_nobody_awaits() {
             until(|| ERRORS.lock().unwrap().iter().any(|line| line.contains("2 records"))).await;
             assert_reported(&["a shared producer has an error", "2 records were not stored", "MESSAGE_TOO_LARGE"]);
             assert!(ignored.close().await.unwrap_err().to_string().starts_with("2 records were not stored"));
+        });
+    });
+}
+
+/// The call to `last_failure` would hang if the task held the producer's lock while it reports.
+#[test]
+fn a_shared_producer_reports_a_refusal_that_a_waiting_flush_has_not_returned() {
+    with_error_log(|broker| {
+        broker.cluster().elect(0, -1, 0, 0);
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let _logger_lock = LOGGER_LOCK.lock().unwrap();
+        runtime.block_on(async {
+            let producer = broker.client().tokio().shared_producer().await.unwrap();
+            drop(producer.send("small", None, &[0; 300]).await.unwrap());
+            drop(producer.send_record(&Record::new(TOPIC, b"value").partition(0)).await.unwrap());
+            let flusher = producer.clone();
+            tokio::spawn(async move { flusher.flush().await });
+            wait_until(has_report);
+            assert_reported(&["a shared producer has an error", "1 record was not stored", "MESSAGE_TOO_LARGE"]);
+            let _ = producer.last_failure();
         });
     });
 }
