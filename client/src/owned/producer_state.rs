@@ -3,7 +3,7 @@
 use super::error::count_records;
 use super::explain::Explain;
 use super::producer_cell::{ProducerCell, explain};
-use super::producer_watch::{FailureWatch, Unheard};
+use super::producer_watch::FailureWatch;
 use super::runtime::Std;
 use super::settings::ClientSettings;
 use crate::adapters::{self, Network, ProducerCall, block_on, drive};
@@ -26,6 +26,8 @@ pub(super) struct ProducerState {
     stored_batches: VecDeque<StoredBatchCopy>,
     pub activity: ThreadActivity,
     pub watch: FailureWatch,
+    /// An outage is reported once it has lasted this long.
+    outage_limit: Duration,
 }
 
 /// Whether the thread may use the network.
@@ -50,7 +52,8 @@ impl ProducerState {
             has_handler,
             stored_batches: VecDeque::new(),
             activity: ThreadActivity::Active,
-            watch: FailureWatch::new(Duration::from_millis(delivery_timeout_ms.into())),
+            watch: FailureWatch::default(),
+            outage_limit: Duration::from_millis(delivery_timeout_ms.into()),
         })
     }
 
@@ -140,9 +143,11 @@ impl ProducerState {
     pub fn check_for_unheard_failure(&mut self) -> Option<String> {
         let (untaken, context) = self.untaken_failure().unzip();
         let outage = self.inspect(|client| client.machine.current_error()).filter(|_| self.has_records_to_send());
-        let unheard = self.watch.check(untaken, outage.is_some(), Instant::now())?;
-        self.inspect(|client| match unheard {
-            Unheard::Failure(error) => {
+        let now = Instant::now();
+        let due_failure = self.watch.check_failure(untaken, now);
+        let due_outage = self.watch.check_outage(outage.is_some(), self.outage_limit, now);
+        self.inspect(|client| {
+            if let Some(error) = due_failure {
                 let subject = match error {
                     ProduceError::Undelivered { .. } if self.has_handler => "a failed batch that waits for its handler",
                     ProduceError::Undelivered { .. } | ProduceError::Client(_) => {
@@ -150,14 +155,12 @@ impl ProducerState {
                     }
                 };
                 let error = explain(error.into(), &client.machine, &client.network, &context?);
-                Some(format!("a producer has {subject}: {error}"))
+                return Some(format!("a producer has {subject}: {error}"));
             }
-            Unheard::Outage(duration) => {
-                let seconds = duration.as_secs();
-                let records = count_records(client.machine.queued_record_count() as u64);
-                let cause = client.explain(outage?);
-                Some(format!("a producer has been failing for {seconds} s, with {records} still queued: {cause}"))
-            }
+            let seconds = due_outage?.as_secs();
+            let records = count_records(client.machine.queued_record_count() as u64);
+            let cause = client.explain(outage?);
+            Some(format!("a producer has been failing for {seconds} s, with {records} still queued: {cause}"))
         })
     }
 

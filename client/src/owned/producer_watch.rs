@@ -6,13 +6,16 @@ use crate::producer::ProduceError;
 use core::time::Duration;
 use std::time::Instant;
 
+/// How often a producer looks for such failures, however busy the application is.
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
 /// How long a failure may wait for a call that returns it.
 const UNTAKEN_LIMIT: Duration = Duration::from_secs(5);
 
 const MIN_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
+#[derive(Default)]
 pub(super) struct FailureWatch {
-    delivery_timeout: Duration,
     /// Since when a failure has waited for a call.
     untaken_since: Option<Instant>,
     /// The waiting failure, as it was reported. It is reported again only if it changes.
@@ -22,18 +25,7 @@ pub(super) struct FailureWatch {
     reported_at: Option<Instant>,
 }
 
-/// What the thread has to report.
-pub(super) enum Unheard {
-    Failure(ProduceError),
-    /// The outage has lasted this long.
-    Outage(Duration),
-}
-
 impl FailureWatch {
-    pub fn new(delivery_timeout: Duration) -> Self {
-        FailureWatch { delivery_timeout, untaken_since: None, reported: None, outage_since: None, reported_at: None }
-    }
-
     /// Notes that no failure waits for a call.
     pub fn on_nothing_untaken(&mut self) {
         self.untaken_since = None;
@@ -50,27 +42,36 @@ impl FailureWatch {
         untaken.is_some() && untaken != self.reported
     }
 
-    /// Notes the producer's state, and returns what to report now.
-    pub fn check(&mut self, untaken: Option<ProduceError>, has_outage: bool, now: Instant) -> Option<Unheard> {
+    /// Notes which failure waits for a call, and returns it if it is due to be reported.
+    pub fn check_failure(&mut self, untaken: Option<ProduceError>, now: Instant) -> Option<ProduceError> {
         if untaken.is_none() {
             self.on_nothing_untaken();
-        }
-        if !has_outage {
-            self.on_no_outage();
-        }
-        let untaken_for = untaken.map(|_| now - *self.untaken_since.get_or_insert(now));
-        let outage = has_outage.then(|| now - *self.outage_since.get_or_insert(now));
-        if self.reported_at.is_some_and(|at| now < at + MIN_REPORT_INTERVAL) {
             return None;
         }
-        let unheard = if self.is_unreported(untaken) && untaken_for >= Some(UNTAKEN_LIMIT) {
-            self.reported = untaken;
-            Unheard::Failure(untaken?)
-        } else {
-            Unheard::Outage(outage.filter(|outage| *outage >= self.delivery_timeout)?)
-        };
-        self.reported_at = Some(now);
-        Some(unheard)
+        let untaken_for = now - *self.untaken_since.get_or_insert(now);
+        if untaken_for < UNTAKEN_LIMIT || !self.is_unreported(untaken) || !self.admit_report(now) {
+            return None;
+        }
+        self.reported = untaken;
+        untaken
+    }
+
+    /// Notes whether records wait through an outage, and returns its length if it is due to be reported.
+    pub fn check_outage(&mut self, has_outage: bool, limit: Duration, now: Instant) -> Option<Duration> {
+        if !has_outage {
+            self.on_no_outage();
+            return None;
+        }
+        let outage = now - *self.outage_since.get_or_insert(now);
+        (outage >= limit && self.admit_report(now)).then_some(outage)
+    }
+
+    fn admit_report(&mut self, now: Instant) -> bool {
+        let is_admitted = self.reported_at.is_none_or(|at| now >= at + MIN_REPORT_INTERVAL);
+        if is_admitted {
+            self.reported_at = Some(now);
+        }
+        is_admitted
     }
 }
 
@@ -87,10 +88,13 @@ mod tests {
     /// The seconds at which a watch reports, given the waiting failure and the outage in each second.
     fn reports(mut state_at: impl FnMut(u64, &mut FailureWatch) -> (Option<ProduceError>, bool)) -> Vec<u64> {
         let start = Instant::now();
-        let mut watch = FailureWatch::new(Duration::from_secs(120));
+        let mut watch = FailureWatch::default();
         let is_reported = |second: &u64| {
             let (untaken, has_outage) = state_at(*second, &mut watch);
-            watch.check(untaken, has_outage, start + Duration::from_secs(*second)).is_some()
+            let now = start + Duration::from_secs(*second);
+            let failure = watch.check_failure(untaken, now);
+            let outage = watch.check_outage(has_outage, Duration::from_secs(120), now);
+            failure.is_some() || outage.is_some()
         };
         (0..250).filter(is_reported).collect()
     }

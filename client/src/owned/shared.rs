@@ -171,7 +171,7 @@ impl SharedProducer {
         }
         let outcomes = &mut lock(&self.state).outcomes;
         let result = outcomes.failures.report(self.id, start, scope);
-        result.map_err(|error| ClientError::new(error.into(), outcomes.latest_failure_facts().clone()))
+        result.map_err(|error| outcomes.explain(error))
     }
 }
 

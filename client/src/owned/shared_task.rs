@@ -17,13 +17,15 @@ pub(super) fn producer_task(state: Arc<Mutex<SharedProducerState>>, mut network:
     let guard = FailPendingRecordsOnDrop(state);
     async move {
         loop {
+            let (unheard, wake_at) = poll_fn(|context| {
+                let mut state = lock(&guard.0);
+                Poll::Ready((state.check_for_unheard_failure(), state.do_background_work(&mut network, context)))
+            })
+            .await;
             // The lock is released before the report, because a logger may call the producer.
-            let unheard = lock(&guard.0).check_for_unheard_failure();
             if let Some(error) = unheard {
                 report_unheard(format_args!("a shared producer has an error that no call has returned yet: {error}"));
             }
-            let wake_at =
-                poll_fn(|context| Poll::Ready(lock(&guard.0).do_background_work(&mut network, context))).await;
             let Some(wake_at) = wake_at else { break };
             network.wait(wake_at).await;
         }
