@@ -54,6 +54,8 @@ pub struct Cluster {
     pub share_sessions: Vec<ShareSession>,
     /// How many share sessions have ended because their connection closed.
     pub disconnected_share_sessions: usize,
+    /// The times at which a share session acquired records after a ShareFetch that had found none.
+    pub idle_session_acquisitions: Vec<u64>,
     /// One quota for the ShareFetch and Fetch responses of all members and nodes.
     pub fetch_quota: Option<FetchQuota>,
     /// Whether a share consumer has asked for records. Until then, the clock does not search the partitions for locks.
@@ -150,6 +152,7 @@ impl Cluster {
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
             disconnected_share_sessions: 0,
+            idle_session_acquisitions: Vec::new(),
             fetch_quota: None,
             has_share_consumers: false,
             negative_max_records: NegativeMaxRecords::AcquiresNothing,

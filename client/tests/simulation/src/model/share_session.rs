@@ -30,6 +30,8 @@ pub struct ShareSession {
     next_epoch: i32,
     /// In the order in which they were added.
     partitions: Vec<usize>,
+    /// Whether its latest ShareFetch found no records.
+    is_idle: bool,
 }
 
 /// By partition. Acknowledgements take effect at once, and their results wait for the long poll.
@@ -128,6 +130,10 @@ impl Cluster {
                 request.note_wait(view.max_wait_ms, self.now);
                 return Reply::Wait(deadline);
             }
+            let was_idle = std::mem::replace(&mut self.share_sessions[session].is_idle, !has_used_limit);
+            if was_idle && has_used_limit {
+                self.idle_session_acquisitions.push(self.now);
+            }
         }
         let len = reads.values().map(|read: &Read| read.records.len()).sum();
         let over_quota = self.fetch_quota.as_mut().and_then(|quota| quota.admit(len, self.now).err());
@@ -205,6 +211,7 @@ impl Cluster {
                 member: member.into(),
                 next_epoch: 0,
                 partitions: Vec::new(),
+                is_idle: false,
             });
         }
         let session = self.continue_session(node, member, epoch)?;

@@ -136,11 +136,17 @@ fn skip_for_a_while(workshop: &mut Workshop<'_>, mut plan: Plan<'_>) {
 }
 
 /// Checks the pace in the last ten pauses during which all jobs failed.
+///
+/// The brokers with a backlog take turns. An idle broker is polled beside them, so it adds a fetch when it has records again.
 fn check_slowdown(workshop: &Workshop<'_>, plan: &Plan<'_>) {
     let end = workshop.outage.end;
     let attempts = workshop.attempts.borrow();
-    let late_count = attempts.iter().filter(|attempt| (end - 10 * PAUSE_MS..end).contains(&attempt.started_at)).count();
-    assert!(late_count <= 10 * plan.min_acquired, "the worker burns {late_count} deliveries in ten pauses");
+    let ten_pauses = end - 10 * PAUSE_MS..end;
+    let late_count = attempts.iter().filter(|attempt| ten_pauses.contains(&attempt.started_at)).count();
+    let cluster = &workshop.world.borrow().cluster;
+    let added_fetches = cluster.idle_session_acquisitions.iter().filter(|time| ten_pauses.contains(time)).count();
+    let max_count = (10 + added_fetches) * plan.min_acquired;
+    assert!(late_count <= max_count, "the worker burns {late_count} deliveries in ten pauses");
     assert!(late_count >= 9, "good jobs would wait: only {late_count} deliveries in ten pauses");
     assert!(workshop.slowdown_reports.get() > 0, "the worker does not say why it waits");
 }
