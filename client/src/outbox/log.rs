@@ -91,7 +91,7 @@ pub(super) enum AppendTarget {
 }
 
 impl LogWriteProgress {
-    pub const EMPTY: Self = LogWriteProgress { serial: 0, end: 0 };
+    const EMPTY: Self = LogWriteProgress { serial: 0, end: 0 };
 }
 
 impl HeadSector {
@@ -439,6 +439,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
     /// Makes the storage blank.
     pub async fn wipe(&mut self) -> Result<(), LogError> {
         self.durable = LogWriteProgress::EMPTY;
+        self.head.header.open_serial = 0;
         let buffer = &mut self.buffer;
         let geometry = buffer.geometry();
         buffer.reset();

@@ -14,7 +14,7 @@ use super::entry::{EntryKind, EntryScanner, LogEntry, SectorTotals};
 use super::error::LogError;
 use super::handler::{Handler, Logged};
 use super::header::SectorHeader;
-use super::log::{HeadSector, LogWriteProgress, SectorLog};
+use super::log::{HeadSector, SectorLog};
 use super::reader::{check_entry_fits_buffer, is_blank, loaded_body, next_entry, read_header};
 use super::storage::{Medium, Storage};
 
@@ -70,12 +70,13 @@ pub(super) async fn recover(
     checkpoint: &mut Checkpoint,
 ) -> Result<u16, LogError> {
     let durable = log.durable();
+    let expects_header = log.head().header.open_serial > 0;
     let buffer = &mut log.buffer;
     let is_flash = buffer.geometry().medium == Medium::Flash;
     buffer.reset();
     // Bytes that a crashed process has left in a cache must not be mistaken for durable ones.
     buffer.sync().await?;
-    check_is_outbox_or_blank(buffer, durable).await?;
+    check_is_outbox_or_blank(buffer, expects_header).await?;
 
     // Visit the sectors from the newest to the oldest. The first used sector is the head, and the first valid checkpoint ends the
     // search.
@@ -140,14 +141,12 @@ pub(super) async fn recover(
     Ok(discarded)
 }
 
-/// Succeeds if the storage has a sector header. A blank storage is accepted too, unless `durable` shows that entries were synced
-/// to it earlier.
+/// Succeeds if the storage has a sector header. A blank storage is accepted too, unless a header was synced to it earlier.
 async fn check_is_outbox_or_blank(
     buffer: &mut BufferedStorage<'_, impl Storage>,
-    durable: LogWriteProgress,
+    expects_header: bool,
 ) -> Result<(), LogError> {
     // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
-    let expects_header = durable != LogWriteProgress::EMPTY;
     let polls = if expects_header && buffer.geometry().medium == Medium::Flash { MAX_BUSY_FLASH_POLLS } else { 0 };
     if any_sector_has_header(buffer, polls).await? {
         return Ok(());

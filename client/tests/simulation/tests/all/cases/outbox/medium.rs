@@ -45,6 +45,25 @@ fn cancel(confirmed: usize, operation: usize, stays_busy_for: usize) -> bool {
     is_canceled
 }
 
+/// After a power cut in another erase, the sector could look intact and get records.
+#[test]
+fn a_new_outbox_keeps_its_first_checkpoint_although_busy_flash_reads_as_blank() {
+    let cancel_first_sync = |operation| {
+        let mut rig = Rig::new(FLASH);
+        rig.boot(|app| {
+            app.site.drive.chip().plan = Some((operation, Mishap::Hang));
+            app.sync().unwrap_err();
+            let syncs = app.site.drive.chip().syncs;
+            app.site.drive.chip().busy_for = 100;
+            app.sync().unwrap();
+            (syncs, app.site.drive.chip().erases.iter().sum::<usize>())
+        })
+    };
+    // The outbox syncs before it reads, after the headers, and after the checkpoint.
+    let (_, erases) = (0..).map(cancel_first_sync).find(|(syncs, _)| *syncs == 3).unwrap();
+    assert_eq!(erases, 1);
+}
+
 #[test]
 fn a_start_finds_all_records_if_the_flash_becomes_idle_during_it() {
     for busy_for in 0..25 {
