@@ -16,6 +16,9 @@ const BACKLOG_LEN: usize = 300_000;
 /// For timeouts, backoff and logins.
 const SLACK_MS: u64 = 150_000;
 
+/// To connect, to read the versions and the metadata, and to get the response, with a backoff of about one more.
+const ROUND_TRIPS_PER_RETRY: u64 = 5;
+
 pub struct NarrowLink {
     bottleneck: Bottleneck,
     /// Whether the link is fast at first.
@@ -46,9 +49,13 @@ impl NarrowLink {
         3 * self.bottleneck.transfer_ms(len) + SLACK_MS
     }
 
-    /// Whether a broker may have stored a batch on the fast link that is too large to confirm between two breaks.
-    fn excuses_doubt(&self, is_stormy: bool) -> bool {
-        self.bottleneck.breaks_each_ms.is_some() && (self.collapses || is_stormy)
+    /// Whether a broker may have stored a batch that is too large to confirm between two breaks. That happens if the link was
+    /// fast at first, or if it has no time for a request of the size that the client chooses before the first break.
+    fn excuses_doubt(&self, config: &ProducerConfig<'_>, is_stormy: bool) -> bool {
+        let Bottleneck { breaks_each_ms: Some(period_ms), round_trip_ms, .. } = self.bottleneck else { return false };
+        let first_target_ms = u64::from(config.client.request_timeout_ms / 4);
+        let is_period_short = period_ms < ROUND_TRIPS_PER_RETRY * round_trip_ms + first_target_ms;
+        self.collapses || is_stormy || is_period_short
     }
 }
 
@@ -110,7 +117,7 @@ pub fn run_producer(world: &mut World) {
         let allowance_ms = link.allowance_ms(waiting * len) + storm_allowance_ms(is_stormy);
         assert!(app.run(allowance_ms, |app| app.producer.is_empty()), "no progress, although the link allows it");
         let is_excused =
-            |sent: &Sent| link.excuses_doubt(is_stormy) && matches!(sent.outcome, Some(Outcome::Unknown(_)));
+            |sent: &Sent| link.excuses_doubt(&config, is_stormy) && matches!(sent.outcome, Some(Outcome::Unknown(_)));
         let failed = app.sent.iter().position(|sent| !sent.is_stored() && !is_excused(sent));
         assert_eq!(failed, None, "a record failed without a cause");
     };

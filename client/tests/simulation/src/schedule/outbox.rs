@@ -4,7 +4,7 @@ use super::setting::{self, any_partition};
 use crate::app::{App, OutboxApp, Site, Size};
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, Entry, HOUR};
+use crate::model::{DAY, Entry, HOUR, Profile};
 use crate::storage::{Drive, Mishap, Misread};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::{MAX_RECORD_LEN, random_entry};
@@ -23,12 +23,14 @@ struct Plan {
 pub fn run(world: &mut World) {
     let mut config = OutboxConfig::new(BOOTSTRAP);
     config.producer.client = setting::config(world);
+    // A microcontroller reads a response whole, which is impossible if the broker has to name each invalid record.
+    let can_read_refusals = !IS_MICROCONTROLLER || world.cluster.profile != Profile::FlexibleOnly;
     let (is_stormy, rng) = (setting::is_stormy(world), &mut world.rng);
     let is_patient = rng.one_in(2);
     let mut plan = Plan {
         is_stormy,
         is_patient,
-        misdates: !is_patient && rng.one_in(2),
+        misdates: !is_patient && rng.one_in(2) && can_read_refusals,
         may_damage: !is_patient && rng.one_in(2),
     };
     config.producer.linger_ms = rng.choose(&[0, 5, 300]);

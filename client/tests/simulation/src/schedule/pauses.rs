@@ -160,11 +160,17 @@ fn carry_on_beside_a_failing_topic(program: &mut Program<'_>) {
     event!("failing neighbor", "");
     program.world.borrow_mut().cluster.create(Topic { max_message_bytes: 10, ..Topic::new("audit", 1) });
     let healthy_topic = program.world.borrow().cluster.partitions[0].topic.name;
+    // A request that a pause delays beyond its SASL session gets no response, which leaves its batch in doubt.
+    let may_be_in_doubt = program.world.borrow().cluster.sasl_lifetime_ms.is_some_and(|ms| ms > 0);
+    let count_failures = |error| match error {
+        ProduceError::Undelivered { refused, unknown, .. } if unknown == 0 || may_be_in_doubt => refused + unknown,
+        _ => panic!("the failing topic has an unexpected error: {error}"),
+    };
     let mut unreported = 0;
     for id in 0..MAX_RECORDS / 2 {
         match program.producer.send(&Record::new("audit", b"refused")) {
             Ok(()) => unreported += 1,
-            Err(ProduceError::Undelivered { refused, unknown: 0, is_from_send: true, .. }) => unreported -= refused,
+            Err(error @ ProduceError::Undelivered { is_from_send: true, .. }) => unreported -= count_failures(error),
             Err(error) => panic!("the failing topic has an unexpected error: {error}"),
         }
         program.pause(program.choose(&[0, 20, 700, 5000]));
@@ -174,7 +180,7 @@ fn carry_on_beside_a_failing_topic(program: &mut Program<'_>) {
     }
     if unreported > 0 {
         let flushed = program.producer.flush();
-        let is_complete = matches!(flushed, Err(ProduceError::Undelivered { refused, .. }) if refused == unreported);
+        let is_complete = flushed.map_err(count_failures) == Err(unreported);
         assert!(is_complete, "{unreported} refusals are unreported, but the flush returns {flushed:?}");
     }
     program.flush_and_check();
