@@ -65,6 +65,11 @@ impl ApplicationState {
         (share < max_records).then(|| share.max(self.job_time.free_slots_per_session(open_sessions)))
     }
 
+    /// Whether this many records, for jobs that run one at a time, are more than the delivery counts allow.
+    pub fn would_exceed_prefetch_limit(&self, records: u32) -> bool {
+        !self.job_time.are_jobs_concurrent() && self.prefetch.max_jobs().is_some_and(|max_jobs| max_jobs < records)
+    }
+
     pub fn wants_records(&self) -> bool {
         self.wants_records
     }

@@ -129,13 +129,16 @@ impl NextRequestRules<'_, '_> {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
     }
 
-    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. During a slowdown, only
-    /// those with a backlog take turns, so that the long polls of idle brokers do not add to the pause.
+    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. During a slowdown, or if
+    /// one record from each would exceed the limit on prefetching, only those with a backlog take turns. So the long polls of idle
+    /// brokers hold up no job.
     fn should_wait_for_other_session(&self, brokers: &Brokers<'_>) -> bool {
-        if self.app.slowdown.is_active() && self.sessions.expects_records_from_backlog(brokers) {
+        let open_sessions = self.sessions.open_session_count();
+        let wants_few_records = self.app.slowdown.is_active() || self.app.would_exceed_prefetch_limit(open_sessions);
+        if wants_few_records && self.sessions.expects_records_from_backlog(brokers) {
             return true;
         }
-        self.app.job_time.would_outlast_lock(self.sessions.open_session_count(), self.sessions.lock_ms())
+        self.app.job_time.would_outlast_lock(open_sessions, self.sessions.lock_ms())
             && self.sessions.expects_response(brokers, ShareRequestKind::Acquire)
     }
 

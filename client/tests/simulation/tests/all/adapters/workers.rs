@@ -1,7 +1,7 @@
 //! Share workers that close early, or whose jobs fail. The schedules of `workshop.rs` cover the receive loops at random.
 
 use super::TOPIC;
-use client_simulation::app::{Form, Habit, Shift, Workshop};
+use client_simulation::app::{DELIVERY_LIMIT, Form, Habit, Shift, Workshop};
 use client_simulation::model::{LOCK_MS, Topic};
 use client_simulation::writer::Writer;
 use client_simulation::{Incident, World};
@@ -141,6 +141,27 @@ fn short_lived_workers_do_not_all_prefetch_from_the_same_partition() {
             workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(jobs));
         }
         assert!(workshop.undone_jobs().is_empty(), "{jobs} jobs each: {:?}", workshop.undone_jobs());
+    }
+}
+
+#[test]
+fn a_worker_that_has_seen_a_last_delivery_asks_one_broker_at_a_time() {
+    // A session's first fetch waits for no other, because its broker may be idle.
+    for jobs in 10..16 {
+        let mut world = world(3, 3);
+        let mut workshop = Workshop::new(&mut world);
+        workshop.add_jobs(3, 20);
+        workshop.outage = 0..u64::MAX;
+        workshop.skips_failures = true;
+        let mut careless = CONFIG;
+        careless.release_pause_ms = 0;
+        for _ in 1..DELIVERY_LIMIT {
+            workshop.run_worker(Form::HeapFree, &careless, Shift::Jobs(60));
+        }
+        workshop.outage = 0..0;
+        workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(jobs));
+        assert_eq!(workshop.attempts.borrow().last().unwrap().delivery_count, DELIVERY_LIMIT);
+        assert_eq!(workshop.last_deliveries_spent_knowingly(), [], "{jobs} jobs");
     }
 }
 
