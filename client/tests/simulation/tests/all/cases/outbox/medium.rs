@@ -48,20 +48,21 @@ fn cancel(confirmed: usize, operation: usize, stays_busy_for: usize) -> bool {
 /// After a power cut in another erase, the sector could look intact and get records.
 #[test]
 fn a_new_outbox_keeps_its_first_checkpoint_although_busy_flash_reads_as_blank() {
-    let cancel_first_sync = |operation| {
-        let mut rig = Rig::new(FLASH);
-        rig.boot(|app| {
+    // The outbox syncs before it reads, after the headers, and after the checkpoint.
+    const SYNCS_UNTIL_CHECKPOINT: usize = 3;
+    let erases = (0..).find_map(|operation| {
+        Rig::new(FLASH).boot(|app| {
             app.site.drive.chip().plan = Some((operation, Mishap::Hang));
             app.sync().unwrap_err();
-            let syncs = app.site.drive.chip().syncs;
+            if app.site.drive.chip().syncs < SYNCS_UNTIL_CHECKPOINT {
+                return None;
+            }
             app.site.drive.chip().busy_for = 100;
             app.sync().unwrap();
-            (syncs, app.site.drive.chip().erases.iter().sum::<usize>())
+            Some(app.site.drive.chip().erases.iter().sum::<usize>())
         })
-    };
-    // The outbox syncs before it reads, after the headers, and after the checkpoint.
-    let (_, erases) = (0..).map(cancel_first_sync).find(|(syncs, _)| *syncs == 3).unwrap();
-    assert_eq!(erases, 1);
+    });
+    assert_eq!(erases, Some(1));
 }
 
 #[test]
