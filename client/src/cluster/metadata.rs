@@ -43,10 +43,18 @@ pub(super) struct MetadataUpdater {
 struct MetadataResponseReader {
     /// The topic whose partitions are arriving, if the client uses it.
     current_topic: Option<TopicSlot>,
-    /// Whether a leader has been ignored in this refresh, because its epoch was older than the cached one.
-    has_stale_epoch: bool,
-    /// The number of consecutive earlier refreshes in which a leader was ignored for its older epoch.
+    stale_epochs: StaleEpochs,
+    /// The number of earlier refreshes with [`StaleEpochs::OfReachableLeader`], since the last one without a stale epoch.
     stale_epoch_refreshes: u8,
+}
+
+/// Whether a leader has been ignored in this refresh, because its epoch was older than the cached one.
+#[derive(Clone, Copy, PartialEq)]
+enum StaleEpochs {
+    None,
+    /// The cached leaders of all such partitions are unreachable.
+    OfUnreachableLeaders,
+    OfReachableLeader,
 }
 
 /// Why a Metadata request was sent.
@@ -64,7 +72,11 @@ impl MetadataUpdater {
         request: RetryingRequest::NEW,
         requested_topics: 0,
         coordinator: None,
-        reader: MetadataResponseReader { current_topic: None, has_stale_epoch: false, stale_epoch_refreshes: 0 },
+        reader: MetadataResponseReader {
+            current_topic: None,
+            stale_epochs: StaleEpochs::None,
+            stale_epoch_refreshes: 0,
+        },
     };
 
     /// Reads the response of a refresh, and sends the refresh's next request.
@@ -329,7 +341,9 @@ impl MetadataResponseReader {
                     brokers.topics.partition_name(slot),
                     cached.leader_epoch
                 );
-                self.has_stale_epoch = true;
+                self.stale_epochs = StaleEpochs::OfReachableLeader;
+            } else if self.stale_epochs == StaleEpochs::None {
+                self.stale_epochs = StaleEpochs::OfUnreachableLeaders;
             }
             return;
         }
@@ -346,14 +360,15 @@ impl MetadataResponseReader {
 
     /// Counts the consecutive refreshes that had an older leader epoch, and changes the broker after every second one.
     fn track_stale_epoch_refreshes(&mut self, brokers: &mut Brokers<'_>) {
-        if !self.has_stale_epoch {
-            self.stale_epoch_refreshes = 0;
-            return;
-        }
-        self.has_stale_epoch = false;
-        self.stale_epoch_refreshes += 1;
-        if self.stale_epoch_refreshes.is_multiple_of(2) {
-            brokers.switch_to_another_broker();
+        match core::mem::replace(&mut self.stale_epochs, StaleEpochs::None) {
+            StaleEpochs::None => self.stale_epoch_refreshes = 0,
+            StaleEpochs::OfUnreachableLeaders => {}
+            StaleEpochs::OfReachableLeader => {
+                self.stale_epoch_refreshes += 1;
+                if self.stale_epoch_refreshes.is_multiple_of(2) {
+                    brokers.switch_to_another_broker();
+                }
+            }
         }
     }
 }

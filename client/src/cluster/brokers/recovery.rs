@@ -17,7 +17,7 @@
 use super::{Brokers, ClusterIdState};
 use crate::cluster::backoff::Backoff;
 use crate::cluster::connect_queue::ConnectionKind;
-use crate::cluster::pooled_socket::PooledSocket;
+use crate::cluster::nodes::SocketPeer;
 use crate::cluster::refresh::RefreshEscalation;
 use crate::error::Error;
 use crate::slot::SocketSlot;
@@ -60,25 +60,31 @@ impl Brokers<'_> {
         // The retry does not wait, because the new broker might lose its socket again during a backoff.
         backoff.pause_until(self.context.now());
         self.context.wake_now();
-        self.reconnect_random_suspect_socket();
+        self.reconnect_random_suspects();
         self.switch_to_another_broker();
         // The client may not know another broker yet.
         self.start_metadata_refresh();
     }
 
-    /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, or neither.
+    /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, the control
+    /// connections on which the coordinator is looked up, or none.
     ///
-    /// Either connection may lead to the wrong broker. A fixed order could repeat the same unhelpful choices forever.
-    fn reconnect_random_suspect_socket(&mut self) {
+    /// Each of them may lead to the wrong broker. A fixed order could repeat the same unhelpful choices forever.
+    fn reconnect_random_suspects(&mut self) {
         let choice = self.context.random() % 4;
         let last_used_peer = self.any_broker.last_used_peer();
-        let is_chosen = |pooled: &PooledSocket<'_>| match choice {
-            0 => pooled.is_for_any_broker(),
-            1 => pooled.peer() == last_used_peer,
-            _ => false,
-        };
-        let socket = self.sockets.find(|pooled| pooled.is_established() && is_chosen(pooled));
-        self.sockets.reconnect_unless_pinned(socket);
+        for socket in self.sockets.slots() {
+            let pooled = &self.sockets[socket];
+            let is_chosen = match choice {
+                0 => pooled.is_for_any_broker(),
+                1 => pooled.peer() == last_used_peer,
+                2 => matches!(pooled.peer(), SocketPeer::Node(_, ConnectionKind::Control)),
+                _ => false,
+            };
+            if is_chosen && pooled.is_established() {
+                self.sockets.reconnect_unless_pinned(Some(socket));
+            }
+        }
     }
 
     /// Switches to a different broker for the requests that any broker can answer.

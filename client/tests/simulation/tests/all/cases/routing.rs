@@ -255,6 +255,24 @@ fn a_leader_epoch_that_went_back_is_accepted_in_the_end() {
 }
 
 #[test]
+fn a_leader_epoch_that_went_back_is_accepted_although_the_leader_comes_and_goes() {
+    consume(&mut world(1), ROOMY, |app| {
+        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        app.assign(0, Start::Earliest);
+        app.catch_up();
+        app.world.cause(Incident::Restore { partition: 0, node: 1 });
+        app.writer.write(app.world, 0, 3);
+        // A leader that is stopped itself would leave the metadata.
+        app.world.cause(Incident::Stop(2));
+        for _ in 0..20 {
+            app.world.cause(Incident::Misroute { node: 1, to: 2, ms: 2000 });
+            app.run_for(6000);
+        }
+        assert_eq!(app.received.len(), 3);
+    });
+}
+
+#[test]
 fn an_earlier_epoch_is_not_accepted_while_the_later_leader_is_out_of_reach() {
     consume(&mut world(1), ROOMY, |app| {
         app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
@@ -297,6 +315,24 @@ fn a_request_for_any_broker_leaves_the_one_that_keeps_failing() {
         route(world, cluster, Target::Node(1)).unwrap();
         assert!((0..10).any(|_| route(world, cluster, Target::Coordinator("group")).is_ok()));
     });
+}
+
+/// Each open connection has a Fetch, so the lookups get control connections.
+#[test]
+fn a_lookup_of_the_coordinator_replaces_a_connection_that_leads_to_the_failing_broker() {
+    for seed in 0..10 {
+        let mut world = World::new(seed, 2);
+        world.cluster.create(Topic::new("t", 2));
+        consume(&mut world, Size { sockets: 8, ..ROOMY }, |app| {
+            app.assign(0, Start::Earliest);
+            app.assign(1, Start::Earliest);
+            app.run_for(600_000);
+            app.world.cause(Incident::KeepFailing(0));
+            app.world.cause(Incident::Misroute { node: 1, to: 0, ms: 2000 });
+            app.consumer.commit().unwrap();
+            assert!(app.run(120_000, |app| app.commit_result == Some(Ok(()))), "seed {seed}");
+        });
+    }
 }
 
 #[test]
