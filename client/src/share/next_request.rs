@@ -129,13 +129,11 @@ impl NextRequestRules<'_, '_> {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
     }
 
-    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. During a slowdown, or if
-    /// one record from each would exceed the limit on prefetching, only those with a backlog take turns. So the long polls of idle
-    /// brokers hold up no job.
+    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. If the application has
+    /// other reasons for turns, only the sessions with a backlog take them, so that the long polls of idle brokers hold up no job.
     fn should_wait_for_other_session(&self, brokers: &Brokers<'_>) -> bool {
         let open_sessions = self.sessions.open_session_count();
-        let wants_few_records = self.app.slowdown.is_active() || self.app.would_exceed_prefetch_limit(open_sessions);
-        if wants_few_records && self.sessions.expects_records_from_backlog(brokers) {
+        if self.app.needs_sessions_to_take_turns(open_sessions) && self.sessions.expects_records_from_backlog(brokers) {
             return true;
         }
         self.app.job_time.would_outlast_lock(open_sessions, self.sessions.lock_ms())

@@ -234,8 +234,10 @@ impl ShareRequestSender<'_, '_> {
     /// How long the broker may wait for records.
     fn long_poll_ms(&self, selection: &PartitionSelection) -> u32 {
         let max_wait_ms = self.sessions.config().max_wait_ms;
-        // A long poll would delay the partitions that were left out of the request.
-        if selection.is_partial() || max_wait_ms == 0 {
+        let has_turn = self.sessions.flow(self.socket).window.was_full()
+            && self.app.needs_sessions_to_take_turns(self.sessions.open_session_count());
+        // A long poll would delay the partitions that were left out of the request, or the sessions that wait for their turn.
+        if selection.is_partial() || has_turn || max_wait_ms == 0 {
             return 0;
         }
         // A longer wait would delay renewals and acknowledgements.

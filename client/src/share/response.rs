@@ -105,7 +105,10 @@ fn adapt_response_size_limit(
     let now = brokers.context.now();
     let sent_at = sessions.sockets[socket].sent_at();
     match (outcome, acquired_len) {
-        (Err(_), _) => sessions.link_sizer.on_request_lost(sent_at, now),
+        (Err(_), _) => {
+            sessions.link_sizer.on_request_lost(sent_at, now);
+            sessions.flow_mut(socket).window.on_request_lost();
+        }
         (Ok(ErrorCode::NONE), Some(len)) => {
             let target_ms = target_response_ms(brokers.sockets[socket].connection.round_trip_ms());
             let target_ms = target_ms.min(sessions.lock_ms() / RESPONSES_PER_LOCK_DURATION);

@@ -81,6 +81,11 @@ impl AcquisitionWindow {
         self.offset_count = offset_count;
     }
 
+    /// Forgets the backlog, so that a silent broker gets no further turns.
+    pub fn on_request_lost(&mut self) {
+        self.was_full = false;
+    }
+
     /// Notes a response for which the broker has used up the limit on offsets without a record.
     pub fn on_offsets_skipped(&mut self) {
         self.offset_count = self.limit;

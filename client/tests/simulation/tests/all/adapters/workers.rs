@@ -144,6 +144,18 @@ fn short_lived_workers_do_not_all_prefetch_from_the_same_partition() {
     }
 }
 
+/// Leaves each job with one delivery.
+fn skip_until_last_delivery(workshop: &mut Workshop<'_>, jobs: usize) {
+    workshop.outage = 0..u64::MAX;
+    workshop.skips_failures = true;
+    let mut careless = CONFIG;
+    careless.release_pause_ms = 0;
+    for _ in 1..DELIVERY_LIMIT {
+        workshop.run_worker(Form::HeapFree, &careless, Shift::Jobs(jobs));
+    }
+    workshop.outage = 0..0;
+}
+
 #[test]
 fn a_worker_that_has_seen_a_last_delivery_asks_one_broker_at_a_time() {
     // A session's first fetch waits for no other, because its broker may be idle.
@@ -151,18 +163,27 @@ fn a_worker_that_has_seen_a_last_delivery_asks_one_broker_at_a_time() {
         let mut world = world(3, 3);
         let mut workshop = Workshop::new(&mut world);
         workshop.add_jobs(3, 20);
-        workshop.outage = 0..u64::MAX;
-        workshop.skips_failures = true;
-        let mut careless = CONFIG;
-        careless.release_pause_ms = 0;
-        for _ in 1..DELIVERY_LIMIT {
-            workshop.run_worker(Form::HeapFree, &careless, Shift::Jobs(60));
-        }
-        workshop.outage = 0..0;
+        skip_until_last_delivery(&mut workshop, 60);
         workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(jobs));
         assert_eq!(workshop.attempts.borrow().last().unwrap().delivery_count, DELIVERY_LIMIT);
         assert_eq!(workshop.last_deliveries_spent_knowingly(), [], "{jobs} jobs");
     }
+}
+
+#[test]
+fn a_broker_that_has_run_out_of_records_does_not_hold_its_turn_for_a_long_poll() {
+    let mut world = world(3, 3);
+    let mut writer = Writer::new(Codec::None);
+    for (partition, count) in [(0, 50), (1, 5), (2, 5)] {
+        writer.write_sized(&mut world, partition, count, 100);
+    }
+    let mut workshop = Workshop::new(&mut world);
+    skip_until_last_delivery(&mut workshop, 60);
+    workshop.attempts.take();
+    workshop.run_worker(Form::HeapFree, &CONFIG, Shift::Jobs(60));
+    let attempts = workshop.attempts.borrow();
+    let elapsed_ms = attempts[59].started_at - attempts[0].started_at;
+    assert!(elapsed_ms < CONFIG.max_wait_ms.into(), "{elapsed_ms} ms");
 }
 
 #[test]
