@@ -25,7 +25,7 @@ const REQUEST_OVERHEAD: usize = 24;
 /// An upper bound for the bytes of a topic without its name.
 const TOPIC_OVERHEAD: usize = 20;
 
-/// After this many consecutive refreshes have reported an older leader epoch than the cached one, the client accepts the older
+/// After this many refreshes have reported an older leader epoch than the cached one, the client accepts the older
 /// epoch. It assumes that the cluster's state was rolled back, for example by a restore.
 const MAX_STALE_EPOCH_REFRESHES: u8 = 16;
 
@@ -358,7 +358,7 @@ impl MetadataResponseReader {
         brokers.topics.set_leader(slot, leader, epoch);
     }
 
-    /// Counts the consecutive refreshes that had an older leader epoch, and changes the broker after every second one.
+    /// Counts the refreshes that had an older leader epoch, and changes the broker after every second one.
     fn track_stale_epoch_refreshes(&mut self, brokers: &mut Brokers<'_>) {
         match core::mem::replace(&mut self.stale_epochs, StaleEpochs::None) {
             StaleEpochs::None => self.stale_epoch_refreshes = 0,

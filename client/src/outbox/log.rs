@@ -439,6 +439,7 @@ impl<'m, S: Storage> SectorLog<'m, S> {
     /// Makes the storage blank.
     pub async fn wipe(&mut self) -> Result<(), LogError> {
         self.durable = LogWriteProgress::EMPTY;
+        // Recovery must not expect a header. The status reads the rest of the head until then.
         self.head.header.open_serial = 0;
         let buffer = &mut self.buffer;
         let geometry = buffer.geometry();

@@ -66,8 +66,8 @@ impl Brokers<'_> {
         self.start_metadata_refresh();
     }
 
-    /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, the control
-    /// connections on which the coordinator is looked up, or none.
+    /// Chooses at random whether to replace the any-broker connection, the connection that got the latest request, the idle
+    /// control connections, or none.
     ///
     /// Each of them may lead to the wrong broker. A fixed order could repeat the same unhelpful choices forever.
     fn reconnect_random_suspects(&mut self) {
@@ -78,7 +78,9 @@ impl Brokers<'_> {
             let is_chosen = match choice {
                 0 => pooled.is_for_any_broker(),
                 1 => pooled.peer() == last_used_peer,
-                2 => matches!(pooled.peer(), SocketPeer::Node(_, ConnectionKind::Control)),
+                2 => {
+                    matches!(pooled.peer(), SocketPeer::Node(_, ConnectionKind::Control)) && pooled.connection.is_idle()
+                }
                 _ => false,
             };
             if is_chosen && pooled.is_established() {
