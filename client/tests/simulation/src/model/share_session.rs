@@ -32,6 +32,8 @@ pub struct ShareSession {
     partitions: Vec<usize>,
     /// Whether its latest ShareFetch found no records.
     is_idle: bool,
+    /// Whether the broker has refused an idle poll in it. The client then abandons the session, which ends with its connection.
+    pub has_refused_idle_poll: bool,
 }
 
 /// By partition. Acknowledgements take effect at once, and their results wait for the long poll.
@@ -197,6 +199,9 @@ impl Cluster {
     ) -> Result<AcknowledgeResults, ErrorCode> {
         request.check()?;
         let is_refused = view.max_records < 0 && self.negative_max_records == NegativeMaxRecords::Refused;
+        if let Some(session) = self.session(request.node, member) {
+            self.share_sessions[session].has_refused_idle_poll |= is_refused;
+        }
         require(!is_refused, ErrorCode::INVALID_REQUEST)?;
         let (epoch, node, connection) = (view.share_session_epoch, request.node, request.connection);
         let limits = [view.max_wait_ms, view.min_bytes, view.max_bytes, view.max_records];
@@ -212,6 +217,7 @@ impl Cluster {
                 next_epoch: 0,
                 partitions: Vec::new(),
                 is_idle: false,
+                has_refused_idle_poll: false,
             });
         }
         let session = self.continue_session(node, member, epoch)?;

@@ -90,7 +90,7 @@ fn check_calm(app: &mut ShareApp<'_, '_>) {
     app.world.sleep(22_000);
     let cluster = &app.world.cluster;
     assert!(cluster.group.joins <= 1 && cluster.group.members.is_empty(), "the member did not join and leave once");
-    assert!(cluster.share_sessions.is_empty(), "a share session is left");
+    assert!(cluster.share_sessions.iter().all(|session| session.has_refused_idle_poll), "a share session is left");
     assert!(
         cluster.partitions.iter().all(|it| !it.share.has_locks() && it.share.expired_locks == 0),
         "a lock was left to expire"
