@@ -16,7 +16,7 @@ pub(super) struct ProducerCell<N: 'static> {
     strings: OwnedConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
-    config: ProducerConfig<'this>,
+    pub config: ProducerConfig<'this>,
     #[borrows()]
     #[not_covariant]
     memory: Box<Memory<'this, Vec<u8>, 16, 512, 32, 32, 64>>,

@@ -26,8 +26,6 @@ pub(super) struct ProducerState {
     stored_batches: VecDeque<StoredBatchCopy>,
     pub activity: ThreadActivity,
     pub watch: FailureWatch,
-    /// An outage is reported once it has lasted this long.
-    outage_limit: Duration,
 }
 
 /// Whether the thread may use the network.
@@ -46,14 +44,12 @@ impl ProducerState {
         settings: &ClientSettings,
         has_handler: bool,
     ) -> Result<Self, Error> {
-        let delivery_timeout_ms = config.delivery_timeout_ms.unwrap_or(DEFAULT_DELIVERY_TIMEOUT_MS);
         Ok(ProducerState {
             cell: ProducerCell::build(network, config, settings, None)?,
             has_handler,
             stored_batches: VecDeque::new(),
             activity: ThreadActivity::Active,
             watch: FailureWatch::default(),
-            outage_limit: Duration::from_millis(delivery_timeout_ms.into()),
         })
     }
 
@@ -143,9 +139,11 @@ impl ProducerState {
     pub fn check_for_unheard_failure(&mut self) -> Option<String> {
         let (untaken, context) = self.untaken_failure().unzip();
         let outage = self.inspect(|client| client.machine.current_error()).filter(|_| self.has_records_to_send());
+        let delivery_timeout_ms = self.cell.with_config(|config| config.delivery_timeout_ms);
+        let outage_limit = Duration::from_millis(delivery_timeout_ms.unwrap_or(DEFAULT_DELIVERY_TIMEOUT_MS).into());
         let now = Instant::now();
         let due_failure = self.watch.check_failure(untaken, now);
-        let due_outage = self.watch.check_outage(outage.is_some(), self.outage_limit, now);
+        let due_outage = self.watch.check_outage(outage.is_some(), outage_limit, now);
         self.inspect(|client| {
             if let Some(error) = due_failure {
                 let subject = match error {
