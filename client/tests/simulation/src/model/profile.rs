@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 pub enum Profile {
     /// Kafka 4.4.
     Current,
-    /// Kafka 4.1: ShareFetch 1 has no record limit and no renewal, and a group's offsets have no topic IDs.
+    /// Kafka 4.1: ShareFetch 1 has no record limit and no renewal, a closed session costs no delivery, and a group's offsets
+    /// have no topic IDs.
     EarlyShareGroups,
     /// No topic IDs and no leader epochs, with the versions that users of Azure Event Hubs report.
     EventHubs,

@@ -130,6 +130,13 @@ impl SharePartition {
         }
     }
 
+    /// Releases a member's records without counting their delivery, as Kafka did for a closed session until KAFKA-19972.
+    pub(super) fn undo_deliveries(&mut self, member: &str) {
+        for (state, count) in self.states.iter_mut().filter(|(state, _)| state.is_held_by(member)) {
+            (*state, *count) = (State::Available, *count - 1);
+        }
+    }
+
     /// Makes an offset available again, or archives it after its last delivery.
     fn end_delivery(&mut self, offset: usize) {
         let (state, count) = &mut self.states[offset];

@@ -3,6 +3,7 @@
 use super::cluster::{Cluster, Partition};
 use super::fault::Fault;
 use super::fetch::transmit;
+use super::profile::Profile;
 use super::request::{Reply, Request, code, each, require};
 use kafka_view::messages::share_acknowledge::{self, ShareAcknowledgeRequestView, ShareAcknowledgeResponse};
 use kafka_view::messages::share_fetch::*;
@@ -67,8 +68,14 @@ impl Cluster {
     fn close_session(&mut self, at: usize) {
         let session = self.share_sessions.remove(at);
         for at in session.partitions {
-            if self.partitions[at].leader == session.node {
-                self.partitions[at].share.release(&session.member);
+            let Partition { leader, share, .. } = &mut self.partitions[at];
+            if *leader != session.node {
+                continue;
+            }
+            if self.profile == Profile::EarlyShareGroups {
+                share.undo_deliveries(&session.member);
+            } else {
+                share.release(&session.member);
             }
         }
         self.changes += 1;
