@@ -235,6 +235,15 @@ fn repeated_refreshes_replace_the_connection_of_a_route() {
     });
 }
 
+/// Lets the consumer learn of a new leader, restores the earlier epoch on `node`, and writes three records.
+fn restore_earlier_epoch(app: &mut ConsumerApp<'_, '_>, node: i32) {
+    app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+    app.assign(0, Start::Earliest);
+    app.catch_up();
+    app.world.cause(Incident::Restore { partition: 0, node });
+    app.writer.write(app.world, 0, 3);
+}
+
 #[test]
 fn a_leader_epoch_that_went_back_is_accepted_in_the_end() {
     produce(|app| {
@@ -245,11 +254,7 @@ fn a_leader_epoch_that_went_back_is_accepted_in_the_end() {
         store(app, 0, 20_000);
     });
     consume(&mut world(1), ONE_SOCKET, |app| {
-        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
-        app.assign(0, Start::Earliest);
-        app.catch_up();
-        app.world.cause(Incident::Restore { partition: 0, node: 2 });
-        app.writer.write(app.world, 0, 3);
+        restore_earlier_epoch(app, 2);
         assert!(app.run(20_000, |app| app.received.len() == 3));
     });
 }
@@ -257,11 +262,7 @@ fn a_leader_epoch_that_went_back_is_accepted_in_the_end() {
 #[test]
 fn a_leader_epoch_that_went_back_is_accepted_although_the_leader_comes_and_goes() {
     consume(&mut world(1), ROOMY, |app| {
-        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
-        app.assign(0, Start::Earliest);
-        app.catch_up();
-        app.world.cause(Incident::Restore { partition: 0, node: 1 });
-        app.writer.write(app.world, 0, 3);
+        restore_earlier_epoch(app, 1);
         // A leader that is stopped itself would leave the metadata.
         app.world.cause(Incident::Stop(2));
         for _ in 0..20 {
