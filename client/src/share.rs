@@ -45,6 +45,7 @@ mod slow_response;
 mod slowdown;
 mod start_offset;
 mod state;
+mod turns;
 mod window;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};

@@ -65,11 +65,10 @@ impl ApplicationState {
         (share < max_records).then(|| share.max(self.job_time.free_slots_per_session(open_sessions)))
     }
 
-    /// Whether one record from each session would be too many, because of a slowdown or the limit on prefetching. Concurrent jobs
-    /// are exempt from that limit, because they start at once.
-    pub fn needs_sessions_to_take_turns(&self, open_sessions: u32) -> bool {
-        let exceeds_limit = self.prefetch.max_jobs().is_some_and(|max_jobs| max_jobs < open_sessions);
-        self.slowdown.is_active() || (exceeds_limit && !self.job_time.are_jobs_concurrent())
+    /// Whether acquiring this many records would exceed the limit on prefetching. Concurrent jobs are exempt, because they start
+    /// at once.
+    pub fn would_exceed_prefetch_limit(&self, records: u32) -> bool {
+        !self.job_time.are_jobs_concurrent() && self.prefetch.max_jobs().is_some_and(|max_jobs| max_jobs < records)
     }
 
     pub fn wants_records(&self) -> bool {

@@ -6,6 +6,7 @@ use super::application::ApplicationState;
 use super::locks::LockState;
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
+use super::turns;
 use crate::cluster::Brokers;
 use crate::slot::SocketSlot;
 
@@ -118,6 +119,7 @@ impl NextRequestRules<'_, '_> {
             && self.facts.has_partitions_to_fetch
             && !self.should_yield_socket(brokers.context.now())
             && !self.should_wait_for_other_session(brokers)
+            && !turns::is_turn_taken(brokers, self.sessions, self.app)
             && self.has_free_range_rows()
             && brokers.context.poll_timer(self.sessions.flow(self.socket).pacer.next_fetch_at()).is_ready()
             && brokers.context.poll_timer(self.app.slowdown.next_fetch_at()).is_ready()
@@ -129,14 +131,10 @@ impl NextRequestRules<'_, '_> {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
     }
 
-    /// The sessions take turns if the jobs for even one record from each session would outlast a lock. If the application has
-    /// other reasons for turns, only the sessions with a backlog take them, so that the long polls of idle brokers hold up no job.
+    /// If the jobs for even one record from each session would outlast a lock, only one session at a time acquires records. That
+    /// includes the idle ones, whose brokers may all get records during the same long poll.
     fn should_wait_for_other_session(&self, brokers: &Brokers<'_>) -> bool {
-        let open_sessions = self.sessions.open_session_count();
-        if self.app.needs_sessions_to_take_turns(open_sessions) && self.sessions.expects_records_from_backlog(brokers) {
-            return true;
-        }
-        self.app.job_time.would_outlast_lock(open_sessions, self.sessions.lock_ms())
+        self.app.job_time.would_outlast_lock(self.sessions.open_session_count(), self.sessions.lock_ms())
             && self.sessions.expects_response(brokers, ShareRequestKind::Acquire)
     }
 

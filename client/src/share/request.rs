@@ -16,6 +16,7 @@ use super::next_request;
 use super::response_shape::ResponseShape;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
+use super::turns;
 use super::window::LARGE_BATCH_LEN;
 use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
@@ -234,10 +235,8 @@ impl ShareRequestSender<'_, '_> {
     /// How long the broker may wait for records.
     fn long_poll_ms(&self, selection: &PartitionSelection) -> u32 {
         let max_wait_ms = self.sessions.config().max_wait_ms;
-        let has_turn = self.sessions.flow(self.socket).window.was_full()
-            && self.app.needs_sessions_to_take_turns(self.sessions.open_session_count());
         // A long poll would delay the partitions that were left out of the request, or the sessions that wait for their turn.
-        if selection.is_partial() || has_turn || max_wait_ms == 0 {
+        if selection.is_partial() || turns::takes_turns(self.sessions, self.app, self.socket) || max_wait_ms == 0 {
             return 0;
         }
         // A longer wait would delay renewals and acknowledgements.

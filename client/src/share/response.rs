@@ -55,6 +55,7 @@ pub(super) fn receive_session_response(
     }
     if kind == ShareRequestKind::Acquire && outcome.is_err() {
         app.on_response_lost(sessions.flow(socket).window.limit());
+        sessions.flow_mut(socket).window.on_response_lost();
     }
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
         BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);
@@ -105,10 +106,7 @@ fn adapt_response_size_limit(
     let now = brokers.context.now();
     let sent_at = sessions.sockets[socket].sent_at();
     match (outcome, acquired_len) {
-        (Err(_), _) => {
-            sessions.link_sizer.on_request_lost(sent_at, now);
-            sessions.flow_mut(socket).window.on_request_lost();
-        }
+        (Err(_), _) => sessions.link_sizer.on_request_lost(sent_at, now),
         (Ok(ErrorCode::NONE), Some(len)) => {
             let target_ms = target_response_ms(brokers.sockets[socket].connection.round_trip_ms());
             let target_ms = target_ms.min(sessions.lock_ms() / RESPONSES_PER_LOCK_DURATION);

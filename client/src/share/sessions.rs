@@ -473,15 +473,6 @@ impl ShareSessions<'_> {
             .any(|socket| self.sockets[socket].request_kind() == Some(kind) && !brokers.is_stalled(socket))
     }
 
-    /// Whether a session is acquiring records from a broker that has filled its previous response, and has not stalled.
-    pub fn expects_records_from_backlog(&self, brokers: &Brokers<'_>) -> bool {
-        self.sockets.slots().any(|socket| {
-            self.sockets[socket].request_kind() == Some(ShareRequestKind::Acquire)
-                && self.flow(socket).window.was_full()
-                && !brokers.is_stalled(socket)
-        })
-    }
-
     /// Whether the connection of the partition's session has stalled.
     pub fn is_stalled(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
         IS_HOST && self.partitions[slot].socket().is_some_and(|socket| brokers.is_stalled(socket))
