@@ -118,8 +118,7 @@ impl NextRequestRules<'_, '_> {
         self.is_out_of_records()
             && self.facts.has_partitions_to_fetch
             && !self.should_yield_socket(brokers.context.now())
-            && !self.should_wait_for_other_session(brokers)
-            && !turns::is_turn_taken(brokers, self.sessions, self.app)
+            && !turns::must_wait(brokers, self.sessions, self.app, self.socket)
             && self.has_free_range_rows()
             && brokers.context.poll_timer(self.sessions.flow(self.socket).pacer.next_fetch_at()).is_ready()
             && brokers.context.poll_timer(self.app.slowdown.next_fetch_at()).is_ready()
@@ -129,13 +128,6 @@ impl NextRequestRules<'_, '_> {
     /// thus becomes free once those records are acknowledged.
     fn should_yield_socket(&self, now: u64) -> bool {
         self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
-    }
-
-    /// If the jobs for even one record from each session would outlast a lock, only one session at a time acquires records. That
-    /// includes the idle ones, whose brokers may all get records during the same long poll.
-    fn should_wait_for_other_session(&self, brokers: &Brokers<'_>) -> bool {
-        self.app.job_time.would_outlast_lock(self.sessions.open_session_count(), self.sessions.lock_ms())
-            && self.sessions.expects_response(brokers, ShareRequestKind::Acquire)
     }
 
     fn has_free_range_rows(&self) -> bool {

@@ -236,7 +236,7 @@ impl ShareRequestSender<'_, '_> {
     fn long_poll_ms(&self, selection: &PartitionSelection) -> u32 {
         let max_wait_ms = self.sessions.config().max_wait_ms;
         // A long poll would delay the partitions that were left out of the request, or the sessions that wait for their turn.
-        if selection.is_partial() || turns::takes_turns(self.sessions, self.app, self.socket) || max_wait_ms == 0 {
+        if selection.is_partial() || self.sessions.sockets[self.socket].has_turn || max_wait_ms == 0 {
             return 0;
         }
         // A longer wait would delay renewals and acknowledgements.
@@ -265,6 +265,7 @@ impl ShareRequestSender<'_, '_> {
     fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
         let is_idle_poll = idle_wait_ms.is_some();
+        self.sessions.sockets[self.socket].has_turn = turns::needs_turn(self.sessions, self.app, self.socket);
         let limits = if is_idle_poll {
             AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes())
         } else {

@@ -55,7 +55,6 @@ pub(super) fn receive_session_response(
     }
     if kind == ShareRequestKind::Acquire && outcome.is_err() {
         app.on_response_lost(sessions.flow(socket).window.limit());
-        sessions.flow_mut(socket).window.on_response_lost();
     }
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
         BrokerError::new(ApiKey::SHARE_FETCH, code).log_and_report(brokers, socket);

@@ -24,6 +24,8 @@ pub(super) struct ShareSession {
     pub has_more_partitions_to_add: bool,
     /// How long the broker may wait for records for the latest ShareFetch, unless that is an idle poll.
     pub wait_ms: u32,
+    /// Whether the latest ShareFetch is a [turn](super::turns).
+    pub has_turn: bool,
     /// The number of the session's partitions that are inactive. The broker's side of the session has all of them.
     inactive_partitions: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
@@ -77,6 +79,7 @@ impl ShareSession {
         is_awaiting_whole_batches: false,
         has_more_partitions_to_add: false,
         wait_ms: 0,
+        has_turn: false,
         inactive_partitions: 0,
         sent_at: 0,
         receipts_expire_at: 0,

@@ -1,7 +1,10 @@
 //! Decides when the sessions take turns to acquire records, instead of fetching from all brokers at once.
 //!
-//! Only the sessions whose latest fetch has supplied records take turns, and they do not long poll. So an idle broker holds up no
-//! job, and a silent one gets no second turn.
+//! A fetch acquires at least one record, and downloads that record's whole batch. So one fetch from each broker can be too much
+//! for the application or for the link.
+//!
+//! Only a session whose previous fetch has supplied records gets a *turn*, and it does not long poll then. So an idle broker holds
+//! up no job, and a silent one gets no second turn.
 
 use super::application::ApplicationState;
 use super::session::ShareRequestKind;
@@ -9,25 +12,40 @@ use super::sessions::ShareSessions;
 use crate::cluster::Brokers;
 use crate::slot::SocketSlot;
 
-/// Whether another session is acquiring records in its turn, on a connection that has not stalled.
-pub(super) fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
+/// Whether the next fetch of the session on this socket is a turn.
+pub(super) fn needs_turn(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
+    sessions.flow(socket).window.has_supplied_record()
+        && (wants_few_records(sessions, app) || is_link_too_slow_for_batch(sessions))
+}
+
+/// Whether the session on this socket may acquire records only after another session's response.
+pub(super) fn must_wait(
+    brokers: &Brokers<'_>,
+    sessions: &ShareSessions<'_>,
+    app: &ApplicationState,
+    socket: SocketSlot,
+) -> bool {
+    // These jobs are so slow that even the idle sessions fetch one at a time. Their brokers may all get records at once.
+    if app.job_time.would_outlast_lock(sessions.open_session_count(), sessions.lock_ms()) {
+        return sessions.expects_response(brokers, ShareRequestKind::Acquire);
+    }
+    // An idle session goes on polling on a slow link, because the turn may be slow for its broker alone.
+    is_turn_taken(brokers, sessions) && (wants_few_records(sessions, app) || needs_turn(sessions, app, socket))
+}
+
+fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>) -> bool {
     sessions.sockets.slots().any(|socket| {
-        sessions.sockets[socket].request_kind() == Some(ShareRequestKind::Acquire)
-            && takes_turns(sessions, app, socket)
-            && !brokers.is_stalled(socket)
+        let session = &sessions.sockets[socket];
+        session.request_kind() == Some(ShareRequestKind::Acquire) && session.has_turn && !brokers.is_stalled(socket)
     })
 }
 
-/// Whether the other sessions wait while the session on this socket acquires records.
-pub(super) fn takes_turns(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-    sessions.flow(socket).window.has_supplied() && is_one_fetch_each_too_much(sessions, app)
+fn wants_few_records(sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
+    app.slowdown.is_active() || app.would_exceed_prefetch_limit(sessions.open_session_count())
 }
 
-/// A fetch acquires at least one record, and downloads that record's whole batch. If the link is too slow for even one batch,
-/// several at once could outlast their locks.
-fn is_one_fetch_each_too_much(sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
-    let open_sessions = sessions.open_session_count();
+/// If even one batch takes longer than a response should, several responses at once could outlast their locks.
+fn is_link_too_slow_for_batch(sessions: &ShareSessions<'_>) -> bool {
     let batch_len = sessions.fetcher.store.latest_batch_len();
-    let exceeds_link = sessions.link_sizer.max_bytes(batch_len) < batch_len;
-    app.slowdown.is_active() || app.would_exceed_prefetch_limit(open_sessions) || exceeds_link
+    sessions.link_sizer.max_bytes(batch_len) < batch_len
 }

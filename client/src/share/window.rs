@@ -28,20 +28,11 @@ pub(super) struct AcquisitionWindow {
     fetch_ms: u32,
     /// Whether the latest response has reached the limit.
     was_full: bool,
-    /// Whether the latest fetch has ended with a response that acquired offsets.
-    has_supplied: bool,
 }
 
 impl AcquisitionWindow {
-    pub const NEW: Self = AcquisitionWindow {
-        limit: 1,
-        offset_count: 0,
-        gap_count: 0,
-        earlier_gap_run: 0,
-        fetch_ms: 0,
-        was_full: false,
-        has_supplied: false,
-    };
+    pub const NEW: Self =
+        AcquisitionWindow { limit: 1, offset_count: 0, gap_count: 0, earlier_gap_run: 0, fetch_ms: 0, was_full: false };
 
     pub fn limit(&self) -> u32 {
         self.limit
@@ -49,10 +40,6 @@ impl AcquisitionWindow {
 
     pub fn was_full(&self) -> bool {
         self.was_full
-    }
-
-    pub fn has_supplied(&self) -> bool {
-        self.has_supplied
     }
 
     /// The time for which one fetch from each session should supply work. It grows with the cost of a fetch.
@@ -71,10 +58,14 @@ impl AcquisitionWindow {
         jobs.saturating_mul(self.offset_count).checked_div(record_count).unwrap_or(u32::MAX)
     }
 
+    /// Whether the latest request has got a response with a record.
+    pub fn has_supplied_record(&self) -> bool {
+        self.offset_count > self.gap_count
+    }
+
     /// How many offsets the responses have covered since the latest one with a record.
     pub fn gap_run(&self) -> u32 {
-        let has_record = self.offset_count > self.gap_count;
-        if has_record { 0 } else { self.earlier_gap_run.saturating_add(self.offset_count) }
+        if self.has_supplied_record() { 0 } else { self.earlier_gap_run.saturating_add(self.offset_count) }
     }
 
     /// Notes the limit that the next request uses.
@@ -88,15 +79,10 @@ impl AcquisitionWindow {
     /// Notes a response that has acquired `offset_count` offsets after `elapsed_ms`.
     pub fn on_response(&mut self, offset_count: u32, elapsed_ms: u32, horizon_ms: u32, batch_len: u32) {
         self.was_full = offset_count >= self.limit;
-        self.has_supplied = offset_count > 0;
         let growth = if self.was_full { 2 + batch_len / LARGE_BATCH_LEN } else { 2 };
         let faded = self.limit.saturating_mul(horizon_ms).checked_div(horizon_ms.saturating_add(elapsed_ms));
         self.limit = faded.unwrap_or(0).max(offset_count.saturating_mul(growth));
         self.offset_count = offset_count;
-    }
-
-    pub fn on_response_lost(&mut self) {
-        self.has_supplied = false;
     }
 
     /// Notes a response for which the broker has used up the limit on offsets without a record.
