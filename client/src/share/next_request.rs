@@ -118,7 +118,7 @@ impl NextRequestRules<'_, '_> {
         self.is_out_of_records()
             && self.facts.has_partitions_to_fetch
             && !self.should_yield_socket(brokers.context.now())
-            && !turns::must_wait(brokers, self.sessions, self.app, self.socket)
+            && !turns::must_wait(brokers, self.sessions, self.app)
             && self.has_free_range_rows()
             && brokers.context.poll_timer(self.sessions.flow(self.socket).pacer.next_fetch_at()).is_ready()
             && brokers.context.poll_timer(self.app.slowdown.next_fetch_at()).is_ready()

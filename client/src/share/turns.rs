@@ -1,7 +1,6 @@
 //! Decides when the sessions take turns to acquire records, instead of fetching from all brokers at once.
 //!
-//! A fetch acquires at least one record, and downloads that record's whole batch. So one fetch from each broker can be too much
-//! for the application or for the link.
+//! A fetch acquires at least one record, so one fetch from each broker can be too much for the application.
 //!
 //! Only a session whose previous fetch has supplied records gets a *turn*, and it does not long poll then. So an idle broker holds
 //! up no job, and a silent one gets no second turn.
@@ -14,23 +13,16 @@ use crate::slot::SocketSlot;
 
 /// Whether the next fetch of the session on this socket is a turn.
 pub(super) fn needs_turn(sessions: &ShareSessions<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-    sessions.flow(socket).window.has_supplied_record()
-        && (wants_few_records(sessions, app) || is_link_too_slow_for_batch(sessions))
+    sessions.flow(socket).window.has_supplied_record() && wants_few_records(sessions, app)
 }
 
-/// Whether the session on this socket may acquire records only after another session's response.
-pub(super) fn must_wait(
-    brokers: &Brokers<'_>,
-    sessions: &ShareSessions<'_>,
-    app: &ApplicationState,
-    socket: SocketSlot,
-) -> bool {
+/// Whether a session may acquire records only after another session's response.
+pub(super) fn must_wait(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
     // These jobs are so slow that even the idle sessions fetch one at a time. Their brokers may all get records at once.
     if app.job_time.would_outlast_lock(sessions.open_session_count(), sessions.lock_ms()) {
         return sessions.expects_response(brokers, ShareRequestKind::Acquire);
     }
-    // An idle session goes on polling on a slow link, because the turn may be slow for its broker alone.
-    is_turn_taken(brokers, sessions) && (wants_few_records(sessions, app) || needs_turn(sessions, app, socket))
+    wants_few_records(sessions, app) && is_turn_taken(brokers, sessions)
 }
 
 fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>) -> bool {
@@ -42,10 +34,4 @@ fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>) -> bool {
 
 fn wants_few_records(sessions: &ShareSessions<'_>, app: &ApplicationState) -> bool {
     app.slowdown.is_active() || app.would_exceed_prefetch_limit(sessions.open_session_count())
-}
-
-/// If even one batch takes longer than a response should, several responses at once could outlast their locks.
-fn is_link_too_slow_for_batch(sessions: &ShareSessions<'_>) -> bool {
-    let batch_len = sessions.fetcher.store.latest_batch_len();
-    sessions.link_sizer.max_bytes(batch_len) < batch_len
 }

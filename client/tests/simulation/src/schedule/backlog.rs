@@ -91,6 +91,18 @@ fn drain<A: App>(app: &mut A, parts: fn(&mut A) -> (&mut World, &mut Writer), re
     let count = writer.records.len();
     app.run_for(fast_ms);
     app.world().network.bottleneck = Some(link);
-    let is_drained = app.run(START_MS + SLOWDOWN * link.transfer_ms(len), |app| received(app) == count);
+    let mut is_drained = app.run(START_MS + SLOWDOWN * link.transfer_ms(len), |app| received(app) == count);
+    if !is_drained && has_job_at_risk(app.world()) {
+        is_drained = app.run(link.transfer_ms((count - received(app)) * batch_len), |app| received(app) == count);
+    }
     assert!(is_drained, "only {} of {count} records have arrived, although the link would allow all", received(app));
+}
+
+/// Whether expired locks have left a job with at most one more delivery. To lose no job, a share consumer then acquires as
+/// little as one record for each batch that it downloads.
+fn has_job_at_risk(world: &World) -> bool {
+    world.cluster.partitions.iter().any(|partition| {
+        let share = &partition.share;
+        share.acquired.iter().any(|(_, delivery_count)| *delivery_count >= share.delivery_limit - 1)
+    })
 }

@@ -4,7 +4,7 @@ use super::TOPIC;
 use client_simulation::app::{DELIVERY_LIMIT, Form, Habit, Shift, Workshop};
 use client_simulation::model::{LOCK_MS, Topic};
 use client_simulation::writer::Writer;
-use client_simulation::{Bottleneck, Incident, World};
+use client_simulation::{Incident, World};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view_client::adapters::{Blocking, Network};
@@ -184,27 +184,6 @@ fn a_broker_that_has_run_out_of_records_does_not_hold_its_turn_for_a_long_poll()
     let attempts = workshop.attempts.borrow();
     let elapsed_ms = attempts[59].started_at - attempts[0].started_at;
     assert!(elapsed_ms < CONFIG.max_wait_ms.into(), "{elapsed_ms} ms");
-}
-
-/// A batch crosses the link in 4 s, and a response can have two. Three such responses at once take longer than a lock.
-#[test]
-fn brokers_take_turns_on_a_link_that_is_too_slow_for_their_batches() {
-    let mut world = world(3, 6);
-    world.network.bottleneck = Some(Bottleneck::SATELLITE);
-    let mut writer = Writer::new(Codec::None);
-    for batch in 0..18 {
-        writer.write_sized(&mut world, batch % 6, 32, 1000);
-    }
-    let workshop = Workshop::new(&mut world);
-    let mut memory = Memory::on_heap(4 << 20);
-    let mut worker = blocking::ShareConsumer::new(workshop.network(), &CONFIG, &mut memory).unwrap();
-    let mut delivery_counts = Vec::new();
-    while let Some(job) = worker.recv_timeout(Duration::from_secs(60)).unwrap() {
-        delivery_counts.push(job.delivery_count);
-        let receipt = job.receipt;
-        worker.accept(receipt).unwrap();
-    }
-    assert_eq!((delivery_counts.len(), delivery_counts.iter().max()), (576, Some(&1)));
 }
 
 #[test]
