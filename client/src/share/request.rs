@@ -265,6 +265,7 @@ impl ShareRequestSender<'_, '_> {
     fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
         let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
         let is_idle_poll = idle_wait_ms.is_some();
+        // This reads the counts of the previous response, which choosing the limits resets.
         self.sessions.sockets[self.socket].has_turn = turns::needs_turn(self.sessions, self.app, self.socket);
         let limits = if is_idle_poll {
             AcquisitionLimits::with_strict_record_limit(1, self.max_buffered_bytes())

@@ -466,11 +466,14 @@ impl ShareSessions<'_> {
         self.sockets.iter().map(|session| u32::from(session.is_open())).sum()
     }
 
-    /// Whether any session has a request of this kind in flight, on a connection that has not stalled.
+    /// Whether any session [expects a response](Self::expects_response_on) of this kind.
     pub fn expects_response(&self, brokers: &Brokers<'_>, kind: ShareRequestKind) -> bool {
-        self.sockets
-            .slots()
-            .any(|socket| self.sockets[socket].request_kind() == Some(kind) && !brokers.is_stalled(socket))
+        self.sockets.slots().any(|socket| self.expects_response_on(brokers, socket, kind))
+    }
+
+    /// Whether the session on a socket has a request of this kind in flight, and its connection has not stalled.
+    pub fn expects_response_on(&self, brokers: &Brokers<'_>, socket: SocketSlot, kind: ShareRequestKind) -> bool {
+        self.sockets[socket].request_kind() == Some(kind) && !brokers.is_stalled(socket)
     }
 
     /// Whether the connection of the partition's session has stalled.

@@ -3,7 +3,7 @@
 //! A fetch acquires at least one record, so one fetch from each broker can be too much for the application.
 //!
 //! Only a session whose previous fetch has supplied records gets a *turn*, and it does not long poll then. So an idle broker holds
-//! up no job, and a silent one gets no second turn.
+//! up no job.
 
 use super::application::ApplicationState;
 use super::session::ShareRequestKind;
@@ -27,8 +27,7 @@ pub(super) fn must_wait(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, app
 
 fn is_turn_taken(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>) -> bool {
     sessions.sockets.slots().any(|socket| {
-        let session = &sessions.sockets[socket];
-        session.request_kind() == Some(ShareRequestKind::Acquire) && session.has_turn && !brokers.is_stalled(socket)
+        sessions.sockets[socket].has_turn && sessions.expects_response_on(brokers, socket, ShareRequestKind::Acquire)
     })
 }
 

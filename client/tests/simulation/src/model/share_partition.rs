@@ -132,7 +132,11 @@ impl SharePartition {
 
     /// Releases a member's records without counting their delivery, as Kafka did for a closed session until KAFKA-19972.
     pub(super) fn undo_deliveries(&mut self, member: &str) {
-        for (state, count) in self.states.iter_mut().filter(|(state, _)| state.is_held_by(member)) {
+        self.undo_deliveries_if(|state| state.is_held_by(member));
+    }
+
+    fn undo_deliveries_if(&mut self, is_undone: impl Fn(&State) -> bool) {
+        for (state, count) in self.states.iter_mut().filter(|(state, _)| is_undone(state)) {
             (*state, *count) = (State::Available, *count - 1);
         }
     }
@@ -150,9 +154,7 @@ impl SharePartition {
 
     /// A new leader knows nothing of acquisitions, because they are not persisted.
     pub(super) fn reload(&mut self) {
-        for (state, count) in self.states.iter_mut().filter(|(state, _)| matches!(state, State::Acquired { .. })) {
-            (*state, *count) = (State::Available, *count - 1);
-        }
+        self.undo_deliveries_if(|state| matches!(state, State::Acquired { .. }));
     }
 
     pub(super) fn expire_locks(&mut self, now: u64) {
