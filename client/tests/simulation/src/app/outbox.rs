@@ -11,7 +11,7 @@ use kafka_view_client::Error;
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Handler, Logged, Outbox, OutboxConfig, OutboxError, Status, StoredRecord};
 use kafka_view_client::producer::Memory;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
@@ -186,12 +186,33 @@ impl Site {
             }
         }
         let duplicated = copies.iter().filter(|copies| **copies > 1).count();
-        assert!(duplicated as u64 <= self.status.possible_duplicates, "the stored count misses duplicates");
+        let explained = self.status.possible_duplicates + count_overtaken_records(world);
+        assert!(duplicated as u64 <= explained, "the stored count misses duplicates");
         let settled = copies.iter().filter(|copies| **copies > 0).count() as u64;
         let Status { accepted, refused, dropped, damaged, .. } = self.status;
         assert!(self.is_damaged || settled + refused + dropped + damaged >= accepted, "{settled} of {:?}", self.status);
         duplicated
     }
+}
+
+/// The records that a broker has stored after a later epoch of their producer, because it had forgotten that producer.
+///
+/// The outbox takes a new producer ID to prevent that. But it cannot do so for a round that it repeats after a restart, and whose
+/// recent records it has dropped since. It then no longer knows of the earlier round whose request is still on its way.
+fn count_overtaken_records(world: &World) -> u64 {
+    let mut count = 0;
+    for partition in &world.cluster.partitions {
+        let mut latest_epochs = BTreeMap::new();
+        for (batch, _) in partition.produced.iter().filter(|(_, code)| code.is_ok()) {
+            let epoch = batch.view().producer_epoch();
+            let latest = latest_epochs.entry(batch.view().producer_id()).or_insert(epoch);
+            if epoch < *latest {
+                count += batch.entries.len() as u64;
+            }
+            *latest = epoch.max(*latest);
+        }
+    }
+    count
 }
 
 /// Polls a call once, and drops it if the storage makes it wait.
